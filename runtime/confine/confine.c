@@ -48,12 +48,14 @@ static int leave_processes(struct err *err) {
     if (pid < 0) return err_set(err, -errno, "make a pid namespace");
     if (pid > 0) end_as(pid, &awaited);
     sigprocmask(SIG_SETMASK, &before, NULL);
-    return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? err_set(err, -errno, "tie processes") : 0;
+    return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
+               ? err_set(err, -errno, "set the parent-death signal")
+               : 0;
 }
 
 static int put_socket(int root, int socket, struct err *err) {
     if (mknodat(root, CONFINE_SOCKET, S_IFREG | 0600, 0) < 0)
-        return err_set(err, -errno, "make a place for the socket");
+        return err_set(err, -errno, "create the socket's mount point");
     int r = sys_move_mount(socket, "", root, CONFINE_SOCKET, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "mount the socket") : 0;
 }

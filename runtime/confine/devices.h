@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/confine/devices.h - the devices of our containers, for one that crun or runc has made.
- *
- * Thread   one.
- */
+/* Applies Orlop's device allowlist to a container created by crun or runc. Single-threaded. */
 #ifndef ORLOP_CONFINE_DEVICES_H
 #define ORLOP_CONFINE_DEVICES_H
 
@@ -10,8 +7,8 @@
 
 #include "runtime/base/err.h"
 
-/* PID is the first process of the container NAME, and not started yet. A cgroup that is not named after it may be
- * others', too: that is an error. */
+/* PID is the init of container NAME, not yet started. Fails unless its cgroup is named after the container, because
+ * the cgroup could be shared. */
 must_use int confine_devices(pid_t pid, const char *name, struct err *err);
 
 #endif

@@ -49,9 +49,9 @@ static bool has_v1(const struct cgroup_forest *f) {
 
 static int check(const struct cgroup_id *id, struct err *err) {
     if (id->forest->mode == CGROUP_MODE_NONE)
-        return err_say(err, -ENODEV, "no cgroup file system is mounted on this machine");
+        return err_say(err, -ENODEV, "no cgroup file system is mounted on this node");
     if (!cgroup__name_ok(id->parent) || !cgroup__member_ok(id->name))
-        return err_say(err, -EINVAL, "\"%.64s\" in \"%.64s\" is no name for a cgroup", id->name,
+        return err_say(err, -EINVAL, "invalid cgroup name \"%.64s\" in \"%.64s\"", id->name,
                        id->parent);
     return 0;
 }
@@ -80,7 +80,7 @@ static int fit_and_unlock_group(const struct cgroup_id *id, bool memory, struct 
     for (size_t i = 0; r == 0 && (t = tree_at(id->forest, i)); i++) {
         auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
         if (parent == -ENOENT) continue;
-        r = parent < 0 ? err_set(err, parent, "open its parent")
+        r = parent < 0 ? err_set(err, parent, "open the parent cgroup")
                        : cgroup__group_fit(parent, group, memory, err);
     }
     (void) pthread_mutex_unlock(&groups_lock);
@@ -167,7 +167,7 @@ int cgroup_kill(const char *parent, const char *name, struct err *err) {
     r = id.forest->has_v2 ? cgroup__v2_ops.kill(&id, err) : -EOPNOTSUPP;
     /* v1 after v2 as well: a process may have left one of the hierarchies. */
     if (has_v1(id.forest)) r = cgroup__v1_ops.kill(&id, err);
-    return r < 0 ? err_wrap(err, r, "kill all in cgroup %s", name) : 0;
+    return r < 0 ? err_wrap(err, r, "kill the processes in cgroup %s", name) : 0;
 }
 
 int cgroup_remove(const char *parent, const char *name, struct err *err) {
@@ -198,7 +198,8 @@ static int remove_group(int dir, const char *name, int depth, void *arg) {
 
 int cgroup_remove_parent(const char *parent, struct err *err) {
     const struct cgroup_forest *f = cgroup__forest();
-    if (!cgroup__name_ok(parent)) return err_say(err, -EINVAL, "\"%.64s\" is no cgroup", parent);
+    if (!cgroup__name_ok(parent))
+        return err_say(err, -EINVAL, "invalid cgroup name \"%.64s\"", parent);
     const struct cgroup_tree *t;
     for (size_t i = 0; (t = tree_at(f, i)); i++) {
         auto_fd int dir = cgroup__open(f, t, NULL, NULL);
@@ -318,7 +319,7 @@ int cgroup__write(int dir, const char *file, struct err *err, const char *fmt, .
 int cgroup__cpuset(int dir, const char *cpus, struct err *err) {
     int r = fd_write_file(dir, "cpuset.cpus", cpus);
     if (r == -ERANGE || r == -EINVAL || r == -EACCES) /* never there; not now; not ours */
-        return err_say(err, r, "%.60s is no set of this node's processors", cpus);
+        return err_say(err, r, "cpuset %.60s is not available on this node", cpus);
     return r < 0 ? err_set(err, r, "write \"%.60s\" to cpuset.cpus", cpus) : 0;
 }
 
@@ -357,7 +358,7 @@ static int clear_old(int dir, const char *name, struct err *err) {
     if (fd < 0) return err_set(err, -errno, "open %s", name);
     size_t n = 0;
     int r = cgroup__each_process(fd, NULL, NULL, &n);
-    if (r < 0) return err_set(err, r, "look into %s", name);
+    if (r < 0) return err_set(err, r, "list the processes in %s", name);
     if (n) return err_say(err, -EBUSY, "%s exists and has processes in it", name);
     return cgroup__remove_tree(dir, name, NULL, err);
 }

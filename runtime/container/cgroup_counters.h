@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/cgroup_counters.h - all that the kernel counts of a group, for charts.
- *
- * Thread   [pool]
- */
+/* Reads a cgroup's resource counters for metrics. Runs on the thread pool. */
 #ifndef ORLOP_CONTAINER_CGROUP_COUNTERS_H
 #define ORLOP_CONTAINER_CGROUP_COUNTERS_H
 
@@ -11,8 +8,7 @@
 
 #include "proto/counters.h"
 
-/* Fills those of RET that the group has, and leaves the others. Without ALL: COUNTER_CPU_USEC and the memory, from three
- * files. */
+/* Sets only the available counters. Without ALL, reads only CPU time and memory (three files). */
 void cgroup_read_counters(const char *parent, const char *name, bool all,
                           int64_t ret[static COUNTER__COUNT]);
 

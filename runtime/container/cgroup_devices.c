@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Which devices a sandbox may open: the harmless ones. On v1 a list of text lines; on v2 the same
- * list as a BPF program, built by hand (six instructions and a few per rule), loaded once and
- * attached to every group. It stays attached when we end. */
+/* The device allowlist: text rules on v1, a hand-assembled BPF program on v2. The default program is loaded once,
+ * attached to every cgroup, and outlives the agent. */
 #include <errno.h>
 #include <linux/bpf.h>
 #include <pthread.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Which containers are in their exit. A thread gives up its memory first, and then its mounts, which can take long.
- * `statm` tells of the memory without any lock that the container could hold. */
+/* Finds exiting containers. An exiting thread releases its memory before its mounts, which can be slow. `statm`
+ * shows this without taking a lock that the container could hold. */
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

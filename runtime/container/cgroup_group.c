@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Groups (cgroup.h). The kernel charges a page to who has touched it first, for as long as anybody holds it. When that cgroup is
- * removed, only those above it still count the page. All that a group needs to know is in its members' files. */
+/* Group cgroups (cgroup.h). A page stays charged to the cgroup that first touched it, and after that cgroup's
+ * removal only to its ancestors. A group's limits are derived from its members' files. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

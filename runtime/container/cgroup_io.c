@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Weights and rates of block devices. Weights are kept by the BFQ scheduler, on v2 also by the
- * kernel's cost model: where there is neither, the file is missing, and that is said. */
+/* Block I/O weights and rates. Weights fail without BFQ or, on v2, the I/O cost model. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -15,7 +14,7 @@ static bool has_file(int dir, const char *name) {
 
 static int no_weights(struct err *err) {
     return err_say(err, -ENOTSUP,
-                   "weights of block devices cannot be kept: this kernel has no BFQ for them");
+                   "cannot apply block I/O weights: this kernel has no BFQ scheduler");
 }
 
 int cgroup__v1_io(int dir, const struct cgroup_limits *l, struct err *err) {

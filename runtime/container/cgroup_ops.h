@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/cgroup_ops.h - the two kinds of hierarchy behind cgroup.c. On a hybrid machine
- * v1 has limits, usage and devices, v2 has kill and the clone.
- *
- * Thread   [pool]
- */
+/* The v1 and v2 back ends of cgroup.c, run on the thread pool. In hybrid mode, v1 provides limits, usage and
+ * devices, and v2 provides kill and CLONE_INTO_CGROUP. */
 #ifndef ORLOP_CONTAINER_CGROUP_OPS_H
 #define ORLOP_CONTAINER_CGROUP_OPS_H
 
@@ -29,7 +26,7 @@ must_use int cgroup__make_dir(int dir, const char *name, struct err *err);
 must_use int cgroup__write(int dir, const char *file, struct err *err, const char *fmt, ...)
     printf_like(4, 5);
 must_use int cgroup__cpuset(int dir, const char *cpus, struct err *err);
-/* Where a failure changes nothing: what could not be done now is no reason to stop. */
+/* Best-effort write: errors are ignored. */
 void cgroup__try_write(int dir, const char *file, const char *text);
 must_use int cgroup__read_u64(int dir, const char *file, uint64_t *ret);
 /* "KEY N" lines, as memory.events has them. */
@@ -38,7 +35,7 @@ must_use int cgroup__read_key(int dir, const char *file, const char *key, uint64
 /* Remove NAME below DIR and all below it; EMPTY is called on each directory before. */
 must_use int cgroup__remove_tree(int dir, const char *name, void (*empty)(int dir),
                                  struct err *err);
-/* Is anything below or in DIR alive? Calls EACH (may be NULL) for every process. */
+/* Counts the processes in and below DIR, calling EACH (optional) for each. */
 must_use int cgroup__each_process(int dir, void (*each)(pid_t pid, void *arg), void *arg,
                                   size_t *ret_n);
 
@@ -50,8 +47,9 @@ must_use int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct e
 void cgroup__v1_thaw(const struct cgroup_id *id);
 
 /* cgroup_group.c. NAME: "@GROUP", below the directory PARENT. */
-must_use int cgroup__group_open(int parent, const char *name, struct err *err); /* makes it, too */
-/* Its weight, and with MEMORY its limits, from those of its members; its share of processes. Without members it is removed. */
+must_use int cgroup__group_open(int parent, const char *name,
+                                struct err *err); /* creates it if missing */
+/* Recomputes the group's weight, PID limit and, with MEMORY, memory limits. Removes an empty group. */
 must_use int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err);
 
 /* cgroup_devices.c */
@@ -60,17 +58,17 @@ must_use int cgroup__v1_devices(int dir, const struct cgroup_device *more, size_
 must_use int cgroup__bpf_devices(int dir, const struct cgroup_device *more, size_t n,
                                  struct err *err);
 
-/* Without a limit of its own: a fork bomb must leave the machine and the others room. */
+/* Returns LIMIT, or a default that contains a fork bomb. */
 uint64_t cgroup__pids(uint64_t limit);
-/* The same of all containers together. PARENT: their common group, in a hierarchy that counts processes. */
+/* Sets the combined PID limit of all containers on their common PARENT. */
 must_use int cgroup__limit_all_pids(int parent, struct err *err);
-/* All below DIR get PARTS in OF of the machine's processes, if they are counted there. */
+/* Limits DIR to PARTS/OF of the node's PIDs, if it has the pids controller. */
 must_use int cgroup__share_pids(int dir, unsigned parts, unsigned of, struct err *err);
-/* In the unit of v1: 1024 = one core; 0 = as all others. */
+/* Returns CPU shares in v1 units: 1024 = one core, 0 = the default. */
 uint64_t cgroup__shares(const struct cgroup_limits *l);
 unsigned long long cgroup__v2_weight(uint64_t shares);
 
-/* cgroup_stats.c: the sum of all numbers of TEXT that stand right behind KEY. */
+/* Sums the numbers that directly follow KEY in TEXT. */
 uint64_t cgroup__sum(const char *text, const char *key);
 
 /* cgroup_io.c: weights and rates of block devices. */

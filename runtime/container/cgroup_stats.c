@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a group has moved, may have, and who is in it: for people who look, so read when they do. */
+/* Reads a cgroup's I/O totals, limits and process list on demand. */
 #include <errno.h>
 #include <stdlib.h>
 

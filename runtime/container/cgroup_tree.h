@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/cgroup_tree.h - which cgroup hierarchies this machine has mounted, and where.
- *
- * Role     read once from /proc/self/mountinfo; every directory that is handed out was checked to
- *          be on a cgroup file system: where a controller is not mounted, /sys/fs/cgroup is one
- *          plain tmpfs that all mount namespaces share, and mkdir there would "work".
- * Thread   [any]; no heap after the first call.
- */
+/* Discovers the mounted cgroup hierarchies, once, from mountinfo. Each returned directory is verified to be on a
+ * cgroup file system, because mkdir would also succeed on the plain tmpfs at /sys/fs/cgroup.
+ * Usable from any thread; only the first call allocates. */
 #ifndef ORLOP_CONTAINER_CGROUP_TREE_H
 #define ORLOP_CONTAINER_CGROUP_TREE_H
 
@@ -28,7 +24,7 @@ struct cgroup_forest {
     struct cgroup_tree v2;
     struct cgroup_tree v1[CGROUP_JOIN_MAX];
     size_t n_v1;
-    int error; /* of reading mountinfo: there may be more */
+    int error; /* from reading mountinfo; the list may be incomplete */
 };
 
 const struct cgroup_forest *cgroup__forest(void);
@@ -37,8 +33,8 @@ const struct cgroup_forest *cgroup__forest(void);
 const struct cgroup_tree *cgroup__v1_with(const struct cgroup_forest *f, const char *controller);
 bool cgroup__tree_has(const struct cgroup_tree *t, const char *controller);
 
-/* The mount's own directory, its magic checked; or PARENT, or PARENT/NAME in it (NULL = not that
- * deep; "@GROUP" = that group). -EINVAL for a name that could lead elsewhere. */
+/* Opens the mount root, PARENT or PARENT/NAME (NULL omits a level; NAME may be "@GROUP"). Returns -EINVAL for a name
+ * that could escape. */
 must_use int cgroup__open(const struct cgroup_forest *f, const struct cgroup_tree *t,
                           const char *parent, const char *name);
 /* The file `tasks` of PARENT/NAME, for writing. */
@@ -46,7 +42,7 @@ must_use int cgroup__open_tasks(const struct cgroup_tree *t, const char *parent,
 bool cgroup__name_ok(const char *name);      /* without a group */
 bool cgroup__member_ok(const char *name);    /* with or without */
 const char *cgroup__group(const char *name); /* "@GROUP"; NULL = none */
-/* The name of its directory. These two return BUF. */
+/* These return BUF with the directory's name, or its path. */
 const char *cgroup__leaf(const char *name, char buf[static CGROUP_PLACE_MAX]);
 const char *cgroup__place(const char *name,
                           char buf[static CGROUP_PLACE_MAX]); /* below the parent */

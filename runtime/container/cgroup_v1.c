@@ -27,12 +27,12 @@ static int check_controllers(const struct cgroup_forest *f, const struct cgroup_
         {"memory", "the memory limit", l->memory_bytes || l->memory_reservation_bytes},
         {"cpu", "the CPU limit", l->cpu_millis || cgroup__shares(l)},
         {"pids", "the process limit", l->pids > 0},
-        {"cpuset", "the set of CPUs", l->cpuset != NULL},
-        {"blkio", "the limits of block devices", cgroup__has_io(l)},
+        {"cpuset", "the cpuset", l->cpuset != NULL},
+        {"blkio", "the block I/O limits", cgroup__has_io(l)},
     };
     for (size_t i = 0; i < array_len(needs); i++)
         if (needs[i].wanted && !cgroup__v1_with(f, needs[i].controller))
-            return err_say(err, -ENOTSUP, "%s cannot be kept: the %s controller is not mounted",
+            return err_say(err, -ENOTSUP, "cannot apply %s: the %s controller is not mounted",
                            needs[i].what, needs[i].controller);
     return 0;
 }
@@ -58,8 +58,7 @@ static int limit_swap(int dir, const struct cgroup_limits *l, struct err *err) {
     if (faccessat(dir, file, F_OK, 0) == 0) return cgroup__write(dir, file, err, "%lld", all);
     return l->memory_swap_bytes <= 0
                ? 0
-               : err_say(err, -ENOTSUP,
-                         "the swap limit cannot be kept: this kernel counts no swap");
+               : err_say(err, -ENOTSUP, "cannot apply the swap limit: swap accounting is disabled");
 }
 
 static int limit_memory(int dir, const struct cgroup_limits *l, struct err *err) {
@@ -281,7 +280,7 @@ static int v1_remove(const struct cgroup_id *id, struct err *err) {
         if (parent == -ENOENT) continue;
         void (*empty)(int) = cgroup__tree_has(t, "memory") ? empty_memory : NULL;
         struct err e = {.code = 0};
-        int r = parent < 0 ? err_set(&e, parent, "open its parent")
+        int r = parent < 0 ? err_set(&e, parent, "open the parent cgroup")
                            : cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), empty, &e);
         if (r < 0 && first == 0) first = err_say(err, r, "%s: %s", t->controllers, e.text);
     }

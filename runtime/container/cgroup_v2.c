@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The unified hierarchy. Our parent has the controllers enabled for its children at once, so that
- * nobody (systemd at a reload) takes them away from the root again, and never holds a process. */
+/* cgroup v2. The parent never holds a process and enables its controllers immediately, so that a systemd reload
+ * cannot disable them at the root. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -48,8 +48,7 @@ static int enable(int dir, const char *available, const struct cgroup_limits *l,
         r = cgroup__write(dir, "cgroup.subtree_control", err, "+%s", name);
         if (r == -EBUSY)
             return err_say(err, r,
-                           "the %s controller cannot be enabled: processes sit in the root of "
-                           "this cgroup tree",
+                           "cannot enable the %s controller: the root cgroup contains processes",
                            name);
         if (r < 0) return r;
     }
@@ -86,16 +85,15 @@ static int check_controllers(int parent, const struct cgroup_limits *l, struct e
         {"memory", "the memory limit", l->memory_bytes || l->memory_reservation_bytes},
         {"cpu", "the CPU limit", l->cpu_millis || cgroup__shares(l)},
         {"pids", "the process limit", l->pids > 0},
-        {"cpuset", "the set of CPUs", l->cpuset != NULL},
-        {"io", "the limits of block devices", cgroup__has_io(l)},
+        {"cpuset", "the cpuset", l->cpuset != NULL},
+        {"io", "the block I/O limits", cgroup__has_io(l)},
     };
     auto_free char *on = NULL;
     int r = fd_read_file(parent, "cgroup.subtree_control", 4096, &on, NULL);
     if (r < 0) return err_set(err, r, "read cgroup.subtree_control");
     for (size_t i = 0; i < array_len(needs); i++)
         if (needs[i].wanted && !has_word(on, needs[i].controller))
-            return err_say(err, -ENOTSUP,
-                           "%s cannot be kept: this cgroup tree has no %s controller",
+            return err_say(err, -ENOTSUP, "cannot apply %s: this cgroup tree has no %s controller",
                            needs[i].what, needs[i].controller);
     return 0;
 }
@@ -237,7 +235,7 @@ static int v2_remove(const struct cgroup_id *id, struct err *err) {
     auto_fd int parent =
         cgroup__open(id->forest, &id->forest->v2, id->parent, cgroup__group(id->name));
     if (parent == -ENOENT) return 0;
-    if (parent < 0) return err_set(err, parent, "open its parent");
+    if (parent < 0) return err_set(err, parent, "open the parent cgroup");
     return cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), reclaim, err);
 }
 

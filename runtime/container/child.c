@@ -92,7 +92,7 @@ int child__alone(struct child *c, struct err *err) {
     (void) umask(0);
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) return err_set(err, -errno, "become undumpable");
     int r = child__close_others(c, NULL, 0);
-    if (r < 0) return err_set(err, r, "close what belongs to others");
+    if (r < 0) return err_set(err, r, "close inherited descriptors");
     return process__take_strings(&c->process, err);
 }
 
@@ -138,7 +138,7 @@ static int open_low_ports(struct err *err) {
 
 int child__make_network(struct err *err) {
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "our network namespace");
+    if (own < 0) return err_set(err, -errno, "open the current network namespace");
     if (unshare(CLONE_NEWNET) < 0) return err_set(err, -errno, "make a network namespace");
     int r = attach_links(NULL, NULL, 0, err);
     if (r == 0) r = open_low_ports(err);
@@ -180,14 +180,15 @@ int child__set_sysctls(struct child *c, struct err *err) {
         char path[256];
         bool network = c->spec->host_network || *c->spec->join_network;
         if (!sysctl_is_namespaced(s->name, network, c->spec->host_ipc || *c->spec->join_ipc))
-            return err_say(err, -EPERM, "sysctl %.100s is not the task's own", s->name);
+            return err_say(err, -EPERM,
+                           "sysctl %.100s is not in a namespace that the container owns", s->name);
         int n = snprintf(path, sizeof path, "%s%s", prefix, s->name);
         if (n < 0 || (size_t) n >= sizeof path) return err_set(err, -ENAMETOOLONG, "sysctl");
         for (char *p = path + sizeof prefix - 1; *p; p++)
             if (*p == '.') *p = '/';
         int r = fd_write_file(AT_FDCWD, path, s->value);
         if (r == -EINVAL)
-            return err_say(err, r, "sysctl %s: the kernel does not take the value %.100s", s->name,
+            return err_say(err, r, "sysctl %s: the kernel rejected the value %.100s", s->name,
                            s->value);
         if (r < 0) return err_set(err, r, "sysctl %s", s->name);
     }

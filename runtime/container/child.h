@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/child.h - inside a start: what the phases of the child share.
- *
- * Role     struct child is filled by container.c or exec.c in the keeper, is the child's own from
- *          the clone on, and is worked on by the phases in child.c's table, one function each, in
- *          rootfs.c, mounts.c, masks.c ...
- * Thread   [child]: no heap, no mapping, no static data written to, no libc function that
- *          looks at threads: it may run in the keeper's memory (launcher.h). Every descriptor is
- *          CLOEXEC; a failing phase ends the child.
- */
+/* State and setup phases of the child process that becomes a container. container.c or exec.c fills struct child;
+ * the child owns it after the clone and runs the table of phases in child.c.
+ * The child may share the keeper's memory (launcher.h), so it must not allocate, map memory, write static data or
+ * call thread-aware libc functions. All descriptors are CLOEXEC. The child exits if a phase fails. */
 #ifndef ORLOP_CONTAINER_CHILD_H
 #define ORLOP_CONTAINER_CHILD_H
 
@@ -23,13 +18,13 @@ enum {
     CHILD_SYS_PARTS = 7, /* of a tenant's /sys */
     /* proc, sys, pts, cgroups of each hierarchy */
     CHILD_KERNELS_MAX = 4 + CHILD_SYS_PARTS + CGROUP_JOIN_MAX,
-    CHILD_NAME_MAX = 160, /* longer than any cgroup's: one that is cut off is refused */
+    CHILD_NAME_MAX = 160, /* longer than any valid name, so truncation is detected */
 };
 
 struct child {
     struct process process;
     const struct child_phase *phases;
-    struct launcher *launcher; /* in whose memory all this is; NULL: the child is a copy of us */
+    struct launcher *launcher; /* owns this memory; NULL if the child was forked */
     int fds[LIMIT_PACKET_FDS]; /* of the request */
     size_t n_fds;
     char cgroup_parent[CHILD_NAME_MAX], cgroup[CHILD_NAME_MAX]; /* cgroup "" = none */
@@ -47,18 +42,18 @@ struct child {
     size_t last_word_len; /* 0: none */
     int oom_score_adj;
     struct container_joins join;
-    int network; /* a namespace that was made ahead; 0: none */
+    int network; /* pre-created network namespace; 0: none */
     int shm;     /* the joined sandbox's /dev/shm, a detached mount; else -1 */
     int devpts;  /* tty: the instance made by the keeper; else -1 */
     int root;    /* the container's root directory */
     int null;    /* its /dev/null, character device 1:3 */
-    uint64_t kernels[CHILD_KERNELS_MAX]; /* the mounts in which the kernel shows itself to it */
+    uint64_t kernels[CHILD_KERNELS_MAX]; /* mount IDs of its kernel file systems */
     size_t n_kernels;
 
     /* an exec */
     const struct container_exec *where;
     struct rlimit limits[RLIM_NLIMITS]; /* of the sandbox's pid 1 */
-    struct handover *handover;          /* how the workload's process comes to be (exec.c) */
+    struct handover *handover;          /* receives the workload's pid */
 };
 
 struct child_phase {  /* a table of them ends with an empty one */
@@ -69,7 +64,7 @@ struct child_phase {  /* a table of them ends with an empty one */
 uint64_t child__ignored_signals(void);                                         /* by this process */
 void child__set_cgroup(struct child *c, const char *parent, const char *name); /* may be NULL */
 
-/* A network namespace like those that a start makes, but without links. The caller stays in its own. */
+/* Creates a container network namespace without links, and without entering it. */
 must_use int child__make_network(struct err *err);
 
 /* Run the phases, report, wait for the go byte if there is one, exec. */
@@ -79,7 +74,7 @@ _Noreturn void child__run(struct child *c);
  * pipes of its siblings open. Reset signals. */
 int child__alone(struct child *c, struct err *err);
 int child__apparmor(struct child *c, struct err *err);
-/* The first half of it, but for ALSO. */
+/* Closes the descriptors that the child does not need, except ALSO. */
 int child__close_others(const struct child *c, const int *also, size_t n_also);
 int child__join_tasks(struct child *c, struct err *err);
 int child__make_namespaces(struct child *c, struct err *err);
@@ -88,7 +83,7 @@ int child__set_hostname(struct child *c, struct err *err);
 int child__set_oom_score(struct child *c, struct err *err);
 int child__look_up_user(struct child *c, struct err *err);
 int child__stdio(struct child *c, struct err *err);
-/* Keyring, working directory, identity: the last things before the program is looked for. */
+/* Sets the keyring, working directory and user, just before the program lookup. */
 int child__become(struct child *c, struct err *err);
 int child__find_program(struct child *c, struct err *err);
 
@@ -97,7 +92,7 @@ extern const struct child_phase child__start_phases[];
 /* resume.c */
 extern const struct child_phase resume__phases[];
 int resume__run(struct child *c, pid_t *ret, struct err *err);
-/* Until the keeper kills us. Returns when that is gone instead, and FIRST is killed. */
+/* Waits to be killed by the keeper. If the keeper dies instead, kills FIRST and returns. */
 void resume__hold(const struct child *c, pid_t first);
 
 /* rootfs.c */
@@ -108,14 +103,14 @@ int rootfs__sys(struct child *c, struct err *err);
 int rootfs__cgroup(struct child *c, struct err *err);
 int rootfs__dev(struct child *c, struct err *err);
 int rootfs__console(struct child *c, struct err *err);
-int rootfs__lock(struct child *c, struct err *err); /* read-only, if it is to be */
+int rootfs__lock(struct child *c, struct err *err); /* applies spec.read_only */
 int rootfs__pivot(struct child *c, struct err *err);
 
 /* mounts.c */
 int mounts__apply(struct child *c, struct err *err);
 int mounts__workdir(struct child *c, struct err *err);
 int mounts__shut_devices(const struct child *c, int mount, struct err *err); /* with guard_proc */
-/* May anything be mounted on TARGET, which the spec calls NAME? */
+/* Checks that TARGET (NAME in the spec) is an allowed mount point. */
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err);
 
 /* join.c */

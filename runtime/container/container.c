@@ -28,9 +28,9 @@ static int check_mounts(const Orlop__SandboxSpec *s, const int *fds, size_t n_fd
         const Orlop__SandboxMount *m = s->mounts[i];
         bool detached = m->kind == ORLOP__SANDBOX_MOUNT__KIND__DETACHED;
         if (!detached && m->kind != ORLOP__SANDBOX_MOUNT__KIND__TMPFS)
-            return err_say(err, -EINVAL, "mount %s is of no known kind", m->target);
+            return err_say(err, -EINVAL, "mount %s has an unknown type", m->target);
         if (detached && !is_fd(m->fd, n_fds, fds))
-            return err_say(err, -EINVAL, "mount %s names no descriptor", m->target);
+            return err_say(err, -EINVAL, "mount %s has no descriptor", m->target);
     }
     return 0;
 }
@@ -48,16 +48,15 @@ static int check_spec(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds,
                        "would have to be id-mapped");
     if (n_fds > LIMIT_PACKET_FDS)
         return err_say(err, -E2BIG, "more than %d descriptors", LIMIT_PACKET_FDS);
-    if (!is_fd(s->fd_root, n_fds, fds))
-        return err_say(err, -EINVAL, "the root names no descriptor");
+    if (!is_fd(s->fd_root, n_fds, fds)) return err_say(err, -EINVAL, "the root has no descriptor");
     if (s->fd_seccomp >= 0 && !is_fd(s->fd_seccomp, n_fds, fds))
-        return err_say(err, -EINVAL, "the seccomp program names no descriptor");
+        return err_say(err, -EINVAL, "the seccomp program has no descriptor");
     if (s->host_network && s->n_links)
-        return err_say(err, -EINVAL, "links and the host's network exclude each other");
+        return err_say(err, -EINVAL, "links cannot be combined with the host network");
     if (*s->join_network && (s->n_links || s->host_network))
-        return err_say(err, -EINVAL, "a shared network has its own links");
+        return err_say(err, -EINVAL, "links cannot be added to a shared network");
     if (s->memory && !is_fd(s->memory->fd_folder, n_fds, fds))
-        return err_say(err, -EINVAL, "the memory names no descriptor");
+        return err_say(err, -EINVAL, "the memory checkpoint has no descriptor");
     int r = check_hooks(s, err);
     return r < 0 ? r : check_mounts(s, fds, n_fds, err);
 }
@@ -221,7 +220,7 @@ int container_spawn(const Orlop__SandboxSpec *spec, const int *fds, size_t n_fds
     const struct request q = {spec, fds, n_fds, host, {stdout_path, stderr_path}};
     int r = check_spec(spec, fds, n_fds, err);
     if (r == 0 && host->last_word_len > CONTAINER_LAST_WORD_MAX)
-        r = err_say(err, -E2BIG, "the last word is longer than %d", CONTAINER_LAST_WORD_MAX);
+        r = err_say(err, -E2BIG, "the abort record exceeds %d bytes", CONTAINER_LAST_WORD_MAX);
     if (r < 0 || spawn_by_launcher(&q, ret, &r, err)) return r;
     struct child c;
     r = fill(&c, &q, NULL, err);

@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/container.h - clone a sandbox and exec into one: what the keeper links.
- *
- * Role     container_spawn() clones a child that builds its own namespaces, network, mounts and
- *          limits (child.c: the ordered phases as a table), reports over a pipe and waits for the
- *          go byte; container_exec() starts one more process inside. No policy, no names looked up
- *          but users in the container's own /etc/passwd and /etc/group.
- * Thread   [keeper]: one thread calls; the others of its process are launcher.h's. The child uses
- *          no heap. The caller has its own standard streams open: descriptors below 3 are never
- *          used for anything.
- * See      README.md; OCI runtime spec 1.0.2, config-linux.md
- */
+/* Starts containers and exec processes. container_spawn() clones a child that sets up its namespaces, network,
+ * mounts and limits (child.c), reports over a pipe, and waits for a "go" byte before it execs. There is no policy
+ * here; user names are resolved in the container's /etc/passwd and /etc/group.
+ * Call from one thread, with descriptors 0 to 2 open. See README.md and the OCI runtime spec 1.0.2. */
 #ifndef ORLOP_CONTAINER_H
 #define ORLOP_CONTAINER_H
 
@@ -56,38 +49,34 @@ enum { CONTAINER_LAST_WORD_MAX = 128 };
 struct container_host {
     const char *cgroup_parent; /* paths.cgroup */
     bool report_ready;         /* see container_report */
-    /* Written to last_word_fd by a child that ends before its exec when the keeper is dead: nobody
-     * else may be left who knows that nothing of the workload has run. */
+    /* A record that the child writes to last_word_fd if it exits before exec and the keeper is dead. It proves that
+     * the workload never ran. */
     int last_word_fd;
     const void *last_word;               /* NULL: none */
     size_t last_word_len;                /* up to CONTAINER_LAST_WORD_MAX */
     const struct container_joins *joins; /* NULL: none */
-    const char *stdin_path; /* spec.stdin_open without a terminal: a FIFO; NULL: nobody can write */
-    const int *stdio; /* three, in place of what it would open; -1: that one it does. NULL: all */
-    int within; /* pidfd: the sandbox ends with that process, the first of its namespace; 0: none */
-    int network; /* of container_make_ahead, for this one sandbox; 0: the child makes its own */
+    const char *stdin_path; /* FIFO for spec.stdin_open without a terminal; NULL: no writer */
+    const int *stdio;       /* three overrides for the streams; -1 or NULL: the default */
+    int within;             /* pidfd of an enclosing PID namespace's init; 0: none */
+    int network;            /* from container_make_ahead, single use; 0: create a new one */
 };
 
-/* What a start needs whatever is to run: the caller's thread for it (launcher.h), and *RET_NETWORK, a network namespace
- * with lo up. For who has time before the first start, not after it is asked for. */
+/* Speeds up the first start by pre-creating a launcher thread and *RET_NETWORK, a network namespace with lo up. */
 must_use int container_make_ahead(int *ret_network, struct err *err);
 
-/* A child that is a copy of the caller reads SPEC (an exec: EXEC, WHERE), the stack and static data;
- * the rest may be MADV_DONTFORK. One that runs in the caller's memory (launcher.h) has its own copy
- * of the request. Which signals the caller ignores is looked up at its first start.
- *
- * Clone SPEC. FDS are the descriptors that spec's fd_ fields index. STDOUT_PATH and STDERR_PATH are
- * the FIFOs (on their own tmpfs, already made); the child opens them O_RDWR and gives them to the
- * workload's uid. stdin is /dev/null. On success RET's descriptors are the caller's.
- * On failure nothing lives and RET is untouched. */
+/* Clones the container SPEC, whose fd_ fields index FDS. The child opens the existing FIFOs STDOUT_PATH and
+ * STDERR_PATH O_RDWR and chowns them to the workload; stdin is /dev/null. On success the caller owns RET's
+ * descriptors. On failure no process remains and RET is unchanged.
+ * A forked child reads only the request, the stack and static data, so other memory may be MADV_DONTFORK. A
+ * launcher's child gets a copy of the request. The caller's ignored signals are cached at the first start. */
 must_use int container_spawn(const Orlop__SandboxSpec *spec, const int *fds, size_t n_fds,
                              const struct container_host *host, const char *stdout_path,
                              const char *stderr_path, struct container_process *ret,
                              struct err *err);
 
-/* With spec.memory the child is not the sandbox's first process, but names it in a report, as PID, and waits. *RET gets pid, pidfd and
- * start_ticks of that one. Who has written them down kills the child; the sandbox is an orphan then. If status_fd is closed before
- * that, the child kills the sandbox. */
+/* With spec.memory, the child reports the PID of the restored init and waits. This fills pid, pidfd and start_ticks
+ * for that PID. The caller records them and then kills the child. If status_fd is closed first, the child kills the
+ * container. */
 must_use int container_resumed(pid_t pid, struct container_process *ret, struct err *err);
 
 struct container_exec {
@@ -98,26 +87,23 @@ struct container_exec {
     int stdio[3];       /* borrowed; ignored with tty */
     bool tty;
     int devpts_fd; /* tty: the container's devpts mount (container_open_devpts) */
-    bool hostile;  /* it may keep what is in its cgroup from running */
+    bool hostile;  /* untrusted: the container may stall processes in its cgroup */
 };
 
-/* Start EXEC inside. The same report pipe as container_spawn; no go byte (go_fd is -1). *RET is the
- * process that makes all ready: when it has ended and was reaped, container_exec_next() has what
- * it left in its place; until then status_fd tells only of failures.
- * With tty *ret_master is the pty's master, the caller's; else -1. Capabilities, seccomp,
- * no_new_privs, user, groups, rlimits as for the sandbox's pid 1. */
+/* Starts EXEC in a container, confined like its init. Reports as container_spawn does, without a go byte (go_fd is
+ * -1). *RET is an intermediate process: reap it, then call container_exec_next(). Until then status_fd reports only
+ * failures. The caller owns *ret_master (-1 without tty). */
 must_use int container_exec(const Orlop__KeeperExec *exec, const int *fds, size_t n_fds,
                             const struct container_exec *where, struct container_process *ret,
                             int *ret_master, struct err *err);
 /* Closes P's pidfd, and makes pid and pidfd those of the workload. False: there is none; status_fd
  * may say why. */
 must_use bool container_exec_next(struct container_process *p);
-/* Kill and reap what container_exec started, whatever it is now; close all. */
+/* Kills and reaps the exec at any stage, and closes its descriptors. */
 void container_exec_undo(struct container_process *p);
 
-/* The devpts instance inside the mount namespace of PIDFD's process, as an fd for openat("ptmx");
- * found without walking a path that the workload controls (checks the file system's magic). HOSTILE: and
- * without waiting for it; a security module that the kernel cannot ask so may make that fail. */
+/* Opens the devpts of PIDFD's container without following paths that the workload controls. With HOSTILE the lookup
+ * never blocks, which can fail under some security modules. */
 must_use int container_open_devpts(int pidfd, bool hostile, struct err *err);
 
 #endif

@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/criu.h - how `orlop-criu` (runtime/criu) is called.
- *
- *   orlop-criu save CRIU PID PARENT CGROUP STREAMS PROBES
- *          by the agent, while PARENT/CGROUP is frozen. STREAMS: the path of the container's FIFOs without their endings.
- *          PROBES: 1 if a health check is under way, else 0.
- *   orlop-criu resume CRIU
- *          by a sandbox that is made (resume.c), with the container's streams.
- *
- * Role     CRIU is the path of that program. Either writes one criu_answer, and ends. Who saves goes to the background at once,
- *          and is never killed: the container might not survive it. It is called off by closing the answer's pipe, and thaws
- *          the cgroup at its end then.
- */
+/* Calling convention of orlop-criu, the checkpoint and restore helper. CRIU is the path of criu.
+ * `save CRIU PID PARENT CGROUP STREAMS PROBES` is run by the agent while the cgroup is frozen. STREAMS is the FIFOs'
+ * path without the suffix; PROBES is 1 if a health check is running, else 0.
+ * `resume CRIU` is run by a prepared container (resume.c), with its streams.
+ * Both write one criu_answer and exit. A save runs in the background and must not be killed, which could kill the
+ * container. Close the response pipe to cancel it; it then thaws the cgroup before it exits. */
 #ifndef ORLOP_CONTAINER_CRIU_H
 #define ORLOP_CONTAINER_CRIU_H
 
@@ -18,14 +12,14 @@
 
 #include "runtime/base/err.h"
 
-#define CRIU_PHASE "memory" /* of a start that fails for it */
+#define CRIU_PHASE "memory" /* the phase reported for a failed restore */
 
 enum {
     CRIU_ANSWER = 3, /* a pipe */
-    CRIU_FOLDER,     /* with the memory */
+    CRIU_FOLDER,     /* the checkpoint directory */
     CRIU_SUBJECT, /* save: /proc/PID; resume: the sandbox's root, with all that is mounted on it */
     CRIU_FREEZER, /* save: the cgroup's directory */
-    CRIU_LOCK,    /* save: a file whose F_OFD_SETLK says that the save is not over */
+    CRIU_LOCK,    /* save: a file locked (F_OFD_SETLK) until the save ends */
     CRIU_FDS_END,
 };
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Devices of the node in the container: nodes of its own, so that a chmod inside stays inside. Each
- * is made in the container's /dev, cloned as a mount, and the clone laid over its target: nothing
- * of it comes to the layers on disk. What may be opened, and how, is the cgroup's business. */
+/* Exposes host devices as new device nodes, so that chmod in the container does not affect the host. Each is created
+ * in /dev and bind-mounted on its target, never on the layers. The cgroup controls access. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -39,7 +38,7 @@ static int put_device(struct child *c, int dev, const Orlop__SandboxDevice *d, s
     r = mounts__move(node, target, err);
     if (r < 0) return err_wrap(err, r, "device %s", d->target);
     /* Only now: what has no name cannot be moved to its place. */
-    return unlinkat(dev, node_name, 0) < 0 ? err_set(err, -errno, "name of a device") : 0;
+    return unlinkat(dev, node_name, 0) < 0 ? err_set(err, -errno, "unlink a device node") : 0;
 }
 
 /* --- privileged: all that the host has --- */

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One more process inside a sandbox. A child of the keeper enters all namespaces and gives up its
- * rights by the functions of a start, so that an exec is confined as pid 1 is. Entering a pid
- * namespace moves only children, so the last step is one more process, which takes its place
- * (handover.h): who may trace all processes of the sandbox (CAP_SYS_PTRACE) meets none that has
- * more than itself.
- * For that moment it takes one more of `pids` and `ulimits.nproc`. */
+/* Exec into a container. A child enters the namespaces and drops privileges with the same code as a start. Only then
+ * does it fork into the PID namespace (handover.h), so a container with CAP_SYS_PTRACE never sees a more privileged
+ * process. This briefly uses one extra slot of `pids` and `ulimits.nproc`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -35,7 +32,7 @@
  * can be given to another only once it is gone. */
 static int check_alive(int pidfd, struct err *err) {
     int r = sys_pidfd_send_signal(pidfd, 0);
-    return r < 0 ? err_say(err, -ESRCH, "the container has ended") : 0;
+    return r < 0 ? err_say(err, -ESRCH, "the container has exited") : 0;
 }
 
 static int open_root(int pidfd, pid_t pid, struct err *err) {
@@ -45,7 +42,7 @@ static int open_root(int pidfd, pid_t pid, struct err *err) {
     int r = fd < 0 ? -errno : 0;
     int alive = check_alive(pidfd, err);
     if (alive < 0) return alive;
-    if (r == -ENOENT) return err_say(err, -ESRCH, "the container has ended"); /* not reaped yet */
+    if (r == -ENOENT) return err_say(err, -ESRCH, "the container has exited"); /* not reaped yet */
     return r < 0 ? err_set(err, r, "the container's root") : steal_fd(&fd);
 }
 
@@ -56,9 +53,9 @@ static int open_namespace_root(int pidfd, struct err *err) {
     auto_fd int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     auto_fd int cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (own < 0 || root < 0 || cwd < 0 || unshare(CLONE_FS) < 0) /* from the other threads */
-        return err_set(err, -errno, "our mount namespace");
+        return err_set(err, -errno, "open the current mount namespace");
     if (setns(pidfd, CLONE_NEWNS) < 0)
-        return errno == ESRCH ? err_say(err, -ESRCH, "the container has ended")
+        return errno == ESRCH ? err_say(err, -ESRCH, "the container has exited")
                               : err_set(err, -errno, "the container's root");
     int fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) fd = err_set(err, -errno, "the container's root");
@@ -90,7 +87,7 @@ int container_open_devpts(int pidfd, bool hostile, struct err *err) {
         return err_set(err, -errno, "the container's /dev/pts");
     bool host = stat("/dev/pts", &ours) == 0 && ours.st_dev == theirs.st_dev;
     if ((unsigned long) fs.f_type != DEVPTS_SUPER_MAGIC || host)
-        return err_say(err, -ENOTTY, "the container's /dev/pts is no devpts of its own");
+        return err_say(err, -ENOTTY, "the container's /dev/pts is not a private devpts");
     return steal_fd(&fd);
 }
 
@@ -109,7 +106,7 @@ static int enter(struct child *c, struct err *err) {
         return err_set(err, -errno, "the container's root");
     /* The mount namespace's root and what pid 1 calls its root must be one. */
     if (here.st_dev != there.st_dev || here.st_ino != there.st_ino)
-        return err_say(err, -EPERM, "pid 1 of the container has another root");
+        return err_say(err, -EPERM, "pid 1 of the container has changed its root");
     c->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     return c->root < 0 ? err_set(err, -errno, "the container's root") : 0;
 }
@@ -167,7 +164,7 @@ static int enter_pids(struct child *c, struct err *err) {
     if ((r = child__close_others(c, NULL, 0)) < 0) return err_set(err, r, "close descriptors");
     r = handover_leave(c->handover);
     if (r == -ENOMEM)
-        return err_say(err, -ESRCH, "the container has ended"); /* its namespace has */
+        return err_say(err, -ESRCH, "the container has exited"); /* its namespace has */
     if (r < 0) return err_set(err, r, "fork into the container");
     return stdio__lead_session(&c->process, err);
 }
@@ -266,14 +263,14 @@ static int fill(struct child *c, const Orlop__KeeperExec *e, struct err *err) {
 static int check(const Orlop__KeeperExec *e, const int *fds, size_t n_fds,
                  const struct container_exec *w, struct err *err) {
     if (e->fd_seccomp >= 0 && ((size_t) e->fd_seccomp >= n_fds || fds[e->fd_seccomp] < 0))
-        return err_say(err, -EINVAL, "the seccomp program names no descriptor");
+        return err_say(err, -EINVAL, "the seccomp program has no descriptor");
     if (n_fds > LIMIT_PACKET_FDS)
         return err_say(err, -E2BIG, "more than %d descriptors", LIMIT_PACKET_FDS);
     if (e->n_extra_groups + e->n_extra_group_names > USER_GROUPS_MAX)
         return err_say(err, -E2BIG, "more than %d groups", USER_GROUPS_MAX);
     for (int i = 0; i < 3; i++)
         if (!w->tty && w->stdio[i] < 0)
-            return err_say(err, -EINVAL, "standard stream %d names no descriptor", i);
+            return err_say(err, -EINVAL, "standard stream %d has no descriptor", i);
     return 0;
 }
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/filter.h - what a seccomp program answers, without loading it.
- *
- * Role     for those who must know before they load it (handover.h), and for tests.
- * Thread   [any], [child].
- * See      seccomp(2); of classic BPF the instructions that libseccomp writes
- */
+/* Evaluates a seccomp filter in user space. Supports the classic BPF instructions that libseccomp emits. Safe on any
+ * thread and in the container's child. */
 #ifndef ORLOP_CONTAINER_FILTER_H
 #define ORLOP_CONTAINER_FILTER_H
 
@@ -14,7 +10,7 @@
 struct sock_filter;
 struct seccomp_data;
 
-/* SECCOMP_RET_KILL_PROCESS also when the program has no end or an instruction that is not known. */
+/* Returns the action; SECCOMP_RET_KILL_PROCESS also for an unknown instruction or a missing return. */
 uint32_t filter_answer(const struct sock_filter *program, size_t n, const struct seccomp_data *d);
 
 #endif

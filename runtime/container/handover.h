@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/handover.h - how a process leaves another one in its place.
- *
- * Role     An exec is made ready outside the sandbox's pid namespace, where nobody inside can see
- *          or trace it. Its last step is a child in that namespace, which is a child of ours too,
- *          and is as confined as the program that it becomes. The pid comes back in a page that the
- *          new process does not have: whoever traces it cannot name us another one.
- * Thread   [keeper] opens, [child] leaves.
- * See      clone(2), CLONE_PARENT
- */
+/* The last step of an exec: forking into the container's PID namespace with CLONE_PARENT.
+ * Setup runs outside that namespace, where the container cannot trace it. The new pid is returned through a shared
+ * page that the new process does not inherit, so a tracer cannot forge it. */
 #ifndef ORLOP_CONTAINER_HANDOVER_H
 #define ORLOP_CONTAINER_HANDOVER_H
 
@@ -19,12 +13,12 @@ struct handover { /* the shared page; container_exec_next() reads and frees it *
     pid_t pid;
 };
 
-/* NULL: no memory. */
+/* Returns NULL if out of memory. */
 struct handover *handover_open(void);
-/* After the clone of the process that will leave another: no later child of ours gets the page. */
+/* The keeper calls this after the clone, so that later children do not inherit the page. */
 must_use int handover_keep(struct handover *h);
 
-/* The caller ends with code 0, and this returns 0 in the new process; or it returns an error. */
+/* Forks: returns 0 in the new process while the caller exits with 0, or returns an error. */
 must_use int handover_leave(struct handover *h);
 
 #endif

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Hooks of devices: programs of the host that finish the container's file system, as with links to
- * a driver's libraries (OCI runtime-spec, config.md: createContainer). They run in the container's
- * namespaces and cgroup, with the host's tree as their root, and find the container's at
- * BUNDLE/rootfs: nothing of the image is executed, unless they do it. No process of the workload
- * exists yet. */
+/* OCI createContainer hooks for devices, which for example link driver libraries. They are host programs that run
+ * before the workload, in its namespaces and cgroup but with the host's root. The container's root is BUNDLE/rootfs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -95,7 +92,7 @@ static int outcome(struct hook *h, struct err *err) {
     }
     while (waitpid(-1, NULL, WNOHANG) > 0) { /* in a pid namespace of its own, orphans are ours */
     }
-    if (r == -ETIMEDOUT) return err_say(err, r, "not done after %u ms", h->what->timeout_ms);
+    if (r == -ETIMEDOUT) return err_say(err, r, "timed out after %u ms", h->what->timeout_ms);
     if (r < 0) return err_set(err, r, "wait for it");
     if (WIFSIGNALED(status))
         return err_say(err, -ECHILD, "killed by signal %d: %s", WTERMSIG(status), h->text);
@@ -111,9 +108,10 @@ static int tell_state(const struct child *c, const struct hook *h, struct err *e
                      "{\"ociVersion\":\"1.0.2\",\"id\":\"%s\",\"status\":\"creating\",\"pid\":%d,"
                      "\"bundle\":\"%s\"}",
                      c->spec->cgroup, getpid(), c->spec->bundle);
-    if (n < 0 || (size_t) n >= sizeof text) return err_set(err, -ENAMETOOLONG, "its state");
+    if (n < 0 || (size_t) n >= sizeof text)
+        return err_set(err, -ENAMETOOLONG, "send the OCI state");
     int r = fd_write_all(h->state[1], text, (size_t) n); /* less than a pipe takes */
-    return r < 0 ? err_set(err, r, "its state") : 0;
+    return r < 0 ? err_set(err, r, "send the OCI state") : 0;
 }
 
 static int start(const struct child *c, struct hook *h, struct err *err) {

@@ -52,8 +52,7 @@ static int set_capabilities(uint64_t caps, uint32_t spare, struct err *err) {
         {.effective = (uint32_t) (caps >> 32), .permitted = (uint32_t) (caps >> 32)},
     };
     if (syscall(SYS_capset, &head, data) < 0)
-        return err_set(err, -errno,
-                       "set the capabilities %#llx (does this machine give them to us?)",
+        return err_set(err, -errno, "set the capabilities %#llx (does Orlop itself have them?)",
                        (unsigned long long) caps);
     return 0;
 }
@@ -75,8 +74,8 @@ int identity__filter(struct process *p, struct err *err) {
 
 int identity__switch(struct process *p, struct err *err) {
     if (!confine__lets_user(p, p->who.uid))
-        return err_say(err, -EINVAL, "user %u: those from %d to %d are kept for micro-VMs",
-                       p->who.uid, USER_JAILS_FIRST, USER_JAILS_FIRST + USER_JAILS - 1);
+        return err_say(err, -EINVAL, "user %u: IDs %d to %d are reserved for micro-VMs", p->who.uid,
+                       USER_JAILS_FIRST, USER_JAILS_FIRST + USER_JAILS - 1);
     int r = drop_bounding(p->capabilities, err);
     if (r < 0) return r;
     /* Not by libc, which would change the ids of all threads that it knows: the keeper's. */

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Pid 1 of a sandbox with `init: true`, inside the child itself: the image needs no program for it
- * and no file of ours is bound into the image. It owns one child, forwards signals to it, reaps
- * what is orphaned, and ends as the child ends; the kernel then ends the rest of the namespace. It
- * stays undumpable, so /proc/1/exe leads nowhere for the workload. */
+/* The built-in init for `init: true`; it needs no file in the image. It forwards signals, reaps orphans and exits
+ * with the workload's status. It is not dumpable, so the workload cannot open /proc/1/exe. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>

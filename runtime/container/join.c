@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Namespaces of another sandbox, by the pidfd of its pid 1: no path is asked, so that none can lead
- * elsewhere. Its pid namespace is entered at the clone (spawn__clone_into). */
+/* Joins another container's namespaces by pidfd, never by path. spawn__clone_into joins its PID namespace. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -15,7 +14,7 @@
 
 static int enter(int pidfd, int what, struct err *err) {
     if (setns(pidfd, what) == 0) return 0;
-    if (errno == ESRCH) return err_say(err, -ESRCH, "the container that it shares with has ended");
+    if (errno == ESRCH) return err_say(err, -ESRCH, "the namespace's container has exited");
     return err_set(err, -errno, "enter another container's namespace");
 }
 
@@ -31,7 +30,7 @@ static int take_shm(struct err *err) {
     if (dir < 0) return err_set(err, dir, "the other container's /dev/shm");
     if (fstatfs(dir, &fs) < 0) return err_set(err, -errno, "the other container's /dev/shm");
     if (fs.f_type != TMPFS_MAGIC)
-        return err_say(err, -EPERM, "the other container's /dev/shm is no tmpfs");
+        return err_say(err, -EPERM, "the other container's /dev/shm is not a tmpfs");
     int fd = sys_open_tree(dir, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
     return fd < 0 ? err_set(err, fd, "the other container's /dev/shm") : fd;
 }
@@ -43,7 +42,7 @@ int join__ipc(struct child *c, struct err *err) {
     if (r < 0) return r;
     auto_fd int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
     auto_fd int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (own < 0 || root < 0) return err_set(err, -errno, "our mount namespace");
+    if (own < 0 || root < 0) return err_set(err, -errno, "open the current mount namespace");
     if ((r = enter(c->join.ipc, CLONE_NEWNS, err)) < 0) return r;
     c->shm = take_shm(err);
     if (setns(own, CLONE_NEWNS) < 0 || fchdir(root) < 0 || chroot(".") < 0)

@@ -1,17 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/launcher.h - clone a child that runs in our own memory until its exec.
- *
- * Role     copying our page tables, and then page after page, costs a start more than all its
- *          namespaces (tests/bench/README.md). As with vfork(2) the caller of such a clone stands
- *          still until the child has left, so threads do it that do nothing else.
- * Rules    the child touches what lies in its launcher's memory, constants, and its own stack, all
- *          of which is there before. It never forks and maps nothing: that would stay with us.
- *          The kernel does not choose a child of vfork when memory is short (mm/oom_kill.c), else a
- *          sandbox's limit would take with it all who share its memory: us. The child makes that
- *          memory undumpable, which we stay.
- * Thread   [keeper]; the threads are in here.
- * See      vfork(2), clone(2), futex(2)
- */
+/* Threads that clone a child with vfork semantics, because copying page tables costs more than creating all the
+ * namespaces. Each thread blocks until its child execs or exits. Call from the keeper's thread.
+ * The child may use only its launcher's memory, constants and its stack, and must not fork or map memory. The OOM
+ * killer skips vfork children (mm/oom_kill.c), so a container's limit cannot kill the keeper. The child leaves the
+ * keeper undumpable. */
 #ifndef ORLOP_CONTAINER_LAUNCHER_H
 #define ORLOP_CONTAINER_LAUNCHER_H
 
@@ -22,11 +14,10 @@
 struct launcher;
 struct clone_args;
 
-/* One that is idle; it stays so until it clones. NULL: all are busy, there is no memory, or nobody
- * has written it for this architecture: clone a copy of us instead. */
+/* Returns an idle launcher. NULL if all are busy, out of memory or on an unsupported architecture: fork instead. */
 struct launcher *launcher_take(void);
 
-/* For what the child reads and writes. Wiped when it has left, or when L is taken again. */
+/* Memory for the child's data. Cleared after its exec or exit, or when L is taken again. */
 struct budget *launcher_memory(struct launcher *l);
 
 /* The child runs RUN(ARG), which never returns. The pid, or a negative errno. */

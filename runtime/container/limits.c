@@ -54,5 +54,5 @@ int limits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS], struct err *e
     if (r == -ENOENT) r = -ESRCH; /* it has ended */
     if (r < 0) return err_set(err, r, "read the limits of the container");
     r = limits_parse(text, ret);
-    return r < 0 ? err_say(err, r, "%s is not what it should be", path) : 0;
+    return r < 0 ? err_say(err, r, "cannot parse %s", path) : 0;
 }

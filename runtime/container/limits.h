@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/limits.h - the resource limits of another process, from /proc/PID/limits:
+/* The resource limits of another process, from /proc/PID/limits:
  * prlimit(2) of another user's process needs CAP_SYS_RESOURCE, which root does not have everywhere.
  *
- * Thread   [any]; parsing is pure.
- * See      man 5 proc: lines in the order of RLIMIT_*, columns "%-25s %-20s %-20s %-10s"
+ * Thread: [any]; parsing is pure.
+ * See man 5 proc: lines in the order of RLIMIT_*, columns "%-25s %-20s %-20s %-10s"
  */
 #ifndef ORLOP_CONTAINER_LIMITS_H
 #define ORLOP_CONTAINER_LIMITS_H

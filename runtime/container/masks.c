@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What of /proc and /sys the workload must not see or write. Both were mounted a moment ago by this
- * process and nobody else has been there: no symlink is followed on the way, and files are covered
- * by the null device that rootfs.c proved to be one. */
+/* Masks sensitive paths in the freshly mounted /proc and /sys, or makes them read-only. Follows no symlinks, and
+ * covers files with the null device that rootfs.c has verified. */
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -44,7 +43,7 @@ static int cover_folder(int *empty, int target, struct err *err) {
         return *empty < 0 ? *empty : mounts__move(*empty, target, err);
     }
     auto_fd int m = sys_open_tree(*empty, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    return m < 0 ? err_set(err, m, "clone the empty folder") : mounts__move(m, target, err);
+    return m < 0 ? err_set(err, m, "clone the empty directory") : mounts__move(m, target, err);
 }
 
 static int cover(const struct child *c, int *empty, int target, struct err *err) {

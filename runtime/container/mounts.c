@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Mounts of the spec, and the walk to their targets. All by descriptors inside the container's
- * root: a volume that another container writes to at this moment may change under the walk, and
- * every step still ends inside the root. */
+/* Applies the spec's mounts. Targets are resolved by descriptor inside the container's root, so concurrent changes
+ * to a shared volume cannot cause an escape. */
 #include "mounts.h"
 
 #include <errno.h>
@@ -160,12 +159,12 @@ int mounts__new_fs(const char *fs, const struct mount_option *options, unsigned 
 int mounts__move(int mount, int target, struct err *err) {
     int r =
         sys_move_mount(mount, "", target, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "move a mount to its place") : 0;
+    return r < 0 ? err_set(err, r, "attach a mount") : 0;
 }
 
 int mounts__put_new(int top, const char *folder, const char *fs, const struct mount_option *options,
                     unsigned attributes, struct err *err) {
-    if (mkdirat(top, folder, 0755) < 0) return err_set(err, -errno, "make the folder %s", folder);
+    if (mkdirat(top, folder, 0755) < 0) return err_set(err, -errno, "create directory %s", folder);
     auto_fd int m = mounts__new_fs(fs, options, attributes, err);
     if (m < 0) return m;
     int r = sys_move_mount(m, "", top, folder, MOVE_MOUNT_F_EMPTY_PATH);
@@ -203,13 +202,13 @@ int mounts__shut_devices(const struct child *c, int mount, struct err *err) {
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err) {
     struct stat here, root;
     if (fstat(target, &here) < 0 || fstat(c->root, &root) < 0)
-        return err_set(err, -errno, "look at %s", name);
+        return err_set(err, -errno, "stat %s", name);
     uint64_t id = mounts__id(target);
     for (size_t i = 0; i < c->n_kernels; i++)
         if (c->kernels[i] == id)
-            return err_say(err, -EPERM, "nothing may be mounted on %s: it is the kernel's", name);
+            return err_say(err, -EPERM, "cannot mount on %s: it is a kernel file system", name);
     if (here.st_dev == root.st_dev && here.st_ino == root.st_ino)
-        return err_say(err, -EPERM, "nothing may be mounted on the container's root");
+        return err_say(err, -EPERM, "cannot mount on the container's root");
     return 0;
 }
 
@@ -230,11 +229,11 @@ static int make_tmpfs(const Orlop__SandboxMount *m, struct err *err) {
 static int check_kind(const Orlop__SandboxMount *m, int source, int target, struct err *err) {
     struct stat from, to;
     if (fstat(source, &from) < 0 || fstat(target, &to) < 0)
-        return err_set(err, -errno, "look at %s", m->target);
+        return err_set(err, -errno, "stat %s", m->target);
     if (S_ISDIR(from.st_mode) == S_ISDIR(to.st_mode)) return 0;
-    return err_say(err, -ENOTDIR, "%s is %s in the container, and what comes there is %s",
-                   m->target, S_ISDIR(to.st_mode) ? "a directory" : "no directory",
-                   S_ISDIR(from.st_mode) ? "one" : "none");
+    return err_say(err, -ENOTDIR, "%s is %s in the container, but the mount source is %s",
+                   m->target, S_ISDIR(to.st_mode) ? "a directory" : "a file",
+                   S_ISDIR(from.st_mode) ? "a directory" : "a file");
 }
 
 static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *err) {

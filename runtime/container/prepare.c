@@ -71,8 +71,7 @@ static int overlay_options(const struct overlay *o, struct buf *b, struct err *e
  * gets one for good, which nobody else notices. */
 static int own_cwd(struct err *err) {
     static _Thread_local bool own;
-    if (!own && unshare(CLONE_FS) < 0)
-        return err_set(err, -errno, "a working directory of our own");
+    if (!own && unshare(CLONE_FS) < 0) return err_set(err, -errno, "unshare the working directory");
     own = true;
     return 0;
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/prepare.h - what the agent makes before a start: overlay root, bind sources,
- * seccomp program, capability sets. Links libseccomp; not part of the keeper.
- *
- * Thread   [pool] for mounts (they wait for RCU), [any] for the rest.
- */
+/* Resources that the agent prepares for a container: the overlay root, bind mounts, seccomp filter and capabilities.
+ * Mount functions wait for RCU, so run them on the thread pool. Not linked into the keeper. */
 #ifndef ORLOP_CONTAINER_PREPARE_H
 #define ORLOP_CONTAINER_PREPARE_H
 
@@ -20,8 +17,8 @@
 must_use int prepare_overlay(const char *const *layers, size_t n_layers, const char *upper,
                              const char *work, const char *scratch, struct err *err);
 
-/* The same of an image that is read only, or of what lies at SUBPATH of it ("" or NULL: all),
- * by no way that leaves it. *ret_file: it is no directory. */
+/* Returns a read-only mount of an image, or of the optional SUBPATH, which cannot escape it. *ret_file is set unless
+ * it is a directory. */
 must_use int prepare_image(const char *const *layers, size_t n_layers, const char *scratch,
                            const char *subpath, bool *ret_file, struct err *err);
 
@@ -29,11 +26,11 @@ must_use int prepare_image(const char *const *layers, size_t n_layers, const cha
  * mount. *ret_file: it is no directory. */
 struct prepare_bind {
     const char *source;
-    const char *subpath; /* NULL, or relative: what lies there, by no way that leaves SOURCE */
-    bool recursive;      /* with the mounts below */
-    bool read_only;      /* all of it ... */
-    bool writable_below; /* ... but the mounts below */
-    unsigned attributes; /* more of them: MOUNT_ATTR_NOEXEC ... */
+    const char *subpath;       /* optional; resolved beneath SOURCE */
+    bool recursive;            /* with the mounts below */
+    bool read_only;            /* recursively */
+    bool writable_below;       /* exempts submounts from read_only */
+    unsigned attributes;       /* more of them: MOUNT_ATTR_NOEXEC ... */
     unsigned long propagation; /* 0 = MS_PRIVATE; MS_SLAVE, MS_SHARED: as SOURCE's own allows */
 };
 must_use int prepare_bind_as(const struct prepare_bind *how, bool *ret_file, struct err *err);
@@ -53,22 +50,21 @@ must_use int prepare_caps(char *const *add, size_t n_add, char *const *drop, siz
 /* The default seccomp profile for a capability set, compiled (libseccomp) into a memfd of struct
  * sock_filter[]; compiled once per set and kept, the fd is a duplicate for the caller. */
 must_use int prepare_seccomp(uint64_t capabilities, struct err *err);
-/* The same of a profile of the service's own, compiled each time. What it says of other machines
- * and of system calls that this one does not know is left out; another architecture's calls are
- * killed whatever it says. */
+/* Compiles a custom profile, uncached. Rules for other architectures and unknown system calls are skipped. A call of
+ * another architecture always kills the process. */
 struct Orlop__SeccompProfile;
 must_use int prepare_seccomp_profile(const struct Orlop__SeccompProfile *p, uint64_t capabilities,
                                      struct err *err);
-/* Begins a program: what is newer than NEWEST answers ENOSYS, as an older kernel would, so that a
- * libc falls back to the older call. libseccomp has no rule for "all above N". */
+/* Writes a prefix that returns ENOSYS for calls above NEWEST, so that libc falls back to older ones. libseccomp
+ * cannot express this. */
 must_use int prepare__seccomp_newer(int fd, int newest);
-/* FILTER, one of these two, without the ways to take files out of a quota's project: they answer as
- * a file system that has no projects. */
+/* Extends FILTER to stop files from leaving their quota project. Such calls fail as on a file system without
+ * projects. */
 must_use int prepare_seccomp_in_project(int filter, struct err *err);
-/* FILTER without the ways to keep a pipe's lock or pages for ever: splice, tee, and sendfile without an offset, answer EINVAL.
- * Nor can a socket linger, or anybody write the audit log. Sockets are unix, IP or netlink. There are no reserved huge pages, and no AIO.
- * No tracer can hold a process at its exit, no file has a lease, no pipe grows, and no further filter is loaded, nor one of a socket.
- * Nobody becomes the user of a micro-VM's jail. */
+/* Extends FILTER for tenants. splice, tee and sendfile without an offset return EINVAL, because they can hold a
+ * pipe's lock or pages indefinitely. Also blocks SO_LINGER, the audit log, sockets other than Unix, IP and netlink,
+ * reserved huge pages, AIO, ptrace exit stops, file leases, growing pipes, further seccomp or socket filters, and
+ * the user IDs of micro-VMs. */
 must_use int prepare_seccomp_of_tenant(int filter, struct err *err);
 
 #endif

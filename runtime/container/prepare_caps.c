@@ -36,7 +36,7 @@ int prepare_caps(char *const *add, size_t n_add, char *const *drop, size_t n_dro
     const uint64_t all = ~UINT64_C(0);
     for (unsigned i = 0; plus != all && i <= CAP_LAST_CAP; i++)
         if ((plus & ~have) >> i & 1)
-            return err_say(err, -EINVAL, "this machine cannot give the capability %s",
+            return err_say(err, -EINVAL, "capability %s is not available on this node",
                            words_of_capability(i));
     if (minus == all)
         *ret = plus & have;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A service's own seccomp profile, compiled. It comes over the wire: every word is looked up, what
- * has no meaning here is an error. */
+/* Validates and compiles a service's custom seccomp profile, which is untrusted input. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
@@ -145,7 +144,7 @@ static int compare(const Orlop__SeccompRule *u, struct scmp_arg_cmp cmp[static A
         enum scmp_compare op = _SCMP_CMP_MIN;
         int r = operator_of(a->op, &op, err);
         if (r < 0) return r;
-        if (a->index >= ARGS) return err_say(err, -EINVAL, "a seccomp argument has no such number");
+        if (a->index >= ARGS) return err_say(err, -EINVAL, "invalid seccomp argument index");
         cmp[i] = (struct scmp_arg_cmp){a->index, op, a->value, a->value_two};
     }
     return 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A few instructions that go before a program, for those who are trusted less than others. */
+/* BPF prefixes that restrict a seccomp filter for tenants and project quotas. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>

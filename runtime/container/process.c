@@ -13,7 +13,7 @@ enum { ENV_SPARE = 3 }; /* HOME, PATH, TERM */
 int process__init(struct process *p, char **argv, size_t n_argv, char **env, size_t n_env,
                   struct err *err) {
     *p = (struct process){.stdio = {-1, -1, -1}, .status_fd = -1, .go_fd = -1};
-    if (n_argv == 0 || str_empty(argv[0])) return err_say(err, -EINVAL, "there is no command");
+    if (n_argv == 0 || str_empty(argv[0])) return err_say(err, -EINVAL, "no command specified");
     if (n_argv > PROCESS_STRINGS_MAX || n_env > PROCESS_STRINGS_MAX)
         return err_say(err, -E2BIG, "more than %d arguments or variables", PROCESS_STRINGS_MAX);
     p->argv = argv;
@@ -29,7 +29,7 @@ int process__keep(struct process *p, const int32_t *keep, size_t n_keep, const i
         return err_say(err, -E2BIG, "more than %d descriptors to keep", LIMIT_KEEP_FDS);
     for (size_t i = 0; i < n_keep; i++) {
         if (keep[i] < 0 || (size_t) keep[i] >= n_fds || fds[keep[i]] < 0)
-            return err_say(err, -EINVAL, "one to keep names no descriptor");
+            return err_say(err, -EINVAL, "invalid descriptor to keep");
         p->keep[i] = fds[keep[i]];
     }
     p->n_keep = n_keep;

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/process.h - the workload's first process, however it is started: what a start
- * and an exec have in common (arguments, user, confinement, stdio, the pipes to the keeper).
- *
- * Role     process__init() checks in the keeper; everything else runs in the child, which may have
- *          no heap at all.
- * Thread   [keeper], [child].
- */
+/* Process setup shared by start and exec: arguments, user, confinement, streams and pipes. process__init() validates
+ * in the keeper; the rest runs in the child, which must not allocate. */
 #ifndef ORLOP_CONTAINER_PROCESS_H
 #define ORLOP_CONTAINER_PROCESS_H
 
@@ -20,7 +15,7 @@
 
 enum {
     PROCESS_STRINGS_MAX = 65536, /* argv and env each: the kernel's own limit is on bytes */
-    PROCESS_STRINGS_FEW = 64,    /* of both together: room in the struct */
+    PROCESS_STRINGS_FEW = 64,    /* argv and env entries stored inline */
     PROCESS_FILTER_MAX = 4096,   /* BPF_MAXINSNS */
     PROCESS_APPARMOR_MAX = 256,
 };
@@ -44,7 +39,7 @@ struct process {
     struct sock_filter *filter; /* seccomp; n_filter 0: none, or loaded */
     size_t n_filter;
     int stdio[3];             /* -1 = not yet known */
-    int keep[LIMIT_KEEP_FDS]; /* the program's from 3 on; stdio__install_kept() */
+    int keep[LIMIT_KEEP_FDS]; /* inherited as descriptors 3 and up */
     size_t n_keep;
     int status_fd, go_fd;
 
@@ -60,12 +55,12 @@ struct process {
 must_use int process__init(struct process *p, char **argv, size_t n_argv, char **env, size_t n_env,
                            struct err *err);
 
-/* Those of FDS that KEEP indexes. */
+/* Selects the descriptors of FDS that the program inherits. */
 must_use int process__keep(struct process *p, const int32_t *keep, size_t n_keep, const int *fds,
                            size_t n_fds, struct err *err);
 
 size_t process__strings_room(size_t n_argv, size_t n_env); /* bytes */
-/* The seccomp program in FD, from its start; it lies in static data until the next is read. */
+/* Reads a seccomp filter from FD into a static buffer, valid until the next call. */
 must_use int confine__read_filter(struct process *p, int fd, struct err *err);
 
 /* --- child only, from here on --- */
@@ -86,18 +81,17 @@ must_use int identity__switch(struct process *p, struct err *err);
 must_use int identity__filter(struct process *p, struct err *err);
 
 must_use int confine__keyring(struct err *err);
-/* The program will run under the profile, and so will what a fork of us execs. Needs the host's
- * /proc. */
+/* Sets the profile for the next exec, also in forks. Needs the host's /proc. */
 must_use int confine__apparmor(const struct process *p, struct err *err);
 must_use int confine__filter(struct process *p, struct err *err); /* for identity__filter() */
 bool confine__lets(const struct process *p, int call);
-/* False: UID is of a jail, and the filter is a tenant's. */
+/* Returns false if a tenant's filter forbids UID because it is reserved for micro-VMs. */
 bool confine__lets_user(const struct process *p, uid_t uid);
 /* Would the filter let this process fork, and its child begin a session? */
 bool confine__lets_fork(const struct process *p);
 
 must_use int stdio__install(struct process *p, struct err *err);
-/* What the program keeps beside its streams goes to its place, and LAST_WORD_FD out of the way. */
+/* Moves the inherited descriptors to 3 and up, relocating LAST_WORD_FD if needed. */
 must_use int stdio__install_kept(struct process *p, int *last_word_fd, struct err *err);
 /* A session of its own, on the terminal if there is one. */
 must_use int stdio__lead_session(const struct process *p, struct err *err);

@@ -75,17 +75,16 @@ int program__exec(const struct process *p, struct err *err) {
     (void) execve(p->path, p->argv, p->env);
     int e = errno;
     if (e == ENOENT && ends_as_on_windows(p->path))
-        return err_say(err, -e,
-                       "\"%.100s\": its interpreter is not there by this name: its lines end as on "
-                       "Windows, by CR and LF",
-                       p->path);
+        return err_say(
+            err, -e,
+            "\"%.100s\": interpreter not found: the script has Windows (CRLF) line endings",
+            p->path);
     if (e == ENOENT ||
         e == ENOTDIR) /* it was there a moment ago: its interpreter or loader is not */
         return err_set(err, -e, "\"%.100s\": its interpreter", p->path);
     if (e == ENOEXEC)
         return err_say(err, -e,
-                       "\"%.100s\": exec format error (another machine's program, or a script "
-                       "without #!)",
+                       "\"%.100s\": exec format error (wrong architecture, or a script without #!)",
                        p->path);
     return err_set(err, -e, "\"%.100s\"", p->path);
 }

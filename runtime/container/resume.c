@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A sandbox whose processes come from a snapshot. The child makes it as any other: cgroup, network, names, mounts. But it stays
- * root in the host's tree and pid namespace, and has orlop-criu bring the processes, which inherit all that. The first of them
- * is then its child, so that its pid is nobody else's until the keeper has written it down and kills this one. */
+/* Restores a container from a checkpoint. The child sets it up as usual, but stays root in the host's root and PID
+ * namespace and runs orlop-criu. The restored init becomes its child, so that pid cannot be reused before the keeper
+ * records it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -70,10 +70,10 @@ static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *
     struct criu_answer a;
     int n = poll(p, array_len(p), RESUME_S * 1000); /* all signals are blocked */
     if (n < 0) return err_set(err, -errno, "wait for criu");
-    if (n == 0) return err_say(err, -ETIMEDOUT, "criu has not loaded it within %d s", RESUME_S);
-    if (p[1].revents) return err_say(err, -EPIPE, "the keeper is gone");
+    if (n == 0) return err_say(err, -ETIMEDOUT, "criu restore timed out after %d s", RESUME_S);
+    if (p[1].revents) return err_say(err, -EPIPE, "the container monitor has disconnected");
     if (read(from, &a, sizeof a) != sizeof a)
-        return err_say(err, -EIO, "orlop-criu has ended without an answer");
+        return err_say(err, -EIO, "orlop-criu exited without a response");
     *ret = a.pid;
     return a.err.code ? err_say(err, -EIO, "%.*s", ERR_TEXT_MAX - 1, a.err.text) : 0;
 }

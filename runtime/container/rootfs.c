@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The container's file system tree: its root, what the kernel shows in it, its devices. The root is
- * mounted over "/" of a private mount namespace and stays out of the host's paths, unless hooks
- * need one: everything in it is reached from its descriptor. No process of the workload exists
- * yet. */
+/* Sets up the container's root, /proc, /sys and /dev before the workload exists. The root is mounted over "/" in a
+ * private mount namespace and accessed by descriptor; it has a host path only if hooks need one. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -204,7 +202,7 @@ static int open_null(int dev, struct err *err) {
     struct stat st;
     if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "open /dev/null");
     if (!S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
-        return err_say(err, -EPERM, "/dev/null is no null device");
+        return err_say(err, -EPERM, "/dev/null is not the null device");
     return steal_fd(&fd);
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/seccomp_table.h - the default profile as data: which system calls a sandbox may
- * make, and which only with a capability. Arguments are prepare_seccomp.c's. [any] */
+/* The default seccomp allowlist, grouped by required capability. Argument filters are in prepare_seccomp.c. */
 #ifndef ORLOP_CONTAINER_SECCOMP_TABLE_H
 #define ORLOP_CONTAINER_SECCOMP_TABLE_H
 
@@ -8,7 +7,7 @@
 
 struct seccomp_group {
     uint64_t any_of;          /* capabilities of which one is needed; 0 = none is */
-    const char *const *names; /* NULL behind the last; a name that this machine lacks is no entry */
+    const char *const *names; /* NULL-terminated; unknown names are skipped */
 };
 
 extern const struct seccomp_group seccomp_groups[];

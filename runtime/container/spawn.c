@@ -228,7 +228,7 @@ int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container
 int spawn__clone_into(int pidfd, struct child *c, uint64_t flags, bool with_go,
                       struct container_process *ret, struct err *err) {
     auto_fd int own = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "our pid namespace");
+    if (own < 0) return err_set(err, -errno, "open the current pid namespace");
     if (setns(pidfd, CLONE_NEWPID) < 0)
         return err_set(err, -errno, "enter the container's pid namespace");
     int r = spawn__clone(c, flags, with_go, ret, err);

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/spawn.h - the clone itself: pipes, flags, and what the keeper learns of the
- * child. Used by container.c (a start) and exec.c. [keeper] */
+/* Clones the child for a start or an exec and creates its pipes. Runs on the keeper's thread. */
 #ifndef ORLOP_CONTAINER_SPAWN_H
 #define ORLOP_CONTAINER_SPAWN_H
 
 #include "child.h"
 
-/* Clone with FLAGS into c->clone_cgroup (negative: where we are). On failure nothing lives and *ret
- * is untouched. With a launcher C is the child's from here on. */
+/* Clones into c->clone_cgroup (negative: the current cgroup). On failure no process remains and *ret is unchanged.
+ * With a launcher, the child takes over C. */
 must_use int spawn__clone(struct child *c, uint64_t flags, bool with_go,
                           struct container_process *ret, struct err *err);
-/* The same, born into the pid namespace of PIDFD's process. */
+/* Like spawn__clone, in the PID namespace of PIDFD. */
 must_use int spawn__clone_into(int pidfd, struct child *c, uint64_t flags, bool with_go,
                                struct container_process *ret, struct err *err);
 
-/* The number in our namespace of the process that PIDFD is. -ESRCH: it has ended. */
+/* Gets PIDFD's pid in the caller's namespace. -ESRCH if it has exited. */
 must_use int spawn__pid_of(int pidfd, pid_t *ret);
 
 #endif

@@ -27,7 +27,7 @@ static int open_endless(int *ret, struct err *err) {
 static int open_fifo(const char *path, int *ret, struct err *err) {
     struct stat st;
     if (lstat(path, &st) < 0) return err_set(err, -errno, "open %s", path);
-    if (!S_ISFIFO(st.st_mode)) return err_say(err, -EINVAL, "%s is no FIFO", path);
+    if (!S_ISFIFO(st.st_mode)) return err_say(err, -EINVAL, "%s is not a FIFO", path);
     *ret = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
     return *ret < 0 ? err_set(err, -errno, "open %s", path) : 0;
 }

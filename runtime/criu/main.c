@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-criu: has CRIU save a container's processes, or bring them back (runtime/container/criu.h says how). */
+/* orlop-criu: checkpoints and restores containers (see runtime/container/criu.h). */
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* In the cgroup and the namespaces of a new sandbox, with the host's tree. CRIU takes mounts from outside by their paths. None
- * of those leads through the container's files, which others may write: each is found once, by descriptor, and put in the room. */
+/* Restore, run in the new container's cgroup and namespaces with the host's root. CRIU takes external mounts by
+ * path, so each is resolved once by descriptor and remounted under RUN_ROOM, out of other writers' reach. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -23,9 +23,9 @@ static int show_mount(const char *target, const char *name, struct err *err) {
                                  RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
     if (at < 0 || statx(at, "", AT_EMPTY_PATH, STATX_TYPE, &sx) < 0 ||
         !(sx.stx_attributes & STATX_ATTR_MOUNT_ROOT) || S_ISLNK(sx.stx_mode))
-        return err_say(err, -ENOENT, "its mount at %s is not there any more", target);
+        return err_say(err, -ENOENT, "the checkpointed mount at %s no longer exists", target);
     if ((S_ISDIR(sx.stx_mode) ? mkdir(name, 0700) : mknod(name, S_IFREG | 0600, 0)) < 0)
-        return err_set(err, -errno, "make a place for %s", target);
+        return err_set(err, -errno, "create a mount point for %s", target);
     auto_fd int m = sys_open_tree(at, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
     int r = m < 0 ? m : sys_move_mount(m, "", AT_FDCWD, name, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "mount %s for criu", target) : 0;
@@ -35,7 +35,7 @@ static int add_outside(struct run *run, struct err *err) {
     auto_free char *all = NULL;
     size_t len = 0;
     int r = fd_read_file(CRIU_FOLDER, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
-    if (r < 0) return err_set(err, r, "read what it had from outside");
+    if (r < 0) return err_set(err, r, "read the list of external mounts");
     for (size_t i = 0, at = 0; r == 0 && at < len; i++, at += strlen(all + at) + 1) {
         char name[24];
         if (i >= CRIU_STREAMS) {
@@ -44,7 +44,7 @@ static int add_outside(struct run *run, struct err *err) {
             r = show_mount(all + at, name, err);
         } else if (all[at]) {
             int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* for as long as we are */
-            if (fd < 0) return err_set(err, -errno, "its streams");
+            if (fd < 0) return err_set(err, -errno, "standard streams");
             run_add(run, "--inherit-fd=fd[%d]:%s", fd, all + at);
         }
     }
@@ -71,7 +71,7 @@ static int read_pid(int32_t *ret, struct err *err) {
     int r = fd_read_file(AT_FDCWD, "pid", 16, &text, NULL);
     if (r == 0) r = str_to_u32(text, INT32_MAX, &pid);
     *ret = (int32_t) pid;
-    return r < 0 || !pid ? err_say(err, -EBADMSG, "criu does not say which process it is") : 0;
+    return r < 0 || !pid ? err_say(err, -EBADMSG, "criu did not report the restored pid") : 0;
 }
 
 int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {

@@ -42,7 +42,7 @@ static int make_room(struct err *err) {
         snprintf(link, sizeof link, "bin/%s", tools[i]);
         if (symlink(path, link) < 0) r = -errno;
     }
-    return r < 0 ? err_set(err, r, "make a folder for criu") : 0;
+    return r < 0 ? err_set(err, r, "create a directory for criu") : 0;
 }
 
 int run_begin(struct run *r, const char *criu, const char *verb, struct err *err) {
@@ -83,8 +83,8 @@ int run_criu(struct run *r, bool mortal, struct err *err) {
     ssize_t n = pread(log, text, sizeof text - 1, 0);
     text[n < 0 ? 0 : n] = 0;
     texts_cause(text, cause, sizeof cause);
-    return *cause ? err_say(err, -EIO, "criu says: %s", cause)
-                  : err_say(err, -EIO, "criu has ended with code %d", WEXITSTATUS(status));
+    return *cause ? err_say(err, -EIO, "criu failed: %s", cause)
+                  : err_say(err, -EIO, "criu exited with code %d", WEXITSTATUS(status));
 }
 
 void run_fini(struct run *r) {

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/criu/run.h - one run of CRIU, where it leaves nothing on the machine.
- *
- * Role     it has a mount namespace in which RUN_ROOM is a new tmpfs, reads no configuration and no plugin, and finds no programs
- *          but tar and gzip: by iptables it would load modules.
- */
+/* Runs CRIU without side effects on the host: in a mount namespace with a new tmpfs at RUN_ROOM, without
+ * configuration or plugins, and with only tar and gzip in its PATH (iptables would load modules). */
 #ifndef ORLOP_CRIU_RUN_H
 #define ORLOP_CRIU_RUN_H
 
 #include "runtime/base/err.h"
 #include "runtime/base/str.h"
 
-#define RUN_ROOM "/run" /* CRIU writes there, whatever it is told */
+#define RUN_ROOM "/run" /* CRIU always writes here */
 
 struct run {
     struct strv argv;
@@ -20,7 +17,8 @@ struct run {
 /* The caller has a mount namespace of its own. RUN_ROOM is its working directory from here on. */
 must_use int run_begin(struct run *r, const char *criu, const char *verb, struct err *err);
 void run_add(struct run *r, const char *fmt, ...) printf_like(2, 3); /* one argument */
-/* To its end; it has those of our descriptors from 3 on that are not CLOEXEC. MORTAL: it dies with us. ERR has its own words. */
+/* Runs CRIU and waits. It inherits non-CLOEXEC descriptors from 3 up. With MORTAL it dies with the caller. ERR gets
+ * CRIU's message. */
 must_use int run_criu(struct run *r, bool mortal, struct err *err);
 void run_fini(struct run *r);
 

@@ -56,7 +56,7 @@ static int refuse_execs(const struct criu_save *s, struct err *err) {
     map_fini(&m.pids);
     if (r < 0 || m.error) return err_set(err, r < 0 ? r : m.error, "list its processes");
     if (n <= str_eq(s->probes, "1")) return 0;
-    return err_say(err, -EBUSY, "a process of `orlop exec` or of a hook runs in it");
+    return err_say(err, -EBUSY, "an `orlop exec` or hook process is running in the container");
 }
 
 static int name_streams(const char *streams, struct strv *ret, struct err *err) {
@@ -67,7 +67,7 @@ static int name_streams(const char *streams, struct strv *ret, struct err *err) 
         snprintf(path, sizeof path, "%s.%s", streams, endings[i]);
         if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_MNT_ID, &sx) == 0)
             snprintf(name, sizeof name, "file[%llx:%llx]", sx.stx_mnt_id, sx.stx_ino);
-        if (strv_add(ret, name) < 0) return err_set(err, -ENOMEM, "its streams");
+        if (strv_add(ret, name) < 0) return err_set(err, -ENOMEM, "standard streams");
     }
     return 0;
 }
@@ -85,7 +85,7 @@ static int write_outside(const struct strv *outside, struct err *err) {
     int r = fd < 0 ? -errno : 0;
     for (size_t i = 0; r == 0 && i < outside->n; i++)
         r = fd_write_all(fd, outside->v[i], strlen(outside->v[i]) + 1);
-    return r < 0 ? err_set(err, r, "write what it has from outside") : 0;
+    return r < 0 ? err_set(err, r, "write the list of external mounts") : 0;
 }
 
 static int enter(const char *namespace, int kind, struct err *err) {

@@ -31,12 +31,12 @@ int texts_outside(char *container, const char *host, struct strv *ret, struct er
         char *field[TARGET + 1];
         for (size_t i = 0; i <= TARGET; i++) field[i] = strsep(&line, " ");
         const char *type = line ? strstr(line, " - ") : NULL;
-        if (!type) return err_say(err, -EBADMSG, "its table of mounts cannot be read");
+        if (!type) return err_say(err, -EBADMSG, "cannot parse the container's mount table");
         char *target = field[TARGET];
         if (str_eq(target, "/") || is_own(field[DEVICE], type + 3, host)) continue;
         unescape(target);
         if (strchr(target, ']'))
-            return err_say(err, -EINVAL, "criu cannot be told of a mount with ] in its path");
+            return err_say(err, -EINVAL, "criu does not support mount paths that contain ]");
         if (strv_add(ret, target) < 0) return err_set(err, -ENOMEM, "its mounts");
     }
     return 0;

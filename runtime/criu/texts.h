@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/criu/texts.h - what is read off mount tables and CRIU's log. Pure.
- *
- * Thread   [any].
- */
+/* Pure parsers for mount tables and CRIU's log. */
 #ifndef ORLOP_CRIU_TEXTS_H
 #define ORLOP_CRIU_TEXTS_H
 
 #include "runtime/base/err.h"
 #include "runtime/base/str.h"
 
-/* The targets of those mounts of a CONTAINER that come from outside, but for its root: all that are not the kernel's view of it,
- * or a tmpfs which the HOST has not. Both are /proc/PID/mountinfo; the first is cut into pieces. */
+/* Lists the container's external mounts: all except the root, kernel file systems and private tmpfs mounts. Both
+ * arguments are mountinfo texts; CONTAINER is modified. */
 must_use int texts_outside(char *container, const char *host, struct strv *ret, struct err *err);
 
-/* The first error in LOG that CRIU does not get over, printable; "": none. The later ones only say that it gives up. LOG is cut into
- * pieces. */
+/* Extracts the first fatal error from LOG as printable text, or "". Modifies LOG. */
 void texts_cause(char *log, char *ret, size_t size);
 
 #endif

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/criu/verbs.h - the two things that orlop-criu does.
- *
- * Role     CRIU keeps the processes, their IPC namespace, and what they have in a tmpfs of their own. All else is the new
- *          sandbox's: cgroup, network, host name, streams, and each mount that comes from outside. The file CRIU_OUTSIDE among
- *          the images names the last two, each with a NUL behind it: what CRIU calls the three streams ("" where one is no
- *          FIFO), then the mounts' targets. CRIU calls a mount by its number there.
- */
+/* Checkpoint and restore. CRIU saves the processes, their IPC namespace and private tmpfs mounts. The new container
+ * provides the cgroup, network, host name, streams and external mounts.
+ * The checkpoint's file CRIU_OUTSIDE holds NUL-terminated strings: CRIU's names for the three streams ("" if not a
+ * FIFO), then the external mount targets, which CRIU refers to by index. */
 #ifndef ORLOP_CRIU_VERBS_H
 #define ORLOP_CRIU_VERBS_H
 

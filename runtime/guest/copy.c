@@ -57,7 +57,7 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     if (pidfd < 0) {
         (void) kill(pid, SIGKILL);
         (void) !waitpid(pid, NULL, 0);
-        return err_set(err, pidfd, "look at the copy");
+        return err_set(err, pidfd, "watch the copy process");
     }
     *ret = (struct container_process){
         .pid = pid, .pidfd = pidfd, .status_fd = steal_fd(&status), .go_fd = -1, .master = -1};

@@ -64,13 +64,13 @@ static int tell_bus(const char *file, const char *text, struct err *err) {
     snprintf(path, sizeof path, "/sys/bus/virtio/%s", file);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd >= 0 && write(fd, text, strlen(text)) >= 0) return 0;
-    return err_set(err, -errno, "tell %s of %s", path, text);
+    return err_set(err, -errno, "write to %s (%s)", path, text);
 }
 
 /* DO to each device of the bus. */
 static int each_device(int (*do_it)(const char *name, struct err *err), struct err *err) {
     DIR *d = opendir("/sys/bus/virtio/devices");
-    int r = d ? 0 : err_set(err, -errno, "the machine's devices");
+    int r = d ? 0 : err_set(err, -errno, "list virtio devices");
     for (struct dirent *e; d && r == 0 && (e = readdir(d));)
         if (e->d_name[0] != '.') r = do_it(e->d_name, err);
     if (d) (void) closedir(d);
@@ -124,7 +124,7 @@ static int take_root(struct err *err) {
     if (r == 0 && chdir(base) < 0) r = -errno;
     if (r == 0) r = sys_mount(".", "/", NULL, MS_MOVE, NULL);
     if (r == 0 && (chroot(".") < 0 || chdir("/") < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "take the root") : 0;
+    return r < 0 ? err_set(err, r, "switch the root") : 0;
 }
 
 static int mount_all(struct err *err) {
@@ -185,7 +185,7 @@ int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct 
     char serial[16], name[MACHINE_DISK_MAX - sizeof "/dev/"];
     snprintf(serial, sizeof serial, "disk%u", index);
     int r = find("/sys/block", "serial", serial, name, sizeof name);
-    if (r < 0) return err_set(err, r, "disk %u of the machine", index);
+    if (r < 0) return err_set(err, r, "find disk %u of the micro-VM", index);
     snprintf(ret, MACHINE_DISK_MAX, "/dev/%s", name);
     return 0;
 }
@@ -194,7 +194,7 @@ int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *
     char mac[24];
     snprintf(mac, sizeof mac, "02:4f:00:00:00:%02x", index & 0xff);
     int r = find("/sys/class/net", "address", mac, ret, IF_NAMESIZE);
-    return r < 0 ? err_set(err, r, "network device %u of the machine", index) : 0;
+    return r < 0 ? err_set(err, r, "find network device %u of the micro-VM", index) : 0;
 }
 
 /* --- the channel --- */
@@ -217,12 +217,12 @@ int machine_open_port(struct err *err) {
     while ((r = find("/sys/class/virtio-ports", "name", port_name, name, sizeof name)) < 0 &&
            clock_mono_ms() < deadline)
         (void) poll(NULL, 0, LOOK_MS);
-    if (r < 0) return err_set(err, r, "there is no port %s", port_name);
+    if (r < 0) return err_set(err, r, "find virtio port %s", port_name);
     snprintf(path, sizeof path, "/dev/%s", name);
     auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "open %s", path);
     return machine_wait_port(fd) ? steal_fd(&fd)
-                                 : err_say(err, -ETIMEDOUT, "nobody is at the end of %s", path);
+                                 : err_say(err, -ETIMEDOUT, "the host did not connect to %s", path);
 }
 
 void machine_linger(int port) {

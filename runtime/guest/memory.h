@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/guest/memory.h - a machine whose memory is full says so soon.
- *
- * Role     without swap the kernel reads programs from the disk again and again before it gives up: a minute in
- *          which nothing runs and nobody is killed. A process of its own has it kill when all stand still.
- * See      kernel: Documentation/accounting/psi.rst
- */
+/* Triggers the guest's OOM killer when memory pressure (PSI) stalls all processes. Otherwise a kernel without swap
+ * thrashes for a minute first. Runs as a separate process. */
 #ifndef ORLOP_GUEST_MEMORY_H
 #define ORLOP_GUEST_MEMORY_H
 

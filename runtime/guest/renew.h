@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/guest/renew.h - what no two machines may have in common: random numbers, an id, and the time.
- *
- * Thread   [guest]
- * See      random(4): the generator of a machine made of another's memory goes on as that one's would
- */
+/* Refreshes a guest's entropy, machine ID and clock, which a cloned VM would otherwise share with its original. */
 #ifndef ORLOP_GUEST_RENEW_H
 #define ORLOP_GUEST_RENEW_H
 
@@ -11,7 +7,7 @@
 #include "runtime/base/err.h"
 
 must_use int renew_machine(const Orlop__GuestRenew *r, struct err *err);
-/* /etc/machine-id below ROOT, and D-Bus's if there is one. An image without /etc has nobody who reads it. */
+/* Writes /etc/machine-id under ROOT, and D-Bus's copy if present. Skips an image without /etc. */
 must_use int renew_id(int root, const char *id, struct err *err);
 
 #endif

@@ -51,7 +51,7 @@ static int mount_memory(uint64_t bytes, struct err *err) {
     int r = make_folder(writes, err);
     if (r < 0) return r;
     r = sys_mount("none", writes, "tmpfs", 0, options);
-    return r < 0 ? err_set(err, r, "memory for what is written") : 0;
+    return r < 0 ? err_set(err, r, "mount a tmpfs for the writable layer") : 0;
 }
 
 /* The root's own owner and mode are those of the upper layer. On a disk there may be one already. */
@@ -71,7 +71,7 @@ static int make_upper(struct err *err) {
 int root_make(const Orlop__GuestStart *s, struct err *err) {
     const Orlop__GuestDisk *own = find_use(s, ORLOP__GUEST_DISK__USE__ROOT),
                            *upper = find_use(s, ORLOP__GUEST_DISK__USE__ROOT_WRITES);
-    if (!own) return err_say(err, -EINVAL, "no disk is the root");
+    if (!own) return err_say(err, -EINVAL, "no root disk specified");
     int r = mount_disk(own, image, true, err);
     if (r == 0)
         r = upper ? mount_disk(upper, writes, false, err) : mount_memory(s->root_bytes, err);
@@ -80,7 +80,7 @@ int root_make(const Orlop__GuestStart *s, struct err *err) {
     if (r < 0) return r;
     r = sys_mount("none", root, "overlay", 0,
                   "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work");
-    if (r < 0) return err_set(err, r, "lay the writable layer over the image");
+    if (r < 0) return err_set(err, r, "mount the writable layer over the image");
     auto_fd int m = sys_open_tree(AT_FDCWD, root, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (m < 0) return err_set(err, m, "the root");
     r = sys_umount2(root, UMOUNT_DETACH); /* the sandbox's is the only one */
@@ -128,7 +128,7 @@ static int fill(int volume, const char *target, int image_root, struct err *err)
     bool begun = faccessat(volume, unfinished, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     if (!begun && !is_empty(volume)) return 0;
     int r = begun ? clear(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
-    if (r < 0) return err_set(err, r, "begin the volume at %s", target);
+    if (r < 0) return err_set(err, r, "initialize the volume at %s", target);
     r = copy_folder(image_root, target, volume, err);
     if (r == 0 && (syncfs(volume) < 0 || unlinkat(volume, unfinished, AT_REMOVEDIR) < 0))
         r = err_set(err, -errno, "finish the volume at %s", target);

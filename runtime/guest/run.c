@@ -138,7 +138,7 @@ static int take_over(struct run *r, struct run_line *l) {
     if (!r->reaped) return 0;
     if (read_report(r, &why) != 1)
         why = (struct container_report){
-            .error = ESRCH, .phase = "exec", .text = "it was killed before it began"};
+            .error = ESRCH, .phase = "exec", .text = "the process was killed during startup"};
     return fail(r, l, &why);
 }
 

@@ -99,7 +99,7 @@ static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes 
                       struct container_process *ret, struct err *err) {
     const struct guest_workload *w = &g->workload;
     struct run *first = find(g, 0);
-    if (!first) return err_say(err, -ESRCH, "the workload has ended");
+    if (!first) return err_say(err, -ESRCH, "the workload has exited");
     const int stdio[] = {p->in[0], p->out[1], p->err[1]};
     if (e->copy) return copy_begin(e->copy, first->process.pid, stdio, ret, err);
     struct container_exec where = {.target_pidfd = first->process.pidfd,
@@ -149,7 +149,7 @@ static int resume(struct guest *g, const Orlop__GuestStart *s) {
     for (size_t i = 0; i < array_len(g->runs); i++)
         if (&g->runs[i] != first) run_drop(&g->runs[i]);
     int r = first && g->still ? g->ops->resume(s, first->process.pidfd, &err)
-                              : err_say(&err, -ESRCH, "its workload did not stand still");
+                              : err_say(&err, -ESRCH, "the saved workload was not frozen");
     if (r == 0) return run_resume(first, &g->line);
     if (first) run_drop(first);
     g->over = true;

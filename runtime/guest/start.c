@@ -45,8 +45,7 @@ static int check(const Orlop__SandboxSpec *s, struct err *err) {
     bool host = s->host_network || s->host_pid || s->host_ipc || s->host_uts || s->host_cgroup,
          joins = *s->join_network || *s->join_pid || *s->join_ipc;
     if (host || joins || s->privileged || s->n_hooks || s->n_devices || s->user_namespace)
-        return err_say(err, -EOPNOTSUPP,
-                       "a micro-VM has no part in the host's namespaces or devices");
+        return err_say(err, -EOPNOTSUPP, "a micro-VM cannot use the host's namespaces or devices");
     return 0;
 }
 
@@ -100,7 +99,8 @@ static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err 
     int r = 0;
     for (size_t i = 0; i < spec->n_mounts; i++) {
         if (spec->mounts[i]->kind != ORLOP__SANDBOX_MOUNT__KIND__TMPFS)
-            return err_say(err, -EINVAL, "mount %s is the host's", spec->mounts[i]->target);
+            return err_say(err, -EINVAL, "mount %s: a micro-VM cannot mount host paths",
+                           spec->mounts[i]->target);
         put_in_order(q, spec->mounts[i]);
     }
     for (size_t i = 0; r == 0 && i < s->n_disks; i++) r = add_volume(q, s->disks[i], err);

@@ -177,7 +177,7 @@ static int config_from(const json_t *doc, struct image_config_doc *d, struct err
     if (r == 0) r = image__doc_string(doc, "created", &created, err);
     if (r < 0) return r;
     if (created && *created && image__time_parse(created, &d->created_unix_ms) < 0)
-        return err_set(err, -EINVAL, "\"created\" is no time: \"%.40s\"", created);
+        return err_set(err, -EINVAL, "invalid \"created\" time \"%.40s\"", created);
     r = parse_rootfs(doc, &d->diff_ids, err);
     if (r == 0) r = parse_labels(doc, &d->labels, err);
     return r < 0 ? r : parse_run(doc, &d->config, err);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/config.h - the config document of an image: what to run, and of which layers it is.
- *
- * Thread   [any].
- */
+/* Parses and generates OCI image configs. */
 #ifndef ORLOP_IMAGE_CONFIG_H
 #define ORLOP_IMAGE_CONFIG_H
 
@@ -16,7 +13,7 @@ struct image_config_doc {
     struct image_config config;
 };
 
-/* -EINVAL with a sentence that names the key. */
+/* -EINVAL with a message that names the key. */
 must_use int image__config_parse(const char *data, size_t n, const char *what,
                                  struct image_config_doc *ret, struct err *err);
 void image__config_doc_fini(struct image_config_doc *d);

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/digest.h - SHA-256 of what streams by, and digests as text.
- *
- * Role     the only includer of OpenSSL in this folder. "hex" and "digest": image_name.h.
- * Thread   [any], one owner.
- */
+/* Streaming SHA-256 through OpenSSL. image_name.h defines "hex" and "digest". */
 #ifndef ORLOP_IMAGE_DIGEST_H
 #define ORLOP_IMAGE_DIGEST_H
 

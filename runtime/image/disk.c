@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* vmroot/HEX: a file system, and behind it a block with the digest of what is before. Each disk is read whole once
- * after the store was opened, so also once after a boot; one that is not as it was written is made again. */
+/* Micro-VM root disks: vmroot/HEX is a file system followed by its digest. Each is verified once after the store is
+ * opened, and rebuilt if corrupt. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -95,8 +95,8 @@ static int make(struct image_store *s, const char *hex, int root, const struct i
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
         r = err_say(err, -EFBIG, /* for good */
-                    "a tenant's image must not take more than %llu MiB as a disk: the holes of "
-                    "its files are written there",
+                    "a tenant's image must not take more than %llu MiB as a disk; sparse files "
+                    "count at full size",
                     (unsigned long long) (g.room >> 20));
     if (r == 0) {
         auto_fd int fd = openat(g.dir, IMAGE_DISK_STAGED, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
@@ -104,7 +104,7 @@ static int make(struct image_store *s, const char *hex, int root, const struct i
         if (r == 0 && (fchmod(fd, 0444) < 0 || fdatasync(fd) < 0 ||
                        renameat(g.dir, IMAGE_DISK_STAGED, s->disks, hex) < 0))
             r = -errno;
-        if (r < 0) err_set(err, r, "keep the image's disk");
+        if (r < 0) err_set(err, r, "store the image's disk");
         s->changes++;
     }
     image__stage_discard(&g);
@@ -131,8 +131,7 @@ static int check_or_make(struct image_store *s, const char *hex, int root,
     auto_fd int fd = open_disk(s, hex);
     int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
     if (r == -EBADMSG)
-        log_warn("image.disk", "image=%s err=\"it has changed on the disk\" next=\"made again\"",
-                 hex);
+        log_warn("image.disk", "image=%s err=\"checksum mismatch\" next=\"rebuild\"", hex);
     if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, share, err);
     if (r == 0) r = note_checked(s, hex);
     return r < 0 && !err->code ? err_set(err, r, "check it") : r;
@@ -193,5 +192,5 @@ int image_disk(struct image_store *s, const char *digest, int root, const struct
     pthread_mutex_lock(&s->mutex);
     r = image__user_add(s, e.hex, share->tenant, true);
     pthread_mutex_unlock(&s->mutex);
-    return r < 0 ? err_set(err, r, "note who uses the image's disk") : steal_fd(&fd);
+    return r < 0 ? err_set(err, r, "record the use of the image's disk") : steal_fd(&fd);
 }

@@ -38,8 +38,8 @@ static struct shape shape_of(const char *s, size_t n) {
 
 int image__doc_admit(const char *data, size_t n, const char *what, struct err *err) {
     if (n <= IMAGE_TENANT_JSON_MAX && shape_of(data, n).values <= IMAGE_TENANT_VALUES_MAX) return 0;
-    return err_say(err, -EFBIG, "the %s of a tenant's image may have %d KiB and %d values", what,
-                   IMAGE_TENANT_JSON_MAX >> 10, IMAGE_TENANT_VALUES_MAX);
+    return err_say(err, -EFBIG, "the %s of a tenant's image is limited to %d KiB and %d values",
+                   what, IMAGE_TENANT_JSON_MAX >> 10, IMAGE_TENANT_VALUES_MAX);
 }
 
 int image__doc_load(const char *data, size_t n, const char *what, json_t **ret, struct err *err) {

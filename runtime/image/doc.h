@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/doc.h - JSON documents from outside: bounded before they are parsed, every access
- * checked for its type.
- *
- * Role     the only place that parses JSON here. Malformed, too large or too deep text and
- *          duplicate keys are refused; a value of another type than asked for is an error that
- *          names the key.
- * Thread   [any].
- * Owns     strings and objects returned are borrowed from the document.
- */
+/* Type-checked access to untrusted JSON. Rejects malformed, oversized or deeply nested text and duplicate keys. Type
+ * errors name the key. Returned values are borrowed from the document. */
 #ifndef ORLOP_IMAGE_DOC_H
 #define ORLOP_IMAGE_DOC_H
 
@@ -22,10 +15,11 @@ static inline void image__auto_json(json_t **j) {
 }
 #define auto_json __attribute__((cleanup(image__auto_json)))
 
-/* May a tenant bring it? The agent parses it again and again, also while others wait for the store. -EFBIG. */
+/* Applies the stricter tenant limits (-EFBIG), because the agent parses the document repeatedly while other
+ * operations wait. */
 must_use int image__doc_admit(const char *data, size_t n, const char *what, struct err *err);
 
-/* DATA needs no NUL. WHAT names the document in sentences. -EINVAL, -EFBIG, -ENOMEM. */
+/* DATA needs no NUL. WHAT names the document in messages. -EINVAL, -EFBIG, -ENOMEM. */
 must_use int image__doc_load(const char *data, size_t n, const char *what, json_t **ret,
                              struct err *err);
 

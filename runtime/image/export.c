@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images as a tar of an OCI layout, made while it is read: the documents, then the blobs as they lie in the
- * store. Whoever imports it checks every digest. With names there is a manifest.json, too: older Dockers read that. */
+/* Streams images as an OCI layout tar; the importer verifies the digests. Named images also get a manifest.json for
+ * older Docker versions. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -95,7 +95,7 @@ static ssize_t read_content(const struct image_export *e, void *buf, size_t n, u
     }
     ssize_t got = pread(e->fd, buf, n, (off_t) at);
     if (got < 0) return err_set(err, -errno, "read blob sha256:%s", e->parts[e->at].hex);
-    if (got == 0) return err_set(err, -EBADMSG, "blob sha256:%s is cut off", e->parts[e->at].hex);
+    if (got == 0) return err_set(err, -EBADMSG, "blob sha256:%s is truncated", e->parts[e->at].hex);
     return got;
 }
 
@@ -265,7 +265,7 @@ static int go_to(struct image_export *e, uint64_t from, struct err *err) {
     for (; e->at < e->n && from >= part_end(&e->parts[e->at]); e->at++)
         from -= part_end(&e->parts[e->at]);
     if (e->at == e->n && from > 2 * BLOCK)
-        return err_set(err, -ERANGE, "the image has fewer bytes than were read");
+        return err_set(err, -ERANGE, "the resume offset is beyond the end of the image");
     int r = from && e->at < e->n ? open_part(e, err) : 0;
     e->done = from;
     return r;

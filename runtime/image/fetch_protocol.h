@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/fetch_protocol.h - what the agent and its orlop-fetch say to each other.
- *
- * Way      descriptor 3 is a SOCK_SEQPACKET socket. The agent sends one fetch_image, with the descriptor of
- *          a file for the manifest, and gets FOUND; then a fetch_blob for each blob that it wants, with the
- *          descriptor of what is there of it, and gets BYTES now and then and LOADED at last. FAILED ends
- *          all of it. The agent hangs up when it has what it wants. Both are of one build.
- * Secrets  the login goes this way alone: no argument, no environment.
- */
+/* The protocol between the agent and orlop-fetch (same build), over SOCK_SEQPACKET on descriptor 3. The agent sends
+ * a fetch_image with a file for the manifest and receives FOUND. It then sends a fetch_blob with a partial file for
+ * each blob, and receives BYTES updates and LOADED. FAILED or a disconnect ends the session. Credentials travel only
+ * over this socket. */
 #ifndef ORLOP_IMAGE_FETCH_PROTOCOL_H
 #define ORLOP_IMAGE_FETCH_PROTOCOL_H
 
@@ -20,8 +16,8 @@
 enum {
     FETCH_CONTROL = 3,
     FETCH_AT_ONCE = 3,           /* blobs; as many as Docker takes */
-    FETCH_SAYS_MS = 200,         /* BYTES of a blob come at most this often ... */
-    FETCH_SILENT_MS = 420000,    /* ... and something comes at least this often */
+    FETCH_SAYS_MS = 200,         /* minimum interval of BYTES per blob */
+    FETCH_SILENT_MS = 420000,    /* maximum interval between messages */
     FETCH_DOCUMENTS_MAX = 6,     /* an index in an index ..., and a manifest */
     FETCH_PARTS_MAX = 10000,     /* of an object in a bucket */
     FETCH_SECRET_MAX = 16 << 10, /* a login's user, password or token, with its NUL */
@@ -33,42 +29,40 @@ struct fetch_login { /* "": none */
 
 enum fetch_mode {
     FETCH_PULL,
-    FETCH_PUSH, /* the manifest and the blobs are read: each LOADED is there now, with 0 bytes if it was before;
-                   the manifest's has the digest that it got there */
-    FETCH_LOGIN,  /* FOUND: the registry takes the login. That is all */
-    FETCH_BUCKET, /* an object goes to `url`. FOUND: it has begun. Blobs are its parts, one after the other; one of no size completes it */
+    FETCH_PUSH, /* uploads; LOADED has 0 bytes for an existing blob, and the registry's digest for the manifest */
+    FETCH_LOGIN, /* only checks the credentials; FOUND means accepted */
+    FETCH_BUCKET, /* multipart upload to `url`; FOUND means started. Blobs are sequential parts; an empty one
+                   * completes it */
 };
 
 struct fetch_image {
     enum fetch_mode mode;
     char registry[256], repository[256]; /* "docker.io", "library/nginx" */
     char tag[132];
-    char hex[IMAGE_HEX_MAX]; /* wins over the tag; "": none */
-    char known
-        [IMAGE_HEX_MAX]; /* what the tag meant last time: if it still does, FOUND says just that */
-    char platform[64];   /* "linux/arm64/v8"; "": this machine's */
+    char hex[IMAGE_HEX_MAX];   /* wins over the tag; "": none */
+    char known[IMAGE_HEX_MAX]; /* the tag's previous digest; if unchanged, FOUND has no documents */
+    char platform[64];         /* "linux/arm64/v8"; "": this machine's */
     char from
         [256]; /* of a push: a repository of the same registry that has some of the blobs; "": none */
     char url[1024], region[64]; /* of FETCH_BUCKET; `registry` is its host */
     struct fetch_login login;
-    bool foreign; /* for a tenant: not by what only this machine reaches, whoever is named */
+    bool foreign; /* tenant request: refuse addresses that only this node can reach */
 };
 
 struct fetch_blob {
     char hex[IMAGE_HEX_MAX];
-    char type[128]; /* of a manifest or index, which is pushed behind what it names; "": a blob */
+    char type[128]; /* media type of a manifest or index, pushed after its references; "": a blob */
     uint64_t size;
-    bool below; /* of such a one: an index names it, not the tag */
+    bool below; /* the manifest is referenced by an index, not by the tag */
 };
 
 enum fetch_kind {
     FETCH_FOUND =
-        1, /* the documents on the way to the manifest, one behind the other in its file: sizes.
-                        None: the tag means what was known */
-    FETCH_BYTES,   /* hex, bytes: so many are there */
+        1, /* sizes of the indexes and manifest, concatenated in the file; none if the tag is unchanged */
+    FETCH_BYTES,   /* hex, bytes: progress */
     FETCH_LOADED,  /* hex */
-    FETCH_WAITING, /* err: why, a sentence; "": it goes on */
-    FETCH_FAILED,  /* err; hex: "", or the blob that is not as it should be and has to go */
+    FETCH_WAITING, /* err: the reason; "" when resumed */
+    FETCH_FAILED,  /* err; hex: a corrupt blob to discard, or "" */
 };
 
 struct fetch_answer {
@@ -80,7 +74,7 @@ struct fetch_answer {
 
 /* One message with a descriptor, FD -1: without. Waits for room. */
 must_use int fetch_send(int control, const void *m, size_t n, int fd);
-/* A message of exactly N bytes; *ret_fd is -1 when none came with it. 0: the other one has hung up. */
+/* Receives exactly N bytes and an optional descriptor (else -1). Returns 0 on disconnect. */
 must_use int fetch_receive(int control, void *m, size_t n, int *ret_fd);
 
 #endif

@@ -41,9 +41,9 @@ int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *
     if (r == 0) r = split(full, ret, err);
     if (r == 0 && !str_empty(q->digest)) r = image_digest_parse(q->digest, ret->hex, err);
     if (r == 0) r = copy(ret->platform, sizeof ret->platform, q->platform, "platform", err);
-    if (r == 0) r = copy(l->user, sizeof l->user, q->user, "login's user", err);
-    if (r == 0) r = copy(l->password, sizeof l->password, q->password, "login's password", err);
-    if (r == 0) r = copy(l->token, sizeof l->token, q->identity_token, "login's token", err);
+    if (r == 0) r = copy(l->user, sizeof l->user, q->user, "registry user name", err);
+    if (r == 0) r = copy(l->password, sizeof l->password, q->password, "registry password", err);
+    if (r == 0) r = copy(l->token, sizeof l->token, q->identity_token, "registry token", err);
     if (r == 0) *ret_full = steal_ptr(&full);
     return r;
 }
@@ -69,13 +69,13 @@ int image__fetcher_start(const struct fetch_image *i, int manifest, struct image
     r = fetch_send(ret->control, i, sizeof *i, manifest);
     if (r == 0) return 0;
     image__fetcher_end(ret);
-    return err_set(err, r, "speak to %s", program_name);
+    return err_set(err, r, "send to %s", program_name);
 }
 
 int image__fetcher_load(const struct image_fetcher *f, const struct fetch_blob *b, int fd,
                         struct err *err) {
     int r = fetch_send(f->control, b, sizeof *b, fd);
-    return r < 0 ? err_set(err, r, "speak to %s", program_name) : 0;
+    return r < 0 ? err_set(err, r, "send to %s", program_name) : 0;
 }
 
 static bool is_digest(const char *hex) {
@@ -86,9 +86,9 @@ int image__fetcher_hear(const struct image_fetcher *f, struct fetch_answer *ret,
     int fd;
     int r = fetch_receive(f->control, ret, sizeof *ret, &fd);
     fd_close(&fd); /* it has none to give */
-    if (r < 0) return err_set(err, r, "hear %s", program_name);
+    if (r < 0) return err_set(err, r, "receive from %s", program_name);
     if (r == 0)
-        return err_say(err, -ECANCELED, "%s has ended before it was done: for want of memory?",
+        return err_say(err, -ECANCELED, "%s exited unexpectedly (possibly low on memory)",
                        program_name);
     ret->err.text[sizeof ret->err.text - 1] = 0;
     str_make_printable(ret->err.text, "");

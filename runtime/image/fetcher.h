@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/fetcher.h - an orlop-fetch at work, as the agent sees it (runtime/image/fetch_protocol.h).
- *
- * Role     what it says is checked here for its form; what it loads is believed by nobody.
- * Thread   the one that starts it also ends it: it dies with that thread.
- */
+/* The agent's handle on an orlop-fetch process (runtime/image/fetch_protocol.h). Validates message framing;
+ * downloads remain untrusted. The process dies with the thread that started it. */
 #ifndef ORLOP_IMAGE_FETCHER_H
 #define ORLOP_IMAGE_FETCHER_H
 
@@ -13,14 +10,14 @@
 #include "runtime/image/image.h"
 
 struct image_fetcher {
-    int control; /* readable: it has something to say, or has ended */
+    int control; /* readable on a message or exit */
     pid_t pid;
 };
 
 /* Q's name in its parts; -EINVAL. *ret_full (mem_free): with its tag. */
 must_use int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
                                  char **ret_full, struct err *err);
-/* MANIFEST: a file for it, borrowed. I has secrets: who made it wipes it. */
+/* MANIFEST is a borrowed output file. The caller must wipe the credentials in I. */
 must_use int image__fetcher_start(const struct fetch_image *i, int manifest,
                                   struct image_fetcher *ret, struct err *err);
 must_use int image__fetcher_load(const struct image_fetcher *f, const struct fetch_blob *b, int fd,

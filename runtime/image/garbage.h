@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/garbage.h - which images go by themselves, and when.
- *
- * Role     decides only; care.c looks at store and disk, and removes.
- * Thread   pure functions.
- */
+/* The image eviction policy, as pure functions; care.c applies it. */
 #ifndef ORLOP_IMAGE_GARBAGE_H
 #define ORLOP_IMAGE_GARBAGE_H
 
@@ -12,16 +8,15 @@
 #include <stdint.h>
 
 struct garbage_image {
-    bool used; /* by a task, or a revision names it */
-    bool
-        pulled; /* its registry gives all its names again; nobody gives back what came from a file */
+    bool used;        /* by a task, or a revision names it */
+    bool pulled;      /* every name can be pulled again */
     uint64_t idle_ms; /* since its last use */
 };
 
-/* What goes next from a disk that is too full: the one that was not used for longest. N: nothing may go. */
+/* Returns the least recently used evictable image, or N if there is none. */
 size_t image__garbage_next(const struct garbage_image *v, size_t n);
 
-/* Bytes that have to come free until a disk of TOTAL bytes is no longer too full. */
+/* Returns the bytes to free to get below the disk usage threshold. */
 uint64_t image__garbage_excess(uint64_t total, uint64_t available);
 
 #endif

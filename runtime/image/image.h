@@ -1,14 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/image.h - the node's image store: content-addressed, shared by all tasks.
- *
- * Layout   DIR (0700): blobs/sha256/HEX (OCI blobs), layers/HEX/ (unpacked by diff id), index.json
- *          (OCI image layout index; names as org.opencontainers.image.ref.name), tmp/. A blob or
- *          layer is there whole or not at all: temporary name, fsync, rename.
- * Role     everything from outside is hostile: digests verified while streaming, output bytes,
- *          entries and depth limited, extraction by dirfd with openat2 into an empty root.
- * Thread   [pool]: all functions may block; calls on one store are serialised inside (a mutex).
- * See      OCI image-spec v1.1 (image-layout.md, layer.md, config.md)
- */
+/* The node's content-addressed image store (OCI image-spec v1.1).
+ * DIR (0700) holds blobs/sha256/HEX, layers/HEX/ (unpacked, by diff ID), index.json and tmp/. Blobs and layers
+ * appear atomically. All input is untrusted: digests are verified, sizes limited and extraction confined.
+ * Functions are thread-safe and may block, so call them on the thread pool. */
 #ifndef ORLOP_IMAGE_H
 #define ORLOP_IMAGE_H
 
@@ -25,7 +19,7 @@ enum {
     IMAGE_DIGEST_MAX = 72, /* "sha256:" + 64 + NUL */
     IMAGE_PLATFORMS_MAX = 256,
     IMAGE_SHARE_IMAGES_MAX =
-        100, /* of one tenant, unless more are in use: the index has room for some thousand */
+        100, /* per tenant, unless more are in use; the index holds a few thousand */
 };
 
 struct image_store;
@@ -55,45 +49,43 @@ struct image_info {
     struct strv labels; /* "KEY=VALUE" */
     char *config_json;  /* NULL in lists */
     bool
-        pulled; /* image_inspect: the name that it was asked by came from a registry; by a digest: all names, or none is left */
-    char platforms
-        [IMAGE_PLATFORMS_MAX]; /* likewise: that the registry has, when this is one of several */
-    bool all_platforms; /* likewise, and of a pull and a push: the others came and went with it */
+        pulled; /* image_inspect: the requested name (for a digest, every name) came from a registry */
+    char platforms[IMAGE_PLATFORMS_MAX]; /* image_inspect: the registry's platforms, if several */
+    bool all_platforms;                  /* inspect, pull, push: all platforms are included */
 };
 void image_info_fini(struct image_info *i);
 
-/* For whom an image comes (share.h). One that would not fit beside the tenant's images in use is refused, -EDQUOT. */
+/* A tenant's image quota (share.h). An image that does not fit with those in use fails with -EDQUOT. */
 struct image_share {
-    const char *tenant;        /* "<tenant>@"; NULL: for no tenant, and the rest says nothing */
-    uint64_t bytes;            /* that its images may take here; 0, UINT64_MAX: without limit */
+    const char *tenant;        /* "<tenant>@"; NULL: no tenant, other fields ignored */
+    uint64_t bytes;            /* quota on this node; 0, UINT64_MAX: unlimited */
     const struct strv *in_use; /* digests that its own tasks name */
 };
-/* As image_take, for a task of the tenant: DIGESTS count for it from now on. What another tenant has brought must fit beside
- * all that this one has taken since it last shed, -EDQUOT; not so with FORCE, for a task that has run. -EAGAIN: one has just
- * gone. IN_USE is not read. */
+/* Like image_take, and charges DIGESTS to the tenant. Another tenant's image must fit with all that this one has
+ * taken since its last eviction (-EDQUOT), unless FORCE is set for a task that has already run. -EAGAIN if an image
+ * was just removed. Ignores IN_USE. */
 must_use int image_share_take(struct image_store *s, const struct image_share *share,
                               const struct strv *digests, bool force, struct err *err);
-/* A task of TENANT has run from DIGEST before the store was opened, AS_DISK in a micro-VM. -ENOMEM. */
+/* Registers that TENANT used DIGEST before the store was opened (AS_DISK: in a micro-VM). -ENOMEM. */
 must_use int image_share_recall(struct image_store *s, const char *tenant, const char *digest,
                                 bool as_disk);
-/* Adds the digests of the images that the tenant has brought, does not use, and has beyond its share: those that were used
- * longest ago. */
+/* Appends the least recently used idle images that the tenant added beyond its quota. */
 must_use int image_share_excess(struct image_store *s, const struct image_share *share,
                                 struct strv *ret);
-/* EXCESS counts for the tenant no more, nor does what it has taken of others; but what is IN_USE does, and what it has taken
- * since TAKES. Adds to RET what counts for no tenant at all by now and is not in STARTED: that is to be pruned. -ENOMEM. */
+/* Stops charging the tenant for EXCESS and for other tenants' images, unless IN_USE or taken since TAKES. Appends to
+ * RET the images to prune: charged to no tenant and not in STARTED. -ENOMEM. */
 must_use int image_share_give_up(struct image_store *s, const struct image_share *share,
                                  uint64_t takes, const struct strv *excess,
                                  const struct strv *started, struct strv *ret);
 
-/* What the images of each tenant take. Begins as {0}, and is kept from one measuring to the next. */
+/* Image disk usage per tenant. Zero-initialize it and reuse it between measurements. */
 struct image_taken {
     struct map tenants; /* "<tenant>@" -> uint64_t, bytes */
-    struct map layers;  /* folder -> the same: one is walked through once */
+    struct map layers;  /* directory -> bytes (cache) */
 };
 must_use int image_taken_measure(struct image_store *s, struct image_taken *use);
 void image_taken_fini(struct image_taken *use);
-/* Rises when that may have changed. Never waits. */
+/* A counter that increases when usage may have changed. Does not block. */
 uint64_t image_taken_changes(const struct image_store *s);
 
 /* Import what FD (a pipe or file) holds: a tar of an OCI layout, of `docker save`, or of a root
@@ -103,14 +95,13 @@ uint64_t image_taken_changes(const struct image_store *s);
  * failure nothing is left. */
 must_use int image_import(struct image_store *s, int fd, const char *name, struct image_info *ret,
                           struct err *err);
-/* The same for bytes that come over a connection: WHOLE is asked, on the calling thread, when FD
- * has ended; false = the sender broke off: -ECANCELED. */
+/* Like image_import, for a network stream. Calls WHOLE on this thread at EOF; false gives -ECANCELED. */
 must_use int image_import_if(struct image_store *s, int fd, const char *name,
                              bool (*whole)(void *ctx), void *ctx, struct image_info *ret,
                              struct err *err);
 
-/* Import the image DIGEST, and nothing else, from what another store exports. It gets no name here. STAGED is told,
- * on the calling thread, where the bytes go: STAGE, borrowed until it returns, is for image_spool_open. */
+/* Imports only DIGEST, unnamed, from another store's export. STAGED is called on this thread with a borrowed
+ * directory for image_spool_open. */
 struct image_arrival {
     bool (*whole)(void *ctx);
     void (*staged)(void *ctx, int stage);
@@ -120,11 +111,11 @@ struct image_arrival {
 must_use int image_import_digest(struct image_store *s, int fd, const char *digest,
                                  const struct image_arrival *a, struct image_info *ret,
                                  struct err *err);
-/* What has come of it so far, to be read; it grows. -ENOENT: nothing yet. [any] */
+/* Opens the growing file of bytes received so far, from any thread. -ENOENT if there are none yet. */
 must_use int image_spool_open(int stage);
 
-/* The image DIGEST as a tar, piece by piece, without its first FROM bytes: for image_import_digest of another store.
- * All stores make the same bytes of an image. It is not removed meanwhile. One thread at a time. */
+/* Streams image DIGEST as a tar from offset FROM, for another store's image_import_digest. The bytes are identical
+ * on every node. Holds the image while open. Not thread-safe. */
 struct image_export;
 must_use int image_export_open(struct image_store *s, const char *digest, uint64_t from,
                                struct image_export **ret, struct err *err);
@@ -135,7 +126,7 @@ must_use int image_export_save(struct image_store *s, char *const *names, size_t
 must_use ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct err *err);
 void image_export_close(struct image_export *e); /* NULL allowed */
 
-/* An image from its registry (runtime/fetch). Strings may be NULL where they are said to be optional. */
+/* Registry operations (runtime/fetch). Optional strings may be NULL. */
 enum image_layer_state {
     IMAGE_LAYER_WAITING = 1,
     IMAGE_LAYER_LOADING,
@@ -144,50 +135,48 @@ enum image_layer_state {
     IMAGE_LAYER_DONE,
     IMAGE_LAYER_WAS_HERE,
 };
-struct image_pull_news {           /* one of the three */
-    char digest[IMAGE_DIGEST_MAX]; /* found: this is it */
-    char waiting[ERR_TEXT_MAX];    /* why nothing moves; " ": it does again */
+struct image_pull_news {           /* a progress event; one field is set */
+    char digest[IMAGE_DIGEST_MAX]; /* the resolved digest */
+    char waiting[ERR_TEXT_MAX];    /* reason for a stall; " " when resumed */
     struct {
-        char id[13]; /* "": the news is another one */
+        char id[13]; /* "" if this is not a layer event */
         enum image_layer_state state;
         uint64_t bytes, total;
     } layer;
 };
 struct image_pull_request {
-    const char *name; /* as people write it */
-    const char
-        *digest; /* of the manifest that it has to be, whatever the tag means now; optional */
+    const char *name;                             /* as the user wrote it */
+    const char *digest;                           /* optional manifest digest; overrides the tag */
     const char *platform;                         /* "linux/arm64"; optional */
     const char *user, *password, *identity_token; /* optional; never in a log or error */
-    bool all_platforms;       /* keep those for others, too, unopened; push and save pass them on */
-    bool unnamed;             /* the name only says where it is; else the image gets it */
+    bool all_platforms;       /* also store other platforms, for push and save */
+    bool unnamed;             /* do not tag the image with the name */
     struct image_share share; /* whose pull it is; fetch_protocol.h: foreign */
-    /* On the calling thread. `stopped` is asked now and then: true ends it, -ECANCELED. */
+    /* Progress and cancellation callbacks, run on the calling thread. A true `stopped` gives -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_news *n);
     bool (*stopped)(void *ctx);
     void *ctx;
 };
 
-/* Load, check and unpack what is missing of it. What came before a failure is not loaded again by the next
- * pull. Codes: runtime/fetch/cause.h and http.h; -ENOSPC. */
+/* Downloads, verifies and unpacks the missing blobs, resuming partial downloads. Errors: runtime/fetch/cause.h and
+ * http.h; -ENOSPC. */
 must_use int image_pull(struct image_store *s, const struct image_pull_request *q,
                         struct image_info *ret, struct err *err);
-/* What Q's name means now, by its registry: the manifest's digest. Nothing is loaded. */
+/* Resolves Q's name to a manifest digest at the registry, without pulling. */
 must_use int image_ask(struct image_store *s, const struct image_pull_request *q,
                        char ret[static IMAGE_DIGEST_MAX], struct err *err);
-/* Q's image, which is here, to its registry, under its name. */
 must_use int image_push(struct image_store *s, const struct image_pull_request *q,
                         struct image_info *ret, struct err *err);
-/* Does the registry of Q's name take its login? */
+/* Checks Q's credentials at its registry. */
 must_use int image_try_login(const struct image_pull_request *q, struct err *err);
-/* How long ago a registry was last asked what this image's name means, or it came; -ENOENT. */
+/* Returns the time since the image was added or last checked at its registry, or -ENOENT. */
 must_use int64_t image_age_ms(struct image_store *s, const char *digest);
 
 /* NAME, digest, or unambiguous digest prefix (>= 12 hex) -> manifest digest. -ENOENT. */
 must_use int image_resolve(struct image_store *s, const char *name,
                            char ret[static IMAGE_DIGEST_MAX], struct err *err);
-/* The same for a task that will run from it. A removal waits for threads and locks, so its IN_USE is old by its turn: it
- * is given image_takes of the same moment as TAKES, and counts what was taken since as used. */
+/* Resolves an image and marks it as taken by a task. A queued removal's IN_USE can be stale, so it also gets
+ * image_takes() as TAKES and treats later takes as in use. */
 must_use int image_take(struct image_store *s, const char *name, char ret[static IMAGE_DIGEST_MAX],
                         struct err *err);
 uint64_t image_takes(const struct image_store *s); /* never waits */
@@ -197,10 +186,9 @@ must_use int image_read_config(struct image_store *s, const char *digest, struct
  */
 must_use int image_layers(struct image_store *s, const char *digest, struct strv *ret,
                           struct err *err);
-/* For a micro-VM: the image's files, which ROOT has merged, as a read-only EROFS, open for reading. Made
- * at the first call, by a process that has nothing else; compared with its digest at the first call after the store
- * was opened, and made again when it has changed. It is in use as long as this opening lasts.
- * SHARE, without IN_USE, may be NULL: the tenant's unused disks make room for a new one. -EDQUOT: those in use leave none. */
+/* Opens the image's EROFS disk for a micro-VM. A sandboxed helper builds it from the merged ROOT on first use, or if
+ * it fails verification after the store is opened. It is in use while the descriptor is open. With SHARE (optional;
+ * IN_USE is ignored), evicts the tenant's unused disks, or returns -EDQUOT. */
 must_use int image_disk(struct image_store *s, const char *digest, int root,
                         const struct image_share *share, struct err *err);
 /* The manifest of the image DIGEST, as it was hashed. *RET is the caller's. */
@@ -211,14 +199,12 @@ must_use int image_inspect(struct image_store *s, const char *name, struct image
 must_use int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n,
                         struct err *err);
 
-/* From here on DIGEST counts as used by a task, for image_remove of this store, until it is
- * released as often as held: for whoever reads it meanwhile.
- * In memory only. -ENOENT: there is no such image (any more). */
+/* Protects DIGEST from removal with an in-memory reference count. -ENOENT if it is missing. */
 must_use int image_hold(struct image_store *s, const char *digest, struct err *err);
 void image_release(struct image_store *s, const char *digest);
 
 /* Remove the name (or, given a digest, all its names), then what nothing refers to any more. IN_USE
- * are the manifest digests that tasks on this node use: -EBUSY (the sentence names one) unless
+ * are the manifest digests that tasks on this node use: -EBUSY (the message names one) unless
  * FORCE, which removes the name but never what is in use. */
 struct image_removed {
     struct strv untagged, deleted;
@@ -226,40 +212,38 @@ struct image_removed {
 };
 must_use int image_remove(struct image_store *s, const char *name, const struct strv *in_use,
                           uint64_t takes, bool force, struct image_removed *ret, struct err *err);
-/* The name alone: an image without any stays, until it is pruned. */
+/* Removes only the name. An unnamed image remains until it is pruned. */
 must_use int image_untag(struct image_store *s, const char *name, struct image_removed *ret,
                          struct err *err);
 void image_removed_fini(struct image_removed *r);
 
 /* ---- care.c ---- */
 
-/* TO is another name of the image NAME; one that had it before loses it. PULLED: TO's registry gives it again. */
+/* Tags image NAME as TO, moving the tag if it exists. PULLED: TO can be pulled again. */
 must_use int image_tag(struct image_store *s, const char *name, const char *to, bool pulled,
                        struct err *err);
 
-/* Remove what has no name, or with ALL also what has one, and is neither IN_USE nor in KEEP (digests), and
- * was not used since UNUSED_MS. */
+/* Removes unnamed images (with ALL, any) that are not in IN_USE or KEEP (digests) and have been idle for UNUSED_MS. */
 struct image_prune {
     const struct strv *in_use;
     uint64_t takes;
     char *const *keep;
     size_t n_keep;
-    const struct strv *only; /* digests: no others go. NULL: any */
+    const struct strv *only; /* restrict to these digests; NULL: all */
     bool all;
     uint64_t unused_ms;
-    uint64_t
-        excess_bytes; /* until so many came free, also what has a name and came from its registry */
-    bool while_low;   /* also go on while image_disk_is_low */
+    uint64_t excess_bytes; /* also evict named, pulled images until this much is freed */
+    bool while_low;        /* also go on while image_disk_is_low */
 };
 must_use int image_prune(struct image_store *s, const struct image_prune *p,
                          struct image_removed *ret, struct err *err);
 
-/* How long an image without a name stays that nothing uses: less on a disk that is too full. */
+/* Returns the retention time of unused, unnamed images, which is shorter under disk pressure. */
 uint64_t image_garbage_ms(uint64_t excess_bytes);
-/* What has to come free until the disk is no longer too full; 0: it is not. */
+/* Returns the bytes to free to get below the disk usage threshold, or 0. */
 uint64_t image_disk_excess(const struct image_store *s);
 bool image_disk_is_low(const struct image_store *s); /* on bytes or inodes: runtime/base/disk.h */
-/* Somebody is about to run it: it counts as used now. */
+/* Updates the image's last-used time. */
 void image_use(struct image_store *s, const char *digest);
 
 /* What images take on the disk: blobs and unpacked layers. */
@@ -268,7 +252,7 @@ struct image_usage {
     struct strv names;
     uint64_t shared_bytes, own_bytes;
 };
-/* *ret_bytes: of all, each thing once. */
+/* *ret_bytes is the total, counting shared data once. */
 must_use int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n,
                          uint64_t *ret_bytes, struct err *err);
 void image_usage_free(struct image_usage *u, size_t n);

@@ -32,7 +32,7 @@ static void begin_ingest(struct import *im) {
 static int on_arrived(void *ctx, struct err *err) {
     struct import *im = ctx;
     if (im->whole && !im->whole(im->ctx))
-        return err_say(err, -ECANCELED, "the archive did not arrive whole");
+        return err_say(err, -ECANCELED, "the archive transfer was interrupted");
     if (!im->fetched) begin_ingest(im);
     return 0;
 }
@@ -66,21 +66,21 @@ static int check_all_there(struct image_stage *g, const char *hex, struct err *e
         if (!image__stage_has_layer(g, c.diff_ids.v[i] + sizeof "sha256:" - 1)) r = -ENOENT;
     image__config_doc_fini(&c);
     image__manifest_fini(&m);
-    return r < 0 ? err_set(err, r, "look at what has come") : 0;
+    return r < 0 ? err_set(err, r, "check the received image") : 0;
 }
 
 /* Who asked for a name gets no other one: not that of somebody else's image. */
 static int check_names(const struct image_index *found, const char *name, struct err *err) {
     for (size_t i = 0; i < found->n; i++)
         if (!found->v[i].name || !str_eq(found->v[i].name, name))
-            return err_set(err, -EBADMSG, "the archive was read as another image than %s", name);
+            return err_set(err, -EBADMSG, "the archive contains an image other than %s", name);
     return 0;
 }
 
 /* The image that was asked for; its name was only for the way. */
 static int check_digest(struct image_index *found, const char *digest, struct err *err) {
     if (found->n != 1 || !str_eq(found->v[0].hex, digest + sizeof "sha256:" - 1))
-        return err_set(err, -EBADMSG, "what came is not image %s", digest);
+        return err_set(err, -EBADMSG, "the received image is not %s", digest);
     mem_free(steal_ptr(&found->v[0].name));
     return 0;
 }
@@ -123,7 +123,8 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
         begin_ingest(&im);
         r = check_all_there(&g, found.v[0].hex, err);
     }
-    if (r == -ENOENT && im.fetched) r = err_say(err, -EAGAIN, "a part of it was removed meanwhile");
+    if (r == -ENOENT && im.fetched)
+        r = err_say(err, -EAGAIN, "part of the image was removed during the import");
     if (r == 0) r = image__share_commit(&g, &im.share, &found, ret, err);
     if (r == 0 && (r = say_names(&found, ret, err)) < 0) image_info_fini(ret);
     if (r == 0 && strchr(found.v[0].platforms, ',')) /* of one alone nothing was left behind */
@@ -148,7 +149,7 @@ int image_import_digest(struct image_store *s, int fd, const char *digest,
                         .ctx = a->ctx,
                         .share = a->share,
                         .fetched = true};
-    if (!str_starts(digest, "sha256:")) return err_set(err, -EINVAL, "%s is no digest", digest);
+    if (!str_starts(digest, "sha256:")) return err_set(err, -EINVAL, "invalid digest '%s'", digest);
     return import(s, fd, "fetched.invalid/image:latest", digest, im, ret, err);
 }
 

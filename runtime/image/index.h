@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/index.h - the store's index.json: which images there are and under which names.
- *
- * Role     in memory a list of (digest, name); every digest has either one entry per name or
- *          exactly one without. Changes are made on a copy which is saved and then swapped in: what
- *          is in memory is what is on the disk.
- * Thread   one owner (the store's mutex).
- */
+/* The store's index.json, as a list of (digest, name). A digest has one entry per name, or a single unnamed entry.
+ * Changes are made on a copy, which is saved and then swapped in. Guarded by the store's mutex. */
 #ifndef ORLOP_IMAGE_INDEX_H
 #define ORLOP_IMAGE_INDEX_H
 
@@ -22,13 +17,12 @@ struct image_entry {
     char hex[IMAGE_HEX_MAX]; /* of the manifest */
     uint64_t size;
     char type[128];
-    char *name;   /* full; NULL = none */
-    bool removed; /* wanted gone, but a task still used it: the next removal looks again */
-    bool pulled;  /* the name's registry gives it again: it may go when the disk is full */
+    char *name;                          /* full; NULL = none */
+    bool removed;                        /* removal is deferred while a task uses it */
+    bool pulled;                         /* can be pulled again, and so evicted */
     char platforms[IMAGE_PLATFORMS_MAX]; /* of an alias (alias.h): what its index has */
-    char index
-        [IMAGE_HEX_MAX]; /* what the name means, when all platforms of it are here; "": this one alone */
-    bool if_known;       /* while it is added: INDEX counts if the store has it already */
+    char index[IMAGE_HEX_MAX]; /* the name's index, if all platforms are stored; else "" */
+    bool if_known;             /* while it is added: INDEX counts if the store has it already */
     uint64_t taken; /* the number of its last image_take, the same for all names; in memory only */
 };
 
@@ -42,7 +36,7 @@ must_use int image__index_copy(const struct image_index *x, struct image_index *
 must_use int image__index_load(int dirfd, struct image_index *ret, struct err *err);
 must_use int image__index_save(int dirfd, const struct image_index *x, struct err *err);
 
-/* NAME (NULL: none) now means this manifest. Another image of that name loses it, and stays. */
+/* Points the optional NAME at this manifest. An image that had the name is kept. */
 must_use int image__index_add(struct image_index *x, const char *hex, uint64_t size,
                               const char *type, const char *name);
 /* The image of this name came from its registry. */

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/limits.h - what an archive from outside may cost.
- *
- * Role     one struct image_budget goes with an import; whatever writes to the disk takes from it
- *          first. It counts what comes out of the decompressors, never what goes in, and looks at
- *          the file system now and then, so that an import ends before the disk does.
- * Thread   [pool], one owner.
- */
+/* Resource limits for untrusted archives. Each import has one image_budget, which is charged with decompressed bytes
+ * before every write and periodically checks free disk space. Not thread-safe. */
 #ifndef ORLOP_IMAGE_LIMITS_H
 #define ORLOP_IMAGE_LIMITS_H
 
@@ -28,7 +23,7 @@ enum {
     IMAGE_DEPTH_MAX = 128,
     IMAGE_XATTR_BYTES_MAX = 64 << 10, /* one value */
     IMAGE_XATTRS_MAX = 64,            /* of one entry */
-    IMAGE_ENTRY_BYTES = 4096, /* what a file costs at least: also an empty one takes an inode */
+    IMAGE_ENTRY_BYTES = 4096,         /* minimum charge per file, for its inode */
 };
 
 struct image_limits {
@@ -38,9 +33,9 @@ struct image_limits {
     uint64_t ratio_free;    /* ... above this much output */
     uint64_t reserve_bytes; /* left free on the disk */
     uint64_t reserve_inodes;
-    size_t tenant_images; /* that one tenant has here, used or not: all share the index */
-    size_t tenants_index; /* entries of the index from which on no tenant gets another */
-    bool of_share;        /* bytes and entries are what a tenant has left: beyond them -EDQUOT */
+    size_t tenant_images; /* per tenant, used or not */
+    size_t tenants_index; /* index size at which tenant images are rejected */
+    bool of_share;        /* the limits are a tenant's quota: report -EDQUOT */
 };
 
 /* What a store uses unless told otherwise. */
@@ -55,7 +50,7 @@ struct image_budget {
     uint64_t since_look;
 };
 
-/* Is more left on the disk of FS than a PART (2: half) of the reserve? */
+/* Fails if FS has less than 1/PART of the reserve free. */
 must_use int image__limits_look(const struct image_limits *l, unsigned part, int fs,
                                 struct err *err);
 

@@ -159,7 +159,7 @@ static int check_kind(const json_t *doc, enum image_media want, const char **ret
     if (r < 0) return r;
     if (version != 2) return err_set(err, -EINVAL, "schemaVersion must be 2");
     if (*ret_type && media_of(*ret_type) != want)
-        return err_set(err, -EINVAL, "says that it is \"%.80s\"", *ret_type);
+        return err_set(err, -EINVAL, "unexpected media type \"%.80s\"", *ret_type);
     return 0;
 }
 
@@ -171,8 +171,7 @@ static int kind_of(const json_t *doc, enum image_media *ret, struct err *err) {
     if (r < 0) return r;
     if (version == 1)
         return err_set(err, -EINVAL,
-                       "is of schema 1, which ended in 2019: whoever made the image has to push it "
-                       "anew");
+                       "uses the obsolete schema 1: the image's publisher must push it again");
     enum image_media media =
         json_object_get(doc, "manifests") ? IMAGE_MEDIA_INDEX : IMAGE_MEDIA_MANIFEST;
     r = check_kind(doc, media, &type, err);
@@ -201,12 +200,13 @@ static int manifest_from(const json_t *doc, struct image_manifest *m, struct err
         r = parse_descriptors(doc, "layers", IMAGE_LAYERS_MAX, &m->layers, &m->n_layers, err);
     if (r < 0) return r;
     if (!is_config(&m->config))
-        return err_set(err, -EINVAL, "no container image: its config is \"%.80s\"", m->config.type);
+        return err_set(err, -EINVAL, "not a container image: its config is \"%.80s\"",
+                       m->config.type);
     if (m->n_layers == 0) return err_set(err, -EINVAL, "has no layers");
     for (size_t i = 0; i < m->n_layers; i++) {
         const struct image_descriptor *l = &m->layers[i];
         if (l->media == IMAGE_MEDIA_FOREIGN_LAYER)
-            return err_set(err, -EINVAL, "layer %zu is not in the image, only a place to fetch it",
+            return err_set(err, -EINVAL, "layer %zu is a foreign layer, which is not supported",
                            i + 1);
         if (l->media != IMAGE_MEDIA_LAYER)
             return err_set(err, -EINVAL, "layer %zu has the unknown type \"%.80s\"", i + 1,

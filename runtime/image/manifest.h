@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/manifest.h - OCI and Docker (schema 2) indexes and manifests.
- *
- * Role     parse what is outside's, make our own. A document is what its media type and its shape
- *          say together: one with both "manifests" and "layers" is refused (manifest confusion), as
- *          are layers that are to be fetched from elsewhere and digests other than sha256.
- * Thread   [any].
- */
+/* Parses and generates OCI and Docker schema 2 indexes and manifests. Rejects documents with both "manifests" and
+ * "layers" (manifest confusion), foreign layers, and digests other than SHA-256. */
 #ifndef ORLOP_IMAGE_MANIFEST_H
 #define ORLOP_IMAGE_MANIFEST_H
 
@@ -61,7 +56,7 @@ struct image_index_doc {
     size_t n;
 };
 
-/* Any of the two, by what it leads to. What lies elsewhere by its type (layers of old Windows images) is left out. */
+/* An index or manifest as a list of references, without foreign layers. */
 struct image_document {
     char type[128];
     bool is_index;
@@ -73,12 +68,12 @@ must_use int image__document_parse(const char *data, size_t n, const char *what,
                                    struct image_document *ret, struct err *err);
 void image__document_fini(struct image_document *d);
 
-/* What a document is, by its own media type or, without one, by its shape: IMAGE_MEDIA_INDEX or _MANIFEST.
- * -EINVAL: neither, both, or of a time before them. */
+/* Classifies a document as an index or manifest, by media type or else by shape. -EINVAL if unknown, ambiguous or
+ * schema 1. */
 must_use int image__document_kind(const char *data, size_t n, const char *what,
                                   enum image_media *ret, struct err *err);
 
-/* WHAT names the document in sentences. -EINVAL. */
+/* WHAT names the document in messages. -EINVAL. */
 must_use int image__manifest_parse(const char *data, size_t n, const char *what,
                                    struct image_manifest *ret, struct err *err);
 void image__manifest_fini(struct image_manifest *m);
@@ -90,7 +85,7 @@ void image__index_doc_fini(struct image_index_doc *d);
 must_use int image__manifest_make(const struct image_descriptor *config,
                                   const struct image_descriptor *layers, size_t n, char **ret);
 
-/* The same image in Docker's words, for registries that know no others; mem_free. -ENOTSUP: it has a layer in zstd. */
+/* Converts to Docker media types for registries without OCI support; mem_free. -ENOTSUP for zstd layers. */
 must_use int image__manifest_to_docker(const char *data, size_t n, char **ret, struct err *err);
 
 /* GOARCH of this machine. */

@@ -65,7 +65,7 @@ int image__platform_parse(const char *text, struct image_platform *ret, struct e
     }
     if (take(&at, p.os, sizeof p.os) < 0 || take(&at, p.arch, sizeof p.arch) < 0 ||
         (*at && take(&at, p.variant, sizeof p.variant) < 0) || *at)
-        return err_set(err, -EINVAL, "\"%.60s\" is no platform: linux/arm64 is one", text);
+        return err_set(err, -EINVAL, "invalid platform \"%.60s\" (example: linux/arm64)", text);
     if (str_eq(p.arch, "x86_64")) memcpy(p.arch, "amd64", sizeof "amd64");
     if (str_eq(p.arch, "aarch64")) memcpy(p.arch, "arm64", sizeof "arm64");
     p.level = level_of(p.arch, p.variant);
@@ -137,10 +137,9 @@ static bool has_sibling(const struct image_platform *p, const char *there) {
 int image__platform_refuse(const struct image_platform *p, const char *there, int code,
                            struct err *err) {
     return err_say(err, code, "there is no image for %s/%s, only for %s%s", p->os, p->arch,
-                   *there ? there : "nothing that is known",
-                   has_sibling(p, there)
-                       ? ": the containers' filter of system calls ends 32-bit programs"
-                       : "");
+                   *there ? there : "unknown platforms",
+                   has_sibling(p, there) ? ": the seccomp filter does not allow 32-bit programs"
+                                         : "");
 }
 
 int image__platform_check(const struct image_platform *p, const char *os, const char *arch,

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/platform.h - which image of an index is for a machine.
- *
- * Role     by os, architecture and variant, never by position: of x86-64's levels and of the generations of
- *          ARM the highest that the machine runs. An entry without platform is taken when no other fits.
- * Thread   [any].
- */
+/* Selects an image from an index by OS, architecture and the highest supported variant. An entry without a platform
+ * is the fallback. */
 #ifndef ORLOP_IMAGE_PLATFORM_H
 #define ORLOP_IMAGE_PLATFORM_H
 
@@ -27,10 +23,10 @@ const struct image_descriptor *image__platform_choose(const struct image_index_d
 /* "linux/arm64, linux/s390x": those that D is for, each once. */
 void image__platform_list(const struct image_index_doc *d, char *ret, size_t size);
 
-/* 0 when an image whose config says OS and ARCH is for P; else as the next. */
+/* Returns 0 if OS and ARCH match P, or fails like image__platform_refuse. */
 must_use int image__platform_check(const struct image_platform *p, const char *os, const char *arch,
                                    int code, struct err *err);
-/* Says that an image has nothing for P; THERE is what it has, as image__platform_list writes it. Returns CODE. */
+/* Sets a "no image for P" error that lists the available platforms THERE. Returns CODE. */
 int image__platform_refuse(const struct image_platform *p, const char *there, int code,
                            struct err *err);
 

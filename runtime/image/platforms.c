@@ -88,6 +88,5 @@ int image__blob_open(const struct image_store *s, const char *hex, struct err *e
     int fd = openat(s->blobs, hex, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) return fd;
     if (errno != ENOENT) return err_set(err, -errno, "open blob sha256:%s", hex);
-    return err_say(err, -ENOENT, "sha256:%.12s of the image is not here any more: pull it again",
-                   hex);
+    return err_say(err, -ENOENT, "blob sha256:%.12s is missing: pull the image again", hex);
 }

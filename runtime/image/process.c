@@ -51,9 +51,9 @@ int image__process_hear(const struct image_process *p, struct image_worker_messa
 static int check_end(int status, struct err *err) {
     if (status < 0) return err_set(err, status, "wait for %s", program_name);
     int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-    if (code <= 128) return err_say(err, -ECANCELED, "%s ended with code %d", program_name, code);
+    if (code <= 128) return err_say(err, -ECANCELED, "%s exited with code %d", program_name, code);
     return err_say(err, -ECANCELED, "%s was killed by signal %d%s", program_name, code - 128,
-                   code == 128 + SIGKILL ? ": for want of memory?" : "");
+                   code == 128 + SIGKILL ? " (possibly low on memory)" : "");
 }
 
 int image__process_end(struct image_process *p, int r, bool done, struct err *err) {

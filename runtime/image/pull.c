@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An image from its registry: orlop-fetch finds and loads, orlop-import unpacks what has come while others
- * still come, and the agent, here, checks the documents and says who does what. Neither process is believed:
- * manifests and config are hashed here, layers by orlop-import, which has no network.
- *
- * What a failure leaves are the parts of blobs. */
+/* Coordinates a pull: orlop-fetch downloads while orlop-import unpacks. The agent verifies manifests and the config;
+ * orlop-import, which has no network, verifies layers. A failure leaves only partial downloads. */
 #include "runtime/image/pull.h"
 
 #include <errno.h>
@@ -72,7 +69,7 @@ static int check_documents(int fd, const struct fetch_answer *a, const struct fe
         if (r == 0 && i == 0) memcpy(ret->first, ret->hex, sizeof ret->first);
         bool asked = i ? leads_to(before, n_before, ret->hex, ret->platforms)
                        : !*image->hex || str_eq(image->hex, ret->hex);
-        if (r < 0 || !asked) return err_say(err, -EBADMSG, "what came is another image's manifest");
+        if (r < 0 || !asked) return err_say(err, -EBADMSG, "received another image's manifest");
         if (image->foreign && (r = image__doc_admit(text, n, "index or manifest", err)) < 0)
             return r;
         if (i == 1) {
@@ -83,7 +80,7 @@ static int check_documents(int fd, const struct fetch_answer *a, const struct fe
         before = steal_ptr(&text);
         n_before = n;
     }
-    if (!before) return err_say(err, -EBADMSG, "no manifest came");
+    if (!before) return err_say(err, -EBADMSG, "no manifest was received");
     ret->text = steal_ptr(&before);
     ret->n = n_before;
     return 0;
@@ -99,8 +96,7 @@ static void say_waiting(const struct image_pull_request *q, const char *why) {
 /* 1: CONTROL can be read. 0: the moment is over. */
 static int wait_for(const struct image_pull_request *q, struct pollfd *fds, nfds_t n,
                     struct err *err) {
-    if (q->stopped && q->stopped(q->ctx))
-        return err_say(err, -ECANCELED, "the pull was broken off");
+    if (q->stopped && q->stopped(q->ctx)) return err_say(err, -ECANCELED, "the pull was cancelled");
     int r = poll(fds, n, TICK_MS);
     return r < 0 && errno != EINTR ? err_set(err, -errno, "poll") : r > 0;
 }
@@ -118,7 +114,7 @@ static int hear_found(const struct image_pull_request *q, const struct image_fet
         if (ret->kind == FETCH_WAITING) say_waiting(q, ret->err.text);
         end = clock_mono_ms() + FETCH_SILENT_MS;
     }
-    return err_say(err, -ETIMEDOUT, "orlop-fetch has found nothing");
+    return err_say(err, -ETIMEDOUT, "timed out waiting for the manifest");
 }
 
 /* Starts F. RET's text is NULL when the name means what it did: KNOWN. */
@@ -147,7 +143,7 @@ int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind k
         if (!str_eq(p->blobs[i].hex, d->hex)) continue;
         /* Push and save would follow it, to blobs of the store that this pull has not asked for. */
         if (kind != PULL_DOCUMENT || p->blobs[i].kind == PULL_DOCUMENT) return 0;
-        return err_say(err, -EBADMSG, "blob sha256:%.12s is said to be two things", d->hex);
+        return err_say(err, -EBADMSG, "blob sha256:%.12s has conflicting descriptors", d->hex);
     }
     if (read && d->size > IMAGE_JSON_MAX)
         return err_say(err, -EFBIG, "the image's %s is larger than %d MiB",
@@ -186,10 +182,10 @@ int pull__check_room(const struct pull *p, struct err *err) {
                      (pull__may_skip(p, &p->blobs[i], "") &&
                       faccessat(s->blobs, p->blobs[i].hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0);
         if (!there && p->blobs[i].size > UINT64_MAX / 2 - need)
-            return err_say(err, -EFBIG, "the manifest gives its layers sizes that cannot be");
+            return err_say(err, -EFBIG, "the manifest has invalid layer sizes");
         need += there ? 0 : p->blobs[i].size;
     }
-    if (fstatvfs(s->tmp, &v) < 0) return err_set(err, -errno, "look at the image store's disk");
+    if (fstatvfs(s->tmp, &v) < 0) return err_set(err, -errno, "check the image store's free space");
     uint64_t room = (uint64_t) v.f_bavail * v.f_frsize;
     room -= room < s->limits.reserve_bytes ? room : s->limits.reserve_bytes;
     if (need <= room) return 0;
@@ -259,10 +255,10 @@ static int watch(const struct pull *p, struct err *err) {
         if (b->state != IMAGE_LAYER_LOADING) continue;
         waits = true;
         if (fstat(b->part, &st) == 0 && (uint64_t) st.st_size > b->size)
-            return err_say(err, -EBADMSG, "layer sha256:%.12s is larger than said", b->hex);
+            return err_say(err, -EBADMSG, "layer sha256:%.12s exceeds its declared size", b->hex);
     }
     if (waits && clock_mono_ms() - p->heard_ms > FETCH_SILENT_MS)
-        return err_say(err, -ETIMEDOUT, "orlop-fetch says nothing any more");
+        return err_say(err, -ETIMEDOUT, "orlop-fetch stopped responding");
     return image__limits_look(&p->store->limits, 2, p->store->tmp, err);
 }
 
@@ -375,7 +371,7 @@ static int bring_and_commit(struct pull *p, const struct image_index *x, struct 
         pthread_mutex_unlock(&p->store->ingest);
         if (all) return r;
     }
-    return err_say(err, -EAGAIN, "its layers are removed as fast as they come");
+    return err_say(err, -EAGAIN, "the image's layers were repeatedly removed during the pull");
 }
 
 /* It and our manifest have come; all else that it leads to is still to come. */
@@ -396,7 +392,7 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
     const struct image_share *share = &p->request->share;
     int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
-    r = r < 0 ? err_set(err, r, "look at the tenant's images") : pull__check_room(p, err);
+    r = r < 0 ? err_set(err, r, "list the tenant's layers") : pull__check_room(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
     if (r == 0) r = begin_share(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
@@ -472,7 +468,7 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     if (r == 0) r = image__platform_parse(i->platform, &p.platform, err);
     if (r == 0 && q->share.tenant && q->all_platforms)
         r = err_say(err, -EPERM,
-                    "a tenant pulls what this machine runs: leave out --all-platforms");
+                    "tenants can pull only this node's platform: omit --all-platforms");
     if (r == 0 &&
         (r = image__part_source(q->share.tenant ? q->share.tenant : "", i->registry, p.source)) < 0)
         (void) err_set(err, r, "pull");
@@ -521,7 +517,7 @@ int image_ask(struct image_store *s, const struct image_pull_request *q,
     char here[IMAGE_HEX_MAX] = "";
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
-    if (!i) return err_set(err, -ENOMEM, "ask a registry");
+    if (!i) return err_set(err, -ENOMEM, "query a registry");
     int r = image__fetcher_name(q, i, &full, err);
     if (r == 0) look_up(s, full, i, here);
     if (r == 0) r = find(q, i, &fetcher, &f, err);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/pull.h - one pull at work: shared by pull.c and pull_blob.c. One thread, the caller's. */
+/* The state of one pull, shared by pull.c and pull_blob.c. Used only on the caller's thread. */
 #ifndef ORLOP_IMAGE_PULL_H
 #define ORLOP_IMAGE_PULL_H
 
@@ -11,8 +11,8 @@
 enum pull_kind {
     PULL_CONFIG,
     PULL_LAYER,
-    PULL_DOCUMENT, /* for other machines: an index or a manifest, ... */
-    PULL_KEPT,     /* ... and what it names: neither read nor unpacked here */
+    PULL_DOCUMENT, /* an index or manifest of another platform */
+    PULL_KEPT,     /* a blob of another platform, stored unopened */
 };
 
 struct pull_blob {
@@ -21,7 +21,7 @@ struct pull_blob {
     uint64_t size;
     char type[128]; /* of a document */
     enum image_layer_state state;
-    bool new;                     /* it came from the registry: its digest is still to be seen */
+    bool new;                     /* downloaded, not yet verified */
     int part;                     /* while LOADING */
     struct image_process process; /* while UNPACKING */
 };
@@ -40,27 +40,27 @@ struct pull {
     unsigned processes_max;
     struct strv own_layers; /* image__share_layers */
     uint64_t room;          /* that the tenant's share leaves to this image; 0: there is no limit */
-    int64_t heard_ms;       /* of the fetcher */
+    int64_t heard_ms;       /* time of the fetcher's last message */
 };
 
-/* D is wanted, too, unless it is already. -EFBIG: too much is. */
+/* Adds D to the pull unless present. -EFBIG if a limit is exceeded. */
 must_use int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
                        struct err *err);
-/* May it use the store's blob B, or its layer DIFF ("": the blob), if that is there? */
+/* True if the pull may reuse the store's layer DIFF, or blob B if DIFF is "". */
 bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff);
-/* Room for what is still to come? */
+/* Checks that the remaining blobs fit on the disk. */
 must_use int pull__check_room(const struct pull *p, struct err *err);
 
 /* The image takes BYTES more of the tenant's share. -EDQUOT. */
 must_use int pull__charge(struct pull *p, uint64_t bytes, struct err *err);
 
-/* Whatever can be done for B now without waiting. */
+/* Advances B as far as possible without blocking. */
 must_use int pull__advance(struct pull *p, struct pull_blob *b, struct err *err);
-/* Its process has something to say. */
+/* Handles a message from B's unpacker. */
 must_use int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err);
-/* All of it is in its part, says the fetcher. */
+/* Handles the end of B's download. */
 must_use int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err);
-/* Nothing of it goes on. KEEP: what there is. */
+/* Cancels B. KEEP preserves its partial download. */
 void pull__stop(struct pull *p, struct pull_blob *b, bool keep);
 struct image_part pull__part(const struct pull *p, const struct pull_blob *b);
 void pull__say(const struct pull *p, const struct pull_blob *b, uint64_t bytes);

@@ -94,7 +94,7 @@ static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
     }
     struct stat st;
     b->new = true;
-    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "look at a layer");
+    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "stat a layer");
     if (st.st_nlink > 1) return take_linked(p, b, (uint64_t) st.st_size, err);
     if (count(p, IMAGE_LAYER_LOADING) == 0)
         p->heard_ms = clock_mono_ms(); /* it had nothing to say */
@@ -107,11 +107,12 @@ static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
 
 int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
     struct stat st;
-    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "look at a layer");
+    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "stat a layer");
     if ((uint64_t) st.st_size != b->size)
-        return err_say(err, -EBADMSG, "layer sha256:%.12s is not as large as said", b->hex);
+        return err_say(err, -EBADMSG, "layer sha256:%.12s does not match its declared size",
+                       b->hex);
     int r = image__stage_link(&p->stage, b->part, b->hex);
-    if (r < 0) return err_set(err, r, "keep a layer");
+    if (r < 0) return err_set(err, r, "store a layer");
     image__part_give(p->store, pull__part(p, b), &b->part, true);
     become(p, b, IMAGE_LAYER_LOADED);
     return 0;
@@ -136,7 +137,7 @@ static int set_diffs(struct pull *p, const struct image_config_doc *c, struct er
         struct pull_blob *b = p->blobs;
         while (!str_eq(b->hex, p->manifest.layers[i].hex)) b++; /* list_blobs has added all */
         if (b->kind != PULL_LAYER || (*b->diff && !str_eq(b->diff, diff)))
-            return err_say(err, -EBADMSG, "blob sha256:%.12s is said to be two things", b->hex);
+            return err_say(err, -EBADMSG, "blob sha256:%.12s has conflicting descriptors", b->hex);
         (void) snprintf(b->diff, sizeof b->diff, "%s", diff);
     }
     p->configured = true;
@@ -154,7 +155,7 @@ static int read_text(struct pull *p, const struct pull_blob *b, const char *what
     int r = n < 0 ? (int) n : image__hash_bytes(text, (size_t) n, hex);
     if (r < 0) return err_set(err, r, "read the %s", what);
     if (!str_eq(hex, b->hex))
-        return err_say(err, -EBADMSG, "the %s does not have its digest", what);
+        return err_say(err, -EBADMSG, "the %s does not match its digest", what);
     *ret = steal_ptr(&text);
     return 0;
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An image to its registry, and whether a registry takes a login: orlop-fetch does it, with the descriptors of the
- * blobs. The manifest goes last: until then the registry has nothing new. */
+/* Push and credential checks, through orlop-fetch. The manifest is uploaded last. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -41,7 +40,7 @@ static int hear(struct push *p, struct fetch_answer *ret, struct err *err) {
     const struct image_pull_request *q = p->request;
     for (;;) {
         if (q->stopped && q->stopped(q->ctx))
-            return err_say(err, -ECANCELED, "the push was broken off");
+            return err_say(err, -ECANCELED, "the push was cancelled");
         int r = poll(&f, 1, TICK_MS);
         if (r < 0 && errno != EINTR) return err_set(err, -errno, "poll");
         if (r <= 0) continue;
@@ -181,7 +180,7 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "push");
     int r = image__fetcher_name(q, i, &full, err);
-    if (r == 0 && *i->hex) r = err_say(err, -EINVAL, "an image is pushed by a name with a tag");
+    if (r == 0 && *i->hex) r = err_say(err, -EINVAL, "cannot push by digest: specify a tag");
     if (r == 0) r = image__store_find(s, q->name, &e, NULL, err);
     (void) snprintf(digest, sizeof digest, "sha256:%s", e.hex);
     if (r == 0) r = image_hold(s, digest, err);

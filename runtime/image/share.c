@@ -281,15 +281,15 @@ uint64_t image_taken_changes(const struct image_store *s) {
 
 int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err) {
     return err_say(err, -EDQUOT,
-                   "it would exceed the quota of disk of tenant %.*s: its images may take %llu MiB "
-                   "on a node, packed and unpacked; %llu MiB are taken by those in use",
+                   "the image would exceed the disk quota of tenant %.*s: its images may take %llu "
+                   "MiB on a node, compressed plus unpacked; %llu MiB are taken by those in use",
                    (int) strcspn(share->tenant, "@"), share->tenant,
                    (unsigned long long) (share->bytes >> 20),
                    (unsigned long long) ((share->bytes - room) >> 20));
 }
 
 static int say_not_yet(struct err *err) {
-    return err_say(err, -EAGAIN, "the tenant's unused images have to make room first: try again");
+    return err_say(err, -EAGAIN, "the tenant's unused images must be evicted first: try again");
 }
 
 static int say_too_many(const struct image_store *s, const struct image_share *share,
@@ -446,7 +446,7 @@ int image_share_take(struct image_store *s, const struct image_share *share,
         if (r == -ENOENT)
             r = err_say(err, -EAGAIN, "image %s has just been removed", digests->v[i]);
         else if (r < 0)
-            (void) err_set(err, r, "note who uses the image");
+            (void) err_set(err, r, "record the use of the image");
     }
     return r;
 }
@@ -532,7 +532,7 @@ int image_share_give_up(struct image_store *s, const struct image_share *share, 
 static int set_mark(struct image_stage *g, const char *hex, const char *tenant, struct err *err) {
     auto_fd int fd = image__stage_blob(g, hex);
     int r = fd < 0 ? fd : fsetxattr(fd, mark, tenant, strlen(tenant), 0) < 0 ? -errno : 0;
-    return r < 0 ? err_set(err, r, "note whose image it is") : 0;
+    return r < 0 ? err_set(err, r, "record the image's tenant") : 0;
 }
 
 static void drop_mark(int dir, const char *hex, const char *name) {

@@ -1,40 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/share.h - what tenants have brought into the store, and how much more they may.
- *
- * Role     an image that came for a tenant and has no name counts for that tenant: an extended attribute of its manifest
- *          says so, and goes with it. It also counts, whole, for each tenant that runs it (users.h). A tenant sheds it by
- *          giving up its own part, which nobody can hinder; it is removed when it counts for none.
- *          Nothing is counted ahead: what is on the disk is measured when it is asked for.
- * Thread   [pool]; measuring takes as long as the tenant's images have files.
- */
+/* Per-tenant image quotas. An unnamed image is charged to the tenant that added it (an xattr on its manifest), and
+ * in full to each tenant that runs it (users.h). A tenant can always drop its charge; the image is removed when none
+ * remains. Usage is measured on demand, blocking in proportion to the number of files. */
 #ifndef ORLOP_IMAGE_SHARE_H
 #define ORLOP_IMAGE_SHARE_H
 
 #include "runtime/image/stage.h"
 
-/* *RET: what may come beside the tenant's images that are in use; 0: there is no limit. -EDQUOT: nothing may, by bytes or number.
- * -EAGAIN: not until its excess is removed. -ENOSPC: the rest of the index is the administrators'. */
+/* Sets *RET to the quota left after images in use (0: unlimited). -EDQUOT: no bytes or slots left. -EAGAIN: eviction
+ * is needed first. -ENOSPC: the rest of the index is reserved for administrators. */
 must_use int image__share_room(struct image_store *s, const struct image_share *share,
                                uint64_t *ret, struct err *err);
-/* -EDQUOT, with the sentence: an image does not fit into ROOM. */
+/* Sets and returns the -EDQUOT error for an image larger than ROOM. */
 int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err);
-/* What the disk for micro-VMs of the image HEX may take: its files' holes are written there, and were never weighed.
- * *RET 0: it is no tenant's. -ENOMEM. */
+/* Sets *RET to the size limit of HEX's micro-VM disk, which expands sparse files; 0 if no tenant owns the image.
+ * -ENOMEM. */
 must_use int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret);
-/* Before the tenant gets the disk of the image HEX, if a tenant has brought that: its disks that no machine has go, the oldest first, until
- * its images are within the share. Each has all its layers anew, however many images share them. -EDQUOT: those in use fill it. */
+/* Before creating a disk for a tenant-owned image, evicts the tenant's unused disks, oldest first, to meet the
+ * quota. Disks share no layers. -EDQUOT if those in use fill it. */
 must_use int image__share_shed_disks(struct image_store *s, const struct image_share *share,
                                      const char *hex, struct err *err);
 /* Does the disk of the image HEX count for the tenant? */
 bool image__share_has_disk(struct image_store *s, const struct image_share *share, const char *hex);
 
-/* Adds "BLOB/DIFF" for each layer of the images that the tenant has brought: what it has shown that it may have. */
+/* Appends "BLOB/DIFF" for each layer that the tenant supplied, and so may reuse. */
 must_use int image__share_layers(struct image_store *s, const struct image_share *share,
                                  struct strv *ret);
-/* The tenant has asked for the image DIGEST, which is here: if it fits, no other tenant's shedding removes it before the task
- * that waits for it has its turn. */
+/* Protects DIGEST, if it fits the quota, from other tenants' evictions until the waiting task starts. */
 void image__share_keep(struct image_store *s, const struct image_share *share, char *digest);
-/* Who is no tenant has brought or named the image HEX: it counts for nobody, and nothing of it is private any more. */
+/* Makes HEX public and uncharged, after an administrator has added or tagged it. */
 void image__share_adopt(struct image_store *s, const char *hex);
 /* As image__import_commit; an image that was not here is the tenant's from now on. Under ingest. */
 must_use int image__share_commit(struct image_stage *g, const struct image_share *share,

@@ -49,7 +49,7 @@ void image__stage_budget(const struct image_stage *g, struct image_budget *ret) 
 int image__stage_index(struct image_stage *g, struct image_index *ret, struct err *err) {
     struct stat st;
     if (fstatat(g->dir, "index.json", &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode))
-        return err_set(err, -EBADMSG, "the index of what was read");
+        return err_set(err, -EBADMSG, "read the staged index");
     return image__index_load(g->dir, ret, err);
 }
 
@@ -61,7 +61,7 @@ int image__stage_file(struct image_stage *g, const char *name, struct err *err) 
 int image__stage_adopt(struct image_stage *g, const char *name, const char *hex, struct err *err) {
     char to[STAGED_NAME_MAX];
     if (renameat(g->dir, name, g->dir, staged('b', hex, to)) < 0)
-        return err_set(err, -errno, "keep a blob in the image store");
+        return err_set(err, -errno, "add a blob to the image store");
     return 0;
 }
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/stage.h - what an import has made so far, apart from the store until all of it is
- * whole: tmp/N/ with blobs "b.HEX" and layers "l.HEX". Discarding it leaves nothing.
- *
- * Thread   [pool], one owner; commit and the questions need the store's ingest lock.
- */
+/* The staging directory of an import: tmp/N/ with blobs "b.HEX" and layers "l.HEX", invisible until committed.
+ * Blocking; one owner. Commits and lookups need the store's ingest lock. */
 #ifndef ORLOP_IMAGE_STAGE_H
 #define ORLOP_IMAGE_STAGE_H
 
@@ -18,29 +15,28 @@ struct image_stage {
     struct image_store *store;
     int dir; /* -1: none */
     char name[24];
-    uint64_t
-        room; /* bytes that a tenant's share leaves to the next process that fills it; 0: no limit */
+    uint64_t room; /* remaining tenant quota in bytes; 0: unlimited */
     bool
-        foreign; /* for a tenant: an archive gets nothing of the store that it has not, too; what is new is private */
+        foreign; /* tenant import: reuses only data that the archive contains; new data is private */
 };
 
 must_use int image__stage_open(struct image_store *s, struct image_stage *ret, struct err *err);
 void image__stage_discard(struct image_stage *g); /* also after a commit, and twice */
 
-/* What one reading may write into it: the limits of the store, within its room. */
+/* Initializes a budget from the store's limits and the remaining quota. */
 void image__stage_budget(const struct image_stage *g, struct image_budget *ret);
 
-/* The images of the stage, as whoever filled it wrote them down; he has ended. */
+/* Reads the staged index after the helper has exited. */
 must_use int image__stage_index(struct image_stage *g, struct image_index *ret, struct err *err);
 
 /* A new file NAME in the stage, readable and writable. */
 must_use int image__stage_file(struct image_stage *g, const char *name, struct err *err);
-/* The stage's file NAME is the blob HEX. */
+/* Renames the staged file NAME to the blob HEX. */
 must_use int image__stage_adopt(struct image_stage *g, const char *name, const char *hex,
                                 struct err *err);
 must_use int image__stage_document(struct image_stage *g, const char *text, size_t n,
                                    char ret_hex[static IMAGE_HEX_MAX], struct err *err);
-/* The file FD, on the store's disk, is the blob HEX from now on, too; -EEXIST: there is one. */
+/* Hard-links FD as the staged blob HEX. -EEXIST if present. */
 must_use int image__stage_link(struct image_stage *g, int fd, const char *hex);
 /* A blob for reading, of the stage or of the store; -ENOENT. */
 int image__stage_blob(struct image_stage *g, const char *hex);
@@ -52,7 +48,7 @@ bool image__stage_has_layer(struct image_stage *g, const char *hex);
 uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex);
 /* An empty directory for the layer; its descriptor. */
 must_use int image__stage_layer(struct image_stage *g, const char *hex, struct err *err);
-/* The same for reading what is unpacked, of the stage or of the store; -ENOENT. */
+/* Opens an unpacked layer in the stage or the store; -ENOENT. */
 int image__stage_open_layer(struct image_stage *g, const char *hex);
 
 /* Make everything durable, then move it into the store. After a failure the store may hold some of

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/store.h - inside of the image store: its directories, its locks, blobs by digest.
- *
- * Locks    `ingest` is held by whoever adds or deletes blobs and layers (an import once its archive
- *          has arrived, a removal, unpacking a layer again); `mutex` guards the index and is never
- *          held over slow work. Order: ingest, then mutex. What takes as long as a tenant's image says
- *          has neither: unpacking what was pulled or fetched, making a disk, deleting a layer's files.
- * Thread   [pool].
- */
+/* Image store internals. `ingest` is held to add or delete blobs and layers. `mutex` guards the index, is taken
+ * after `ingest`, and is never held during slow work. Work whose duration a tenant controls (unpacking a download,
+ * building a disk, deleting files) holds neither. */
 #ifndef ORLOP_IMAGE_STORE_H
 #define ORLOP_IMAGE_STORE_H
 
@@ -39,15 +34,15 @@ struct image_store {
     struct strv checked; /* hex of disks that were read whole (disk.c); guarded by mutex */
     struct strv loading; /* names of the parts that pulls fill (parts.h); guarded by mutex */
     struct list makers;  /* of disks (disk.c); guarded by mutex */
-    pthread_cond_t made; /* one of them has ended */
+    pthread_cond_t made; /* signalled when a disk build ends */
 };
 
 void image__store_set_limits(struct image_store *s, const struct image_limits *l); /* for tests */
 
-/* Have only tenants brought the blob or layer HEX of DIR? Then nobody gets it by naming its digest. */
+/* True if only tenants supplied HEX in DIR. Knowing its digest then grants no access. */
 bool image__is_private(int dir, const char *hex);
 
-/* A document among the blobs, its digest checked again; NUL behind it; mem_free. */
+/* A document among the blobs, its digest checked again; NUL-terminated; mem_free. */
 must_use int image__store_read(struct image_store *s, const char *hex, char **ret, size_t *ret_n,
                                struct err *err);
 must_use int image__store_manifest(struct image_store *s, const char *hex,
@@ -62,20 +57,19 @@ must_use int image__store_config(struct image_store *s, const char *hex,
 must_use int image__store_find(struct image_store *s, const char *text, struct image_entry *ret,
                                char **ret_full, struct err *err);
 
-/* Adds the N of DIGESTS to SET, which is then asked by map_get: tenants make such lists long. -ENOMEM. */
+/* Adds DIGESTS to a hash set, since tenants can make these lists long. -ENOMEM. */
 must_use int image__set_add(struct map *set, char *const *digests, size_t n);
 /* A task is about to run from the image HEX. False: there is none. Under mutex. */
 bool image__note_take(struct image_store *s, const char *hex);
-/* By a task of the set IN_USE, by one that has come since TAKES, or by who holds it? Under mutex. */
+/* True if HEX is in IN_USE, was taken since TAKES, or is held. Requires the mutex. */
 bool image__is_used(const struct image_store *s, const struct map *in_use, uint64_t takes,
                     const char *hex);
 
 /* Save X, then make it the store's (TAKES X on success). Under mutex. */
 must_use int image__store_swap(struct image_store *s, struct image_index *x, struct err *err);
 
-/* gc.c: delete every blob and layer that no image in the index needs. Under ingest. Deletes nothing
- * when a manifest or config cannot be read. *ret_freed may be NULL. Others have the lock meanwhile, once
- * all is out of their sight. */
+/* Deletes unreferenced blobs and layers, or nothing if a manifest or config is unreadable. Requires the ingest lock,
+ * and releases it while deleting files. RET_FREED may be NULL. */
 must_use int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err);
 
 /* Bytes on the disk of the directory FD (TAKEN) and all below it. No file counts for less than LEAST. */

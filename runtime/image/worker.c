@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The functions of reader.h by a process of its own, which dies with the thread that asked.
- * So the agent parses no archive, and keeps neither a decompressor nor its memory. */
+/* Implements reader.h with a helper process, so the agent never parses an archive. */
 #include "runtime/image/worker.h"
 
 #include <errno.h>
@@ -25,7 +24,7 @@ static int await(struct image_store *s, int control, int minutes, struct err *er
         int r = image__limits_look(&s->limits, 2, s->tmp, err);
         if (r < 0) return r;
     }
-    return err_say(err, -ETIMEDOUT, "orlop-import did not end within %d minutes", minutes);
+    return err_say(err, -ETIMEDOUT, "orlop-import timed out after %d minutes", minutes);
 }
 
 /* 1: all of a message. 0: it has hung up. */
@@ -44,7 +43,7 @@ static int converse(struct image_store *s, const struct image_process *p,
         *ret_done = m.done;
         if (m.done && m.err.code >= 0) return 0;
         if (m.done) return err_say(err, m.err.code, "%s", m.err.text);
-        if (!arrived) return err_say(err, -EPROTO, "orlop-import says what it was not asked");
+        if (!arrived) return err_say(err, -EPROTO, "unexpected message from orlop-import");
         int r = arrived(ctx, err);
         if (r < 0) return r;
         arrived = NULL; /* once: it takes a lock */

@@ -58,7 +58,7 @@ static void drain(struct anchor *a) {
     if (a->phase != ANCHOR_RUNNING) return;
     a->phase = ANCHOR_DRAINING;
     a->deadline_ms = INT64_MAX;
-    log_info("anchor.drain", "next=\"the agent stops all\"");
+    log_info("anchor.drain", "next=\"the agent stops all containers\"");
     if (a->roles[ROLE_AGENT].pid)
         anchor__role_signal(a, ROLE_AGENT, SIGUSR1);
     else if (a->roles[ROLE_AGENT].argv)
@@ -96,7 +96,7 @@ static void deadline(struct anchor *a) {
         return;
     }
     if (a->phase != ANCHOR_STOPPING) return;
-    log_error("anchor.stop", "err=\"a role did not end in time\"");
+    log_error("anchor.stop", "err=\"a supervised process did not exit in time\"");
     anchor__role_signal(a, ROLE_HTTP, SIGKILL);
     anchor__role_signal(a, ROLE_AGENT, SIGKILL);
     anchor__role_signal(a, ROLE_SCHEDULER, SIGKILL);
@@ -126,8 +126,7 @@ static int reap_one(void *ctx, const struct reaped *dead) {
     }
     int e = reap_record(&a->records, dead, NULL);
     if (e < 0)
-        log_error("exit.record", "pid=%d err=\"%s\" next=\"again soon\"", (int) dead->pid,
-                  err_text(e));
+        log_error("exit.record", "pid=%d err=\"%s\" next=\"retry\"", (int) dead->pid, err_text(e));
     return e;
 }
 

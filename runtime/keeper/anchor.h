@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/anchor.h - the service's main process: parent of the roles, holder of FIFOs.
- *
- * Role     starts (or adopts, by their locks) keeper, proxy, scheduler, agent and, where it is wanted,
- *          http; restarts what dies; keeps every container's stdout and stderr open, so that no byte in them is lost
- *          while no keeper lives; reaps what a dead keeper leaves, by the keeper's own function
- *          (reap.h).
- * Thread   [anchor], one. No parsing: fixed-size records from its own children only.
- * Signals  SIGTERM, SIGINT: end agent, scheduler, proxy and itself; keeper and sandboxes live on.
- *          SIGUSR1: passed to the agent, which stops all sandboxes and exits; then all ends.
- */
+/* The anchor (supervisor), the service's main process. It starts, adopts and restarts the keeper, proxy, scheduler,
+ * agent and optional HTTP process. While the keeper is down, it keeps container output open and reaps containers
+ * (reap.h). It reads only fixed-size records, on one thread.
+ * SIGTERM and SIGINT stop everything except the keeper and containers. SIGUSR1 makes the agent stop all containers,
+ * and then stops everything. */
 #ifndef ORLOP_KEEPER_ANCHOR_H
 #define ORLOP_KEEPER_ANCHOR_H
 

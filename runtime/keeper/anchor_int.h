@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/anchor_int.h - the anchor's inside: roles (roles.c), held FIFOs (held.c), the
- * process (anchor.c).
- *
- * Thread   [anchor].
- */
+/* Supervisor internals, shared by anchor.c, roles.c (supervised processes) and held.c (descriptor store). */
 #ifndef ORLOP_KEEPER_ANCHOR_INT_H
 #define ORLOP_KEEPER_ANCHOR_INT_H
 
@@ -22,12 +18,12 @@
 enum {
     ROLE_BACKOFF_MIN_MS = 100,
     ROLE_BACKOFF_MAX_MS = 5000,
-    ROLE_STEADY_MS = 10000, /* lived this long: the back-off starts anew */
+    ROLE_STEADY_MS = 10000, /* uptime that resets the back-off */
     ROLE_LOG_MAX = 4 << 20, /* a longer one is emptied */
     ROLE_TRIM_MS = 60000,
     ANCHOR_STOP_MS = 10000, /* then SIGKILL (never the keeper) */
     ANCHOR_USR1_MS = 1000,  /* a restarted agent has its handler by then */
-    ANCHOR_DRAIN_TRIES = 3, /* an agent that exits by itself that often does not start */
+    ANCHOR_DRAIN_TRIES = 3, /* agent exits before the drain is abandoned */
     HELD_RETRY_MS = 10,
     LEASE_AGAIN_MS = 1000,
     HELD_QUEUE_MAX = 8 << 20,
@@ -40,7 +36,7 @@ struct role {
     char **argv;      /* NULL: not wanted */
     const char *file; /* "/proc/self/exe", or orlop's path */
     pid_t pid;        /* 0: does not run */
-    bool child;       /* ours: SIGCHLD tells; else adopted: its pidfd does */
+    bool child;       /* watched by SIGCHLD; an adopted process by pidfd */
     struct loop_source pidfd;
     int64_t started_ms, next_start_ms, backoff_ms;
     unsigned restarts;
@@ -56,8 +52,8 @@ struct anchor {
     struct role roles[ROLE__COUNT];
     struct loop_source keeper; /* hold.sock */
     struct outq to_keeper;
-    struct lease *lease; /* NULL: nobody needed it yet */
-    bool leased;         /* something that is held is under it */
+    struct lease *lease; /* opened lazily */
+    bool leased;         /* a held container depends on the lease */
     struct map held;     /* FIFO's name -> struct held */
     int64_t next_connect_ms;
     int64_t next_trim_ms;
@@ -75,7 +71,7 @@ struct anchor {
 
 /* roles.c */
 void anchor__roles_init(struct anchor *a, const struct anchor_config *cfg);
-void anchor__roles_adopt(struct anchor *a); /* who holds a lock already */
+void anchor__roles_adopt(struct anchor *a); /* finds running processes by their locks */
 void anchor__roles_turn(struct anchor *a);  /* start what is due */
 int64_t anchor__roles_deadline_ms(const struct anchor *a);
 void anchor__role_signal(struct anchor *a, enum role_id id, int sig);
@@ -86,9 +82,9 @@ void anchor__on_role_end(struct anchor *a, enum role_id id, int wait_status); /*
 
 /* held.c */
 void anchor__held_turn(struct anchor *a); /* connect to the keeper when it is time */
-void anchor__held_rest(struct anchor *a); /* the keeper is dead: take what it still said */
+void anchor__held_rest(struct anchor *a); /* drains a dead keeper's messages */
 void anchor__held_farewell(struct anchor *a);
-void anchor__lease_turn(struct anchor *a); /* end what is under the lease, when it is over */
+void anchor__lease_turn(struct anchor *a); /* kills leased containers on expiry */
 int64_t anchor__lease_deadline_ms(const struct anchor *a);
 
 #endif

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Messages to the agents. A peer that does not read is cut off once its queue is full: it comes
- * back and asks with LIST. */
+/* Responses and events for agents. A peer with a full queue is disconnected, and resynchronizes with LIST. */
 #include <errno.h>
 #include <string.h>
 
@@ -24,7 +23,7 @@ void keeper__send(struct peer *p, Orlop__KeeperMessage *m, int fd) {
     int r = len > sizeof small && !large ? -ENOMEM
                                          : pack_and_send(p, m, len, large ? large : small, fd);
     if (r < 0) {
-        log_warn("peer.cut", "err=\"%s\" next=\"it connects again and lists\"", err_text(r));
+        log_warn("peer.cut", "err=\"%s\" next=\"the agent reconnects\"", err_text(r));
         keeper__peer_close(p);
         return;
     }
@@ -125,7 +124,7 @@ static Orlop__SandboxEntry *listing_next(struct listing *l) {
 void keeper__list(struct keeper *k, struct peer *p, uint64_t id) {
     auto_free struct listing *l = mem_zalloc(sizeof *l);
     if (!l) {
-        keeper__send_failed(p, id, ENOMEM, "keeper", "no memory for the list");
+        keeper__send_failed(p, id, ENOMEM, "keeper", "cannot allocate memory");
         return;
     }
     l->peer = p;

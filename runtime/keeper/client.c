@@ -42,7 +42,8 @@ static size_t bytes_of(char *const *words, size_t n) {
 int keeper_client_check(char *const *argv, size_t n_argv, char *const *env, size_t n_env,
                         struct err *err) {
     if (n_argv > LIMIT_WORDS)
-        return err_say(err, -E2BIG, "a command of %zu words; at most %d", n_argv, LIMIT_WORDS);
+        return err_say(err, -E2BIG, "the command has %zu arguments; at most %d", n_argv,
+                       LIMIT_WORDS);
     if (n_env > LIMIT_WORDS)
         return err_say(err, -E2BIG, "an environment of %zu variables; at most %d", n_env,
                        LIMIT_WORDS);
@@ -63,7 +64,7 @@ static int send_message(struct keeper_client *c, const ProtobufCMessage *m, cons
     protobuf_c_message_pack(m, data);
     int r = packet_send(c->fd, data, len, fds, n_fds);
     if (r == -EPIPE) r = -ECONNRESET;
-    return r < 0 ? err_set(err, r, "send to the keeper") : 0;
+    return r < 0 ? err_set(err, r, "send to the container monitor") : 0;
 }
 
 /* The bytes of one packet in c->packet; *ret_fd -1 or the first descriptor. */
@@ -72,8 +73,8 @@ static int receive(struct keeper_client *c, int *ret_fd, struct err *err) {
     size_t n_fds;
     int n = packet_receive(c->fd, c->packet, sizeof c->packet, fds, &n_fds);
     if (n == -EAGAIN) return n;
-    if (n == -EMSGSIZE) return err_say(err, -EBADMSG, "the keeper's packet is too large");
-    if (n <= 0) return err_say(err, -ECONNRESET, "the keeper is gone");
+    if (n == -EMSGSIZE) return err_say(err, -EBADMSG, "oversized container monitor message");
+    if (n <= 0) return err_say(err, -ECONNRESET, "the container monitor has disconnected");
     for (size_t i = 1; i < n_fds; i++) fd_close(&fds[i]);
     *ret_fd = n_fds ? fds[0] : -1;
     return n;
@@ -96,10 +97,10 @@ int keeper_client_read(struct keeper_client *c, Orlop__KeeperMessage **ret, int 
     int n = receive(c, &fd, err);
     if (n < 0) return n;
     Orlop__KeeperMessage *m = orlop__keeper_message__unpack(NULL, (size_t) n, c->packet);
-    if (!m) return err_say(err, -EBADMSG, "the keeper's message is malformed");
+    if (!m) return err_say(err, -EBADMSG, "malformed container monitor message");
     if (!message_ok(m)) {
         keeper_message_free(m);
-        return err_say(err, -EBADMSG, "the keeper's message is of an unknown kind");
+        return err_say(err, -EBADMSG, "unknown message type from the container monitor");
     }
     *ret = m;
     *ret_fd = steal_fd(&fd);

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/client.h - the agent's end of the keeper's and the proxy's socket.
- *
- * Role     packets with descriptors, encoded and decoded; no policy, no event loop: the agent polls
- *          keeper_client_fd() and calls keeper_client_read().
- * Thread   [loop]; never blocks (sends queue in the socket; -EAGAIN: try again when writable).
- */
+/* The agent's client for the keeper (container monitor) and proxy sockets. It never blocks: poll keeper_client_fd(),
+ * and retry a send that returns -EAGAIN. Use it on the event loop. */
 #ifndef ORLOP_KEEPER_CLIENT_H
 #define ORLOP_KEEPER_CLIENT_H
 
@@ -21,8 +17,7 @@ must_use int keeper_client_open(const char *socket, struct keeper_client **ret, 
 void keeper_client_free(struct keeper_client *c);
 int keeper_client_fd(const struct keeper_client *c);
 
-/* Will the keeper take such a command? -E2BIG and a sentence before anything is sent: the keeper
- * answers a packet that is too much for it by hanging up, which ends other people's requests,
+/* Checks a command's size (-E2BIG). The keeper disconnects on an oversized packet, which would fail other requests
  * too. */
 must_use int keeper_client_check(char *const *argv, size_t n_argv, char *const *env, size_t n_env,
                                  struct err *err);
@@ -31,9 +26,8 @@ must_use int keeper_client_check(char *const *argv, size_t n_argv, char *const *
 must_use int keeper_client_send(struct keeper_client *c, const Orlop__KeeperRequest *req,
                                 const int *fds, size_t n_fds, struct err *err);
 
-/* One message: *ret is freed by keeper_message_free; *ret_fd is the descriptor that came along (the
- * caller's) or -1. -EAGAIN: none waits; -ECONNRESET: the keeper is gone; -EBADMSG: it talks
- * nonsense. */
+/* Reads one message; free it with keeper_message_free. The caller owns *ret_fd (-1: none). -EAGAIN: no message;
+ * -ECONNRESET: disconnected; -EBADMSG: malformed. */
 must_use int keeper_client_read(struct keeper_client *c, Orlop__KeeperMessage **ret, int *ret_fd,
                                 struct err *err);
 void keeper_message_free(Orlop__KeeperMessage *m);

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* EXEC: one more process inside a sandbox, for the peer that asked.
- *
- * What makes it ready comes first (container_exec_next), and is watched in the same way.
- * Its zombie is reaped at once and without a record: as long as it is there, the sandbox's pid 1
- * cannot finish dying. It belongs to its peer's connection: when that breaks, nobody is left to
- * read what it writes, and it is killed, unless it was detached from the first.
- * Its peer reads no further than what is there at its end: so that is told when its relay has ended, too.
- */
+/* EXEC requests. The process is reaped at once, without a record, because its zombie would block the container's
+ * exit. Unless detached, it is killed when its peer disconnects. Its exit is reported only after its relay has
+ * finished, since the peer then stops reading. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -258,11 +253,11 @@ void keeper__exec(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *
     struct task *t = keeper__task_find(k, x->task);
     struct attempt *a = t ? keeper__attempt_living(t) : NULL;
     if (!a || !a->pidfd.ready || a->state != ATTEMPT_RUNNING) {
-        keeper__send_failed(p, req->id, ESRCH, "keeper", "the task does not run");
+        keeper__send_failed(p, req->id, ESRCH, "keeper", "the container is not running");
         return;
     }
     if (exec_find(p, req->id) || !has_place(&k->execs[x->upkeep], a->start.pid, x->app)) {
-        keeper__send_failed(p, req->id, EBUSY, "keeper", "too many processes run by exec");
+        keeper__send_failed(p, req->id, EBUSY, "keeper", "too many exec processes");
         return;
     }
     struct container_exec where;
@@ -295,7 +290,7 @@ void keeper__exec_signal(struct peer *p, const Orlop__KeeperRequest *req) {
     if (e && req->signal->signal == SIGKILL) kill_relay(e);
     if (e) settle(e);
     if (r < 0)
-        keeper__send_failed(p, req->id, r, "signal", r == -ESRCH ? "it has ended" : err_text(r));
+        keeper__send_failed(p, req->id, r, "signal", r == -ESRCH ? "already exited" : err_text(r));
     else
         keeper__send_done(p, req->id);
 }

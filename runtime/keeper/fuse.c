@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What ends the sandboxes under the lease when it is over, whoever of us is stopped, swapped out or dead.
- *
- *   fuse ── a timer of the kernel's: SIGKILL to itself at the lease's end; each second it is set anew
- *     └─ first process of a pid namespace; dies with the fuse, and takes along all who are in there:
- *          └─ the sandboxes' own pid namespaces. Their first processes are the keeper's children.
- *
- * No code of anybody runs for it. Keeper and anchor do the same by themselves, for sandboxes that share the
- * host's or another's pid namespace. A fuse that its keeper has left (ended, upgraded, or without such a
- * sandbox) ends when nobody is in the namespace any more.
- *
- * Thread   [keeper]; the fuse is a copy of it without its tables and heap: no libc but plain calls. */
+/* The lease watchdog kills leased containers on expiry, even if every Orlop process is stopped or dead.
+ * It arms a kernel timer, renewed each second, that sends it SIGKILL. Its child dies with it, and is the init of a
+ * PID namespace that encloses those containers. The keeper and anchor themselves kill containers that share another
+ * PID namespace. A watchdog abandoned by its keeper exits once the namespace is empty.
+ * It is a fork of the keeper without the heap, so it may make only plain system calls. */
 #include <errno.h>
 #include <linux/sched.h>
 #include <poll.h>
@@ -99,7 +93,7 @@ static int start(struct keeper *k, struct err *err) {
     int pair[2];
     pid_t first;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "the fuse's socket");
+        return err_set(err, -errno, "create the lease watchdog's socket");
     k->fuse.conn = pair[0];
     const struct lease *l = k->lease; /* K is not there for the copy */
     keeper__hide_memory(k, true);
@@ -118,7 +112,7 @@ static int start(struct keeper *k, struct err *err) {
     if (r == 0) r = k->fuse.first = sys_pidfd_open(first, 0);
     if (r >= 0) return 0;
     leave(k);
-    return err_set(err, r, "start the fuse");
+    return err_set(err, r, "start the lease watchdog");
 }
 
 static bool is_whole(const struct keeper *k) {
@@ -132,7 +126,7 @@ int keeper__fuse(struct keeper *k, struct err *err) {
     if (r < 0) return r;
     k->leased = true;
     if (lease_left_ms(k->lease) == 0)
-        return err_say(err, -EBUSY, "no scheduler has been heard: another machine may run it");
+        return err_say(err, -EBUSY, "the node's lease has expired: the replica may run elsewhere");
     if (is_whole(k)) return 0;
     leave(k);
     return start(k, err);
@@ -163,7 +157,7 @@ void keeper__lease_recover(struct keeper *k) {
     char path[PATHS_FULL_MAX];
     k->leased = each_leased(k, false) > 0;
     if (k->leased && lease_open(paths_run(&k->paths, "lease", path), &k->lease, &err) < 0)
-        log_error("lease.open", "err=\"%s\" next=\"the fuse alone ends them\"", err.text);
+        log_error("lease.open", "err=\"%s\" next=\"rely on the lease watchdog\"", err.text);
 }
 
 int64_t keeper__lease_deadline_ms(const struct keeper *k) {

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What the anchor keeps open: hold.sock, the anchor's side (records: hold.h).
- *
- * FIFOs        so that no byte in them gets lost while there is no keeper.
- * terminals    likewise, and because a container whose terminal nobody holds gets a SIGHUP.
- * pidfds       of the sandboxes. One that an earlier anchor's keeper has started is no descendant
- *              of ours: when it ends while there is no keeper, pid 1 reaps it. From 6.15 on its
- *              pidfd tells us how (POLLHUP comes with the reaping), and we write the record. */
+/* The supervisor's descriptor store (hold.h). It holds FIFOs so that output survives the keeper, terminals to
+ * prevent SIGHUP, and pidfds to record the exits of containers that the host's init reaps (Linux 6.15 and later). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -87,7 +82,7 @@ static void hold(struct anchor *a, const struct hold_record *r, int fd) {
         if (str_ends(name, HOLD_PROCESS)) watch(a, h, r);
         return;
     }
-    log_error("held.lost", "name=\"%s\" err=\"no memory\"", name);
+    log_error("held.lost", "name=\"%s\" err=\"out of memory\"", name);
     mem_free(h);
     fd_close(&fd);
 }
@@ -134,7 +129,7 @@ static void lease(struct anchor *a, const char *name) {
     char path[PATHS_FULL_MAX];
     struct held *h = map_get(&a->held, name);
     if (!a->lease && lease_open(paths_run(&a->paths, "lease", path), &a->lease, &err) < 0)
-        log_error("lease.open", "err=\"%s\" next=\"fuse and keeper end them\"", err.text);
+        log_error("lease.open", "err=\"%s\" next=\"rely on the lease watchdog\"", err.text);
     if (h && a->lease) h->leased = a->leased = true;
 }
 

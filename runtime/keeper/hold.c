@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The keeper's side of hold.sock, and the new anchor when the old one was killed. What is held here for
- * the next agent: the sockets of its nameserver. */
+/* The keeper's side of hold.sock. Also restarts a killed anchor, and holds DNS sockets for the next agent. */
 #include "hold.h"
 
 #include <errno.h>
@@ -234,7 +233,7 @@ static void start_anchor(struct keeper *k) {
     if (pid == 0) exec_anchor(k->anchor_argv);
     keeper__hide_memory(k, true);
     if (pid < 0) {
-        log_warn("anchor.start", "err=\"%s\" next=\"again in %d ms\"", err_text(errno),
+        log_warn("anchor.start", "err=\"%s\" next=\"retry in %d ms\"", err_text(errno),
                  ANCHOR_RETRY_MS);
         return;
     }
@@ -255,7 +254,7 @@ static void names_drop(struct keeper *k) {
 static void on_names_late(struct loop_source *s, uint32_t events) {
     (void) events;
     struct keeper *k = container_of(s, struct keeper, hold.names_late);
-    log_warn("names.drop", "why=\"no agent has come for %d s\"", NAMES_LEFT_S);
+    log_warn("names.drop", "why=\"no agent has connected for %d s\"", NAMES_LEFT_S);
     names_drop(k);
     tell(k, HOLD_DROP, HOLD_NAMES, -1);
 }
@@ -317,8 +316,7 @@ static void names_listen(struct keeper *k) {
     if (fd >= 0 && loop_add(&k->loop, &k->hold.names_listener, fd, EPOLLIN, on_names_connect) == 0)
         fd = -1; /* the loop's */
     else
-        log_warn("names.listen", "err=\"%s\" next=\"names fail while the agent restarts\"",
-                 err.text);
+        log_warn("names.listen", "err=\"%s\" next=\"DNS fails during agent restarts\"", err.text);
 }
 
 /* ---- */

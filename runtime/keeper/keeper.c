@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The keeper's process: setting up, the loop, the end. */
+/* The keeper's setup, main loop and shutdown. */
 #include "keeper.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ static void on_signal(struct loop_source *s, uint32_t events) {
     if (read(s->fd, &info, sizeof info) != sizeof info) return;
     bool end = keeper__nothing_lives(k);
     log_info("keeper.signal", "signal=%u next=\"%s\"", info.ssi_signo,
-             end ? "end" : "none: sandboxes live");
+             end ? "end" : "ignored: containers are running");
     if (end) k->stop = true;
 }
 

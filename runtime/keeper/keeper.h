@@ -1,17 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/keeper.h - the keeper's inside: its tables, and who does what with them.
- *
- * Role     private to keeper.c, table.c, start.c, stop.c, answer.c, pump.c, terminal.c, peer.c,
- *          hold.c, exec.c, recover.c, strays.c, tap.c, upgrade.c.
- * Thread   [keeper]: one thread, one loop; nothing here waits but for the disk. The others are
- *          container/launcher.h's.
- * Owns     tasks own attempts, an attempt owns its streams, pidfd and pipes; a peer owns its socket
- *          and the execs it asked for.
- *
- *   START   check, FIFOs, clone, start record, HOLD to the anchor, go byte, (exec), reply
- *   exit    pidfd readable, look, record, reap, last bytes of the FIFOs, `exited` to all peers
- *   CLOSE   closed record, SIGKILL, (exit as above), `closed` when nothing lives
- */
+/* Internals of the keeper (container monitor). One event loop, which blocks only on disk I/O. Tasks own attempts; an
+ * attempt owns its streams, pidfd and pipes; a peer owns its socket and execs.
+ * START: validate, create FIFOs, clone, record, HOLD to the anchor, go byte, exec, respond.
+ * Exit: record, reap, drain the FIFOs, broadcast `exited`.
+ * CLOSE: record, SIGKILL, respond `closed` after the exit. */
 #ifndef ORLOP_KEEPER_KEEPER_H
 #define ORLOP_KEEPER_KEEPER_H
 
@@ -36,7 +28,7 @@ enum {
     KEEPER_PID_BUCKETS = 1024,
     KEEPER_PEERS_MAX = 16,
     KEEPER_EXECS_MAX = 1024,       /* not reaped yet, all peers together: proto/share.h */
-    KEEPER_EXECS_OF_ONE_MAX = 128, /* sandbox, or tenant: it can keep its own from being reaped */
+    KEEPER_EXECS_OF_ONE_MAX = 128, /* per container or tenant, which can prevent their reaping */
     KEEPER_ENDED_KEPT = 2,         /* ended attempts of a task beside its newest */
     KEEPER_CLOSE_WAITERS_MAX = 8,
     KEEPER_PEER_QUEUE_MAX = 4 << 20,
@@ -49,14 +41,14 @@ enum {
 struct keeper;
 struct attempt;
 
-/* Whom to answer. A peer that goes away takes its waiters with it. */
+/* A pending response, dropped if the peer disconnects. */
 struct waiter {
-    struct peer *peer; /* NULL: nobody */
+    struct peer *peer; /* NULL: unused */
     uint64_t id;
 };
 
 struct tap {
-    struct loop_source pipe; /* to who is attached, in pump.loop */
+    struct loop_source pipe; /* to the attached client, in pump.loop */
     int64_t seen;            /* bytes at the FIFO's head that it has got already */
 };
 
@@ -69,7 +61,7 @@ struct stream {
     int64_t tokens;
     int64_t refilled_ms;
     int64_t wait_until_ms;
-    bool stalled; /* the disk is full, and the log of ours says so */
+    bool stalled; /* the disk is full, and this was logged */
 };
 
 enum attempt_state {
@@ -90,7 +82,7 @@ struct start_failure {
     int error; /* positive errno */
     char phase[32];
     char text[ERR_TEXT_MAX];
-    pid_t resumed; /* not 0: it is none, but container_report.pid */
+    pid_t resumed; /* nonzero: not a failure, but the restored pid */
 };
 
 struct attempt {
@@ -104,7 +96,7 @@ struct attempt {
     int64_t awaiting_since_ms;
     struct waiter starter;
     struct start_failure *failure; /* its start failed */
-    bool let_go; /* its go byte is ours: what ends it from then on is its own end */
+    bool let_go;                   /* this keeper sent the go byte */
     bool exit_known, never_ran;
     int32_t wait_status;
     int64_t ended_unix_ns;
@@ -141,7 +133,7 @@ struct exec {
     struct peer *peer; /* NULL: gone, the process was killed */
     uint64_t id;
     struct container_process process;
-    int signal; /* for the workload, which is not there yet */
+    int signal; /* pending until the workload starts */
     bool started, detached, killed, ended;
     int wait_status;          /* when it has ended */
     struct loop_source relay; /* a pidfd, until it is reaped */
@@ -162,18 +154,18 @@ struct pump {
 struct hold {
     struct loop_source listener, anchor;
     struct outq out;
-    bool farewell; /* the anchor said goodbye: none is wanted */
-    bool synced;   /* an anchor has written the records of what ended before us */
+    bool farewell; /* the anchor exited deliberately; do not restart it */
+    bool synced;   /* the anchor has recorded earlier exits */
     int64_t next_try_ms;
-    int64_t hung_ms; /* a living anchor that has not connected by then is not waited for */
+    int64_t hung_ms; /* deadline for a running anchor to connect */
     pid_t child;     /* an anchor that we started */
     struct loop_source child_pidfd;
     struct loop_source names_listener, names_comes; /* the newest connection, before its record */
     struct loop_source names;      /* the one with the nameserver's sockets, never read */
-    struct loop_source names_late; /* a timer: no agent has come for them */
+    struct loop_source names_late; /* timeout for an agent to claim them */
 };
 
-/* fuse.c: what ends the sandboxes under the lease. */
+/* The lease watchdog (fuse.c). */
 struct fuse {
     int conn;  /* while it is open, the fuse stays; -1 = none */
     int first; /* pidfd of the first process of the namespace that goes with it */
@@ -184,11 +176,11 @@ struct keeper {
     char **argv;        /* how to start a keeper */
     char **anchor_argv; /* how to start an anchor; NULL when systemd does */
     int lock;           /* RUN/keeper.lock */
-    int upgrade;        /* the executable to become when nothing is under way, or -1 */
+    int upgrade;        /* the executable to exec when idle, or -1 */
     struct loop loop;
     struct loop_source signals, listener;
     struct loop_source children; /* SIGCHLD */
-    int64_t strays_ms;           /* when to look for them; INT64_MAX: after that signal */
+    int64_t strays_ms;           /* next scan for unknown children; INT64_MAX: on SIGCHLD */
     struct records records;
     uint64_t exits_read; /* offset in RUN/exits */
     size_t stale;        /* records on disk of what is not in the tables any more */
@@ -200,14 +192,14 @@ struct keeper {
     size_t n_execs, n_taps;
     struct pump pump;
     struct hold hold;
-    struct lease *lease; /* NULL: nobody needed it yet */
-    bool leased;         /* some may live under it */
+    struct lease *lease; /* opened lazily */
+    bool leased;         /* leased containers may be running */
     int64_t leased_look_ms;
     struct fuse fuse;
     struct budget budget;
-    uint64_t nofile_soft, nofile_hard; /* what we were given, for the containers */
+    uint64_t nofile_soft, nofile_hard; /* original limits, for containers */
     int64_t now_ms;                    /* CLOCK_MONOTONIC, once a turn */
-    bool serves;                       /* agents: an anchor holds what they start */
+    bool serves;                       /* accepting agent connections */
     bool stop;
     char *heap; /* where ours begins: see keeper__hide_memory */
     char packet[LIMIT_PACKET_BYTES];
@@ -241,8 +233,7 @@ enum { ATTEMPT_NAME_MAX = RECORD_TASK_MAX + 36, FIFO_NAME_MAX = ATTEMPT_NAME_MAX
 const char *keeper__attempt_name(const struct attempt *a, char buf[static ATTEMPT_NAME_MAX]);
 void keeper__compact(struct keeper *k); /* when enough is stale */
 
-/* keeper.c: whether children get a copy of our tables and of our heap. Hidden again before every
- * clone, as the heap grows. */
+/* keeper.c: sets whether forks inherit the tables and heap. Repeat before each clone, as the heap grows. */
 void keeper__hide_memory(struct keeper *k, bool hidden);
 
 /* start.c, stop.c, answer.c, exec.c: the requests. */
@@ -271,10 +262,10 @@ must_use int keeper__read_report(int status_fd, struct start_failure *ret);
 void keeper__watch(struct keeper *k, struct attempt *a, int pidfd); /* TAKES */
 void keeper__attempt_ended(struct keeper *k, struct attempt *a, const struct record_exit *how);
 void keeper__kill(const struct attempt *a);
-void keeper__check_relay(struct keeper *k, struct attempt *a); /* without it, it is killed */
-void keeper__end_unknown(struct keeper *k, struct attempt *a); /* records that nobody knows how */
+void keeper__check_relay(struct keeper *k, struct attempt *a); /* kills A if its relay died */
+void keeper__end_unknown(struct keeper *k, struct attempt *a); /* records an unknown exit status */
 void keeper__read_exits(struct keeper *k);
-void keeper__await_record(struct keeper *k, struct attempt *a); /* it is gone: unknown, or not? */
+void keeper__await_record(struct keeper *k, struct attempt *a); /* waits for its exit record */
 void keeper__await_turn(struct keeper *k); /* every AWAIT_TICK_MS while k->awaiting is not empty */
 enum { AWAIT_TICK_MS = 10 };
 
@@ -287,8 +278,8 @@ void keeper__send_failed(struct peer *p, uint64_t id, int error, const char *pha
 void keeper__send_all(struct keeper *k, Orlop__KeeperMessage *m);
 
 /* peer.c */
-must_use int keeper__listen(struct keeper *k, struct err *err); /* who connects waits */
-void keeper__serve(struct keeper *k);                           /* no longer */
+must_use int keeper__listen(struct keeper *k, struct err *err); /* connections queue up */
+void keeper__serve(struct keeper *k);                           /* starts accepting them */
 void keeper__peer_close(struct peer *p);
 
 /* pump.c: FIFO -> log file. */
@@ -307,21 +298,21 @@ void keeper__pump_turn(struct keeper *k);
 int64_t keeper__pump_deadline_ms(const struct keeper *k); /* 0 = at once, INT64_MAX = none */
 /* Has its relay (relay.h) still got a FIFO or the terminal open? */
 bool keeper__relay_writes(const struct attempt *a);
-/* It has ended: last bytes, close. On a full disk later. */
+/* Drains and closes an exited attempt's streams; deferred if the disk is full. */
 void keeper__streams_finish(struct keeper *k, struct attempt *a);
 void keeper__streams_close(struct keeper *k, struct attempt *a);
-void keeper__pump_end(struct keeper *k); /* nothing lives: what cannot be written now is lost */
+void keeper__pump_end(struct keeper *k); /* at shutdown; drops unwritable output */
 must_use int keeper__fifo_mount(const struct paths *p, struct err *err);
 void keeper__fifo_unmount(const struct paths *p);
 
-/* tap.c: who is attached. FDS: pipes for its output and errors, borrowed; -1 = none. */
+/* tap.c: attach. FDS are borrowed pipes for stdout and stderr; -1 = none. */
 must_use int keeper__taps_open(struct keeper *k, struct attempt *a, const int fds[static 2],
                                struct err *err);
 must_use int keeper__taps_start(struct keeper *k, struct attempt *a, const Orlop__SandboxSpec *s,
                                 const int *fds, struct err *err);
 void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req,
                     const int *fds);
-/* How many of the bytes in the FIFO may go to the log, because S's tap has them; 0 = it is full. */
+/* Copies to S's tap and returns the bytes that may now be logged; 0 if the tap is full. */
 int64_t keeper__tap_show(struct stream *s);
 void keeper__tap_moved(struct stream *s, int64_t n);
 void keeper__tap_close(struct stream *s);

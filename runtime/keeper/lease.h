@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/lease.h - until when this machine may run what must not run twice in the cluster.
- *
- * Role     one number in RUN/lease, which agent, keeper and fuse have mapped: the agent moves it with each
- *          heartbeat that a scheduler has answered, the others end what is under it when it has passed.
- *          Nobody has to be asked, and nobody has to live, for it to be true.
- * Clock    CLOCK_BOOTTIME: a machine that slept has lost its lease. After a reboot the number is void.
- * Thread   [any]
- */
+/* The node's lease for containers that must not run twice in the cluster: a deadline in the shared mapping
+ * RUN/lease. The agent extends it on each acknowledged heartbeat; the keeper and lease watchdog kill those
+ * containers on expiry. It uses CLOCK_BOOTTIME, so suspend counts, and a reboot invalidates it. Thread-safe. */
 #ifndef ORLOP_KEEPER_LEASE_H
 #define ORLOP_KEEPER_LEASE_H
 
@@ -16,7 +11,7 @@
 
 #include "runtime/base/err.h"
 
-#define LEASE_NONE INT64_MAX /* there is no other machine that would run it */
+#define LEASE_NONE INT64_MAX /* no other node could take over */
 
 struct lease {
     _Atomic int64_t until_ms; /* 0: there was none yet */
@@ -25,8 +20,8 @@ struct lease {
 
 /* RUN/lease, made when missing; emptied when it is of another boot. Mapped for good. */
 must_use int lease_open(const char *path, struct lease **ret, struct err *err);
-/* Whether copies of this process get it. At first none does: a workload may write in those that are in its sandbox. */
+/* Sets whether forks inherit the mapping. Off by default, since a workload can write to forks in its container. */
 void lease_bequeath(struct lease *l, bool yes);
-int64_t lease_left_ms(const struct lease *l); /* 0: it is over; INT64_MAX: none is needed */
+int64_t lease_left_ms(const struct lease *l); /* 0: expired; INT64_MAX: not needed */
 
 #endif

@@ -108,8 +108,8 @@ static void mend(struct log_reader *r, size_t i) {
         *rec = again;
         return;
     }
-    note_damage(r, "%u.idx is damaged at byte %llu: there a stream or a time may be wrong",
-                r->number, (unsigned long long) n * sizeof again);
+    note_damage(r, "%u.idx is damaged at byte %llu: a stream or timestamp may be wrong", r->number,
+                (unsigned long long) n * sizeof again);
     *rec = i ? rec[-1] : log_record_make(0, 0, LOG_STDOUT);
 }
 
@@ -120,8 +120,7 @@ static void check_ends(struct log_reader *r, size_t got) {
     const struct log_record *last = r->batch_n ? &r->batch[r->batch_n - 1] : NULL;
     bool at_end = got < sizeof r->window->batch && (!last || !log_record_is_end(last));
     if (at_end && (r->size > 0 || last) && !is_longer(r->index, end)) {
-        note_damage(r,
-                    "%u.idx is cut off at byte %llu: from there on a stream or a time may be wrong",
+        note_damage(r, "%u.idx is truncated at byte %llu: later streams or timestamps may be wrong",
                     r->number, (unsigned long long) end);
         if (r->batch_first == 0 && r->batch_n == 0)
             r->batch[r->batch_n++] = log_record_make(0, 0, LOG_STDOUT);
@@ -129,7 +128,7 @@ static void check_ends(struct log_reader *r, size_t got) {
     while (last && log_record_is_end(last)) last = last > r->batch ? last - 1 : NULL;
     if (last && log_record_offset(last) > r->size &&
         !is_longer(r->data, log_record_offset(last) - 1))
-        note_damage(r, "%u.log is cut off: %u.idx knows of more", r->number, r->number);
+        note_damage(r, "%u.log is truncated: %u.idx refers to more data", r->number, r->number);
 }
 
 /* The records from the one before N on: it stands for those that are damaged. */

@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/logfile.h - the log files' format, and the reader (agent: `orlop logs`).
- *
- * Format   STATE/tasks/ID/log/: N.log holds the exact bytes, N.idx fixed records {time, stream,
- *          offset} in order; a record covers the bytes from its offset to the next record's (or
- *          the end). The highest N is the current file. Written by the keeper (sink.h): record
- *          before bytes, splice(2) at an explicit offset. A record whose offset equals the
- *          file's end covers nothing and may be written over, so a reader asks for the data
- *          file's size first and believes only the records below it. A line may span files; it
- *          is put together per stream. Behind the last record there is one of zeros, always: the
- *          index grows in steps beforehand. A record that is damaged counts as one more of the
- *          record before it, so that no byte is lost, and log_reader_damage() names it. The bytes
- *          themselves have no checksum: they never pass through our memory.
- * Thread   one owner at a time; reads the disk.
- */
+/* The container log format and its reader (blocking, not thread-safe).
+ * In STATE/tasks/ID/log/, N.log holds raw bytes and N.idx fixed {time, stream, offset} records, each covering the
+ * bytes up to the next. The highest N is current, and lines may span files. The keeper (sink.h) writes a record
+ * before its bytes and may overwrite one that covers none, so readers trust only records below a previously read
+ * file size. A zero record ends the preallocated index.
+ * A corrupt record is merged into the previous one and reported by log_reader_damage(). The data is spliced and has
+ * no checksum. */
 #ifndef ORLOP_KEEPER_LOGFILE_H
 #define ORLOP_KEEPER_LOGFILE_H
 
@@ -73,11 +66,10 @@ struct log_reader;
  * there yet, the task has not started. */
 must_use int log_reader_open(const char *dir, int64_t since_unix_ns, int64_t tail,
                              struct log_reader **ret, struct err *err);
-/* What is written from now on is read only as far as it ends a line begun before: without it, a
- * reader of a log that grows as fast as it reads never comes to an end. After a tail: what was
- * written since that was counted, so that no more lines come than were asked for. */
+/* Stops at the current end (or where the tail was counted), apart from completing open lines. Otherwise a fast
+ * writer could keep the reader busy forever. */
 void log_reader_stop_here(struct log_reader *r);
-/* Of a reader that was just opened: how many lines its tail has, and leave out the first N of them. */
+/* For a newly opened reader: get the number of tail lines; skip the first N. */
 int64_t log_reader_tail(const struct log_reader *r);
 void log_reader_skip(struct log_reader *r, int64_t n);
 /* The next line. Per-stream order is exact; the two streams come in the order in which their
@@ -87,8 +79,7 @@ void log_reader_skip(struct log_reader *r, int64_t n);
  * skipped. */
 must_use int log_reader_next(struct log_reader *r, bool flush, struct log_line *ret,
                              struct err *err);
-/* The same for who has other things to do: what is left out, or no whole line yet, may be all of a large log. Each line
- * or block of that takes one of *STEPS. -EAGAIN: they are used up, and the next call goes on. */
+/* Like log_reader_next, with bounded work: each skipped line or block uses one of *STEPS. On -EAGAIN, call again. */
 must_use int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps,
                                     struct log_line *ret, struct err *err);
 /* Where a reader is: for each stream, where the first line begins that it has not handed out. */
@@ -100,20 +91,16 @@ struct log_place {
     struct log_mark of[2];
 };
 void log_reader_place(const struct log_reader *r, struct log_place *ret);
-/* Of a reader that was just opened: go on at P, where another one was. What a power cut took of the
- * files is not waited for. */
+/* Seeks a newly opened reader to P. Does not wait for data lost in a power failure. */
 must_use int log_reader_go_to(struct log_reader *r, const struct log_place *p, struct err *err);
-/* Were lines rotated away before they could be read? Since this was asked last. The next line of
- * each stream may then be the end of one of them: it is not left out, as it may also be a whole
- * one, the last that a program had to say. */
+/* True if unread lines were rotated away since the last call. Each stream's next line may then be a fragment. */
 bool log_reader_missed(struct log_reader *r);
-/* Nobody reads on just now: gives back what makes reading fast. LINE, the last one handed out, or
- * NULL, moves and stays valid until the next call of log_reader_next. The bytes that are still
- * held: of LINE and of lines that are not whole yet. */
+/* Frees an idle reader's buffers and returns the bytes still held. LINE (optional) is moved and stays valid until
+ * log_reader_next. */
 size_t log_reader_rest(struct log_reader *r, struct log_line *line);
-/* The bytes that stay on the disk only because it is in a file that was removed. */
+/* Returns the size of deleted files that the reader keeps open. */
 uint64_t log_reader_removed(const struct log_reader *r);
-/* A sentence about the first damage that was met so far; NULL = none. */
+/* A message about the first damage that was met so far; NULL = none. */
 const char *log_reader_damage(const struct log_reader *r);
 /* The directory, to be watched: IN_MODIFY, IN_CREATE, IN_MOVED_TO. Stays the reader's. */
 int log_reader_dir(const struct log_reader *r);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/logfile_int.h - inside the logs' reader: what logfile.c and logfile_tail.c share.
- */
+/* Log reader internals, shared by logfile.c and logfile_tail.c. */
 #ifndef ORLOP_KEEPER_LOGFILE_INT_H
 #define ORLOP_KEEPER_LOGFILE_INT_H
 
@@ -20,10 +19,10 @@ struct assembler {
     bool handed_out; /* by the last call: empty it at the next */
     bool within;     /* a line of which a part was handed out, or left out */
     bool left_out;   /* that line, or the last one */
-    int64_t first;   /* how many lines had begun with its first one, since we stand here */
+    int64_t first;   /* value of `begun` at its first line */
 };
 
-/* What was read from the files last. Nobody misses it who does not go on just now. */
+/* The read cache, freed while idle. */
 struct window {
     struct log_record batch[RECORDS_BATCH];
     char block[BLOCK];
@@ -41,7 +40,7 @@ struct log_reader {
     uint64_t stop_size;
     uint64_t pos;
     uint64_t record;       /* that covers POS, if it has any bytes */
-    struct window *window; /* NULL: at rest; holds batch and block */
+    struct window *window; /* NULL while idle; holds batch and block */
     struct log_record *batch;
     uint64_t batch_first;
     size_t batch_n;
@@ -49,13 +48,13 @@ struct log_reader {
     uint64_t block_at;
     size_t block_len;
     struct assembler lines[2];
-    char *kept;      /* the line that was handed out before the rest */
+    char *kept;      /* the line preserved by log_reader_rest */
     unsigned ending; /* bit set of streams whose open line ends here */
     int64_t since;
     int64_t skip;          /* lines not handed out: what lies before the tail */
     int64_t tail;          /* lines of it, when it was opened */
-    int64_t begun;         /* lines since we stand here, of both streams */
-    struct log_place from; /* nor bytes before it: another reader has handed them out */
+    int64_t begun;         /* lines started since the last seek, in both streams */
+    struct log_place from; /* resume position; earlier bytes are skipped */
     bool missed;
     char damage[DAMAGE_SIZE];
 };
@@ -68,14 +67,14 @@ bool logfile__refresh(struct log_reader *r);
 /* Record N, or NULL when it is not there. */
 const struct log_record *logfile__record_at(struct log_reader *r, uint64_t n);
 
-/* Of the open file. */
+/* Seeks in the open file. */
 void logfile__seek_to(struct log_reader *r, uint64_t pos);
-/* The same of file NUMBER, with no line begun. */
+/* Seeks in file NUMBER, discarding partial lines. */
 must_use int logfile__stand_at(struct log_reader *r, uint32_t number, uint64_t pos);
-/* Where R stops, if it is to. */
+/* Records the current end as the stop position. */
 void logfile__note_end(struct log_reader *r);
 
-/* logfile_tail.c: stand so that the last TAIL lines lie ahead. */
+/* Seeks to the last TAIL lines. */
 must_use int logfile__seek_tail(struct log_reader *r, int64_t tail);
 
 #endif

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/loop.h - a small epoll loop, for the keeper, the anchor and the proxy.
- *
- * Role     descriptors with a callback. Nothing else: timers are a deadline that the caller gives
- *          to loop_turn, signals a signalfd.
- * Thread   [keeper]: one loop a process.
- * Owns     the epoll descriptor; the descriptors of its sources from loop_add to loop_remove.
- * Limits   LOOP_BATCH events a turn. A source may be removed at any time, also by another one's
- *          callback; its memory must stay until the turn is over: give it to loop_free_later.
- */
+/* A minimal single-threaded epoll loop for the keeper, anchor and proxy. Callers supply timeouts and use signalfd.
+ * The loop owns a source's descriptor from loop_add to loop_remove. Any callback may remove a source, but must free
+ * it with loop_free_later. */
 #ifndef ORLOP_KEEPER_LOOP_H
 #define ORLOP_KEEPER_LOOP_H
 

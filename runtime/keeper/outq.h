@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/outq.h - packets that wait for a peer that does not read fast enough.
- *
- * Role     send at once when the socket takes it, else keep a copy (and a duplicate of its
- *          descriptor) until it is writable. The sender never blocks.
- * Thread   [keeper].
- * Limits   a maximum of bytes: above it -ENOBUFS, and the peer is to be cut off: it comes back and
- *          asks for everything (LIST), which is cheaper than to remember what it missed.
- */
+/* A non-blocking packet send queue, which copies the data and descriptor when the socket is full. Above its byte
+ * limit it returns -ENOBUFS: disconnect the peer, which resynchronizes with LIST. Single-threaded. */
 #ifndef ORLOP_KEEPER_OUTQ_H
 #define ORLOP_KEEPER_OUTQ_H
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* keeper.sock: who may connect, and what a packet is. Several agents may be connected (a new one
- * beside one that is about to end): all are served, and all hear of exits. */
+/* Accepts connections and reads requests on keeper.sock. Several agents may be connected; all receive exit events. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>

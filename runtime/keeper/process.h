@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/process.h - what the three roles do alike when they start.
- *
- * Thread   the only one of its process.
- */
+/* Startup code shared by the anchor, keeper and proxy. Call before creating threads. */
 #ifndef ORLOP_KEEPER_PROCESS_H
 #define ORLOP_KEEPER_PROCESS_H
 
@@ -12,16 +9,15 @@
 #include "runtime/base/paths.h"
 
 /* Make RUN if it is missing and take RUN/NAME for the life of the process. -EAGAIN: another one of
- * the role runs (its pid is in the sentence). */
+ * the role runs (its pid is in the message). */
 must_use int process_take_lock(const struct paths *p, const char *name, int *ret_fd,
                                struct err *err);
 
-/* As many descriptors as we may have; *ret_: what we had been given. */
+/* Raises RLIMIT_NOFILE and returns the previous limits. */
 must_use int process_raise_nofile(uint64_t *ret_soft, uint64_t *ret_hard);
 
-/* Signals that wait, message queues and processes are counted by user, over all containers: one could take what
- * others need. Without these limits each has its cgroup's, which pays for the memory. They stay where
- * CAP_SYS_RESOURCE is missing. */
+/* Lifts the per-user limits on pending signals, message queues and processes, which one container could exhaust for
+ * all. Cgroup limits still apply. Needs CAP_SYS_RESOURCE. */
 void process_raise_user_limits(void);
 
 /* Start this executable again from a detached read-only mount of itself (a sealed memfd where that

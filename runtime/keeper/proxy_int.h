@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/proxy_int.h - the proxy's inside: the process and its agents (proxy.c), held
- * ports (proxy_ports.c), TCP connections (proxy_tcp.c), UDP sessions (proxy_udp.c).
- *
- * Thread   [proxy].
- */
+/* Limits and internal state of the single-threaded userland proxy. */
 #ifndef ORLOP_KEEPER_PROXY_INT_H
 #define ORLOP_KEEPER_PROXY_INT_H
 
@@ -27,13 +23,13 @@ enum {
     PROXY_PIPE_BYTES = 64 * 1024,
     PROXY_STEPS = 8,               /* of PROXY_PIPE_BYTES, per connection and turn */
     PROXY_HALF_CLOSED_MS = 300000, /* without a byte: given up */
-    PROXY_RESTING = 8192,          /* ports; when half as many rest, the oldest is used again */
+    PROXY_RESTING = 8192,          /* ring size; the oldest port is reused once it is half full */
     PROXY_SESSIONS_MAX = 1024,
     PROXY_SESSION_BUCKETS = 256,
     PROXY_UDP_IDLE_MS = 60000,
     PROXY_UDP_BATCH = 32, /* datagrams per socket and turn */
     PROXY_SWEEP_MS = 5000,
-    PROXY_TENANTS = 1024, /* numbers that they go by */
+    PROXY_TENANTS = 1024, /* maximum tenant IDs */
     PROXY_PEERS_MAX = 8,
     PROXY_QUEUE_MAX = 1 << 20,
     PROXY_PACKET_BYTES = 192 * 1024,
@@ -53,12 +49,12 @@ struct port_socket {
     bool v6;
 };
 
-/* What tenants have of the connections, or of the sessions. */
+/* Connection or session counts per tenant. */
 struct proxy_shares {
     uint16_t all, of[PROXY_TENANTS];
 };
 
-/* Together they have half of MOST, and one of them half of what is free of that. 0 is no tenant. */
+/* All tenants together get half of MOST, and each at most half of what the others leave. 0 means no tenant. */
 static inline bool proxy__has_share(const struct proxy_shares *s, uint32_t tenant, size_t most) {
     return !tenant || (size_t) s->of[tenant] + s->all < most / 2;
 }
@@ -95,7 +91,7 @@ struct proxy {
     struct list dialing;     /* their target has not answered; the longest first */
     size_t n_connections, connections_max;
     struct list waiting; /* ports */
-    /* Ports that our ended connections left by, the oldest first; so many ever came, and went. */
+    /* Ring of recently closed source ports, oldest first, with its push and pop counts. */
     uint16_t resting[PROXY_RESTING];
     size_t n_rested, n_again;
     struct list sessions; /* least recently active first */
@@ -120,7 +116,7 @@ const struct sockaddr_in *proxy__pick(struct proxy *p, const struct port *port);
 void proxy__tcp_accept(struct loop_source *s, uint32_t events);
 void proxy__tcp_drop(struct port *port); /* its connections go on without it */
 void proxy__tcp_turn(struct proxy *p);
-int proxy__tcp_timeout_ms(const struct proxy *p); /* to a look at silent targets; -1 = never */
+int proxy__tcp_timeout_ms(const struct proxy *p); /* until the next connect retry; -1 = never */
 void proxy__tcp_sweep(struct proxy *p);
 
 /* proxy_udp.c */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The held ports: what is wanted is bound, what is not wanted any more is let go, the rest stays as
- * it is with new targets. TCP connections that exist are not touched by any of it; what is sent by
- * UDP goes to a target of now. */
+/* Reconciles bound ports with the requested list. Existing TCP connections are unaffected; UDP follows the new
+ * targets. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* TCP: two sockets, a pipe for each direction, splice(2) until one of them would block.
- *
- * Happy path   accept -> connect to a target -> bytes both ways -> an end on one side is passed on
- *              as a half-close -> both have ended.
- * No target    the client is closed at once.
- * Refused      the target refuses: the client gets a reset, as from it.
- * Silent       its machine may be dead, and nobody knows yet: each second another target is tried.
- * No room      (PROXY_CONNECTIONS_MAX, no descriptors) the port waits; the backlog holds who comes.
- * Idle         TCP keep-alive finds dead peers; a half-closed connection without a byte is given
- *              up.
- */
+/* TCP forwarding with splice(2), including half-close. Without a target the client is closed, and a refusal is
+ * passed on as a reset. If a target does not respond, another is tried each second. At the connection limit, clients
+ * wait in the backlog. Keep-alive detects dead peers; idle half-closed connections time out. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* UDP: a session per client address and held socket: a socket of its own, connected to one target.
- * Answers leave from the address that was asked (pktinfo). Sessions are bounded: the one that was
- * idle longest goes first. One whose target is no longer wanted hears its last answers, and the
- * client's next datagram opens another. */
+/* UDP forwarding, with one connected socket per client and bound socket, evicted in LRU order. Responses use the
+ * original destination address (pktinfo). A session with a removed target still delivers responses; the next
+ * datagram opens a new one. */
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -114,7 +114,7 @@ static int finish_earlier(struct keeper *k, struct task *t, struct err *err) {
         if (a->state == ATTEMPT_ENDED) keeper__streams_finish(k, a);
     }
     if (!t->sink_open) return 0;
-    return err_say(err, -ENOSPC, "the last lines of the attempt before are not in the log yet");
+    return err_say(err, -ENOSPC, "the previous run's output has not been written to the log yet");
 }
 
 static int open_sink(struct keeper *k, struct attempt *a, struct err *err) {
@@ -157,7 +157,7 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     if (fd < 0) return err_set(err, -errno, "open %s", path);
     struct stat st;
     if (fstat(fd, &st) < 0 || !S_ISFIFO(st.st_mode))
-        return err_set(err, -EIO, "%s is no FIFO", path);
+        return err_set(err, -EIO, "%s is not a FIFO", path);
     int r = loop_add(&k->pump.loop, &s->source, fd, EPOLLIN | EPOLLET, on_fifo);
     if (r < 0) return err_set(err, r, "watch %s", path);
     fd = -1; /* the loop's */
@@ -199,7 +199,7 @@ static int64_t waiting_bytes(struct stream *s) {
 
 static void stall(struct keeper *k, struct stream *s, int64_t why) {
     if (!s->stalled)
-        log_warn("log.stalled", "task=%s err=\"%s\" next=\"again every %d ms\"", s->owner->task->id,
+        log_warn("log.stalled", "task=%s err=\"%s\" next=\"retry every %d ms\"", s->owner->task->id,
                  err_text((int) why), STREAM_RETRY_MS);
     s->stalled = true;
     wait_until(k, s, k->now_ms + STREAM_RETRY_MS);

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/reap.h - how a child's end is taken: look, record, reap. The one place that
- * reaps sandboxes, shared by keeper and anchor.
- *
- * Thread   [keeper], [anchor].
- * Why      a reaper that dies between reaping and recording loses the exit code for ever; one that
- *          dies between recording and reaping leaves a zombie whose record its successor writes
- *          again, which readers drop by (pid, start ticks).
- */
+/* Reaps children for the keeper and anchor: peek, record, then reap. The opposite order could lose an exit code in a
+ * crash. This order can only duplicate a record, which readers drop by (pid, start ticks). */
 #ifndef ORLOP_KEEPER_REAP_H
 #define ORLOP_KEEPER_REAP_H
 
@@ -21,12 +15,12 @@ struct reaped {
     int wait_status;
 };
 
-/* Look at a dead child without reaping it: 1 and *ret, 0 = none is dead; -ECHILD = not our child.
- * -EAGAIN: one that has made us its tracer has only stopped, and stays so. */
+/* Peeks at a dead child without reaping it: 1 if found, 0 if none, -ECHILD if not a child. -EAGAIN for a tracee that
+ * only stopped; it stays stopped. */
 must_use int reap_look(idtype_t type, id_t id, struct reaped *ret);
 
-/* TAKE reaps each dead child, or says why not now: that is returned. -EAGAIN: no more time, as a sandbox can make any
- * number of them. */
+/* Calls TAKE to reap each dead child and returns its error. -EAGAIN if the time budget is spent, since a container
+ * can create children without limit. */
 must_use int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *ctx);
 
 /* Record what reap_look saw, then reap; *ret (may be NULL) is what was written. On failure (full
@@ -34,8 +28,7 @@ must_use int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *c
 must_use int reap_record(const struct records *r, const struct reaped *dead,
                          struct record_exit *ret);
 
-/* The wait status of a process that was reaped by whomever: kernels from 6.15 on tell it to who
- * holds a pidfd. False: it was not reaped yet, or the kernel is older. */
+/* Gets an already reaped process's status from its pidfd. False if it is not reaped, or before Linux 6.15. */
 bool reap_ask(int pidfd, int *ret_wait_status);
 
 /* Reap without a record: our own roles, exec'ed processes. */

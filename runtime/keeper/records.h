@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/records.h - what must be known after any of our processes was killed.
- *
- * Role     three files in RUN with records of a fixed size, appended by one write(2) each:
- *            starts  an attempt, written before its go byte           (keeper)
- *            exits   how a process ended, written before it is reaped (keeper, anchor)
- *            closed  a task that never starts again, or is forgotten  (keeper)
- *          and one that is never replaced, as its writers know no lock:
- *            unstarted  an attempt whose keeper was killed before the go byte  (its own child)
- *          The page cache is enough: they must survive processes, not power. A pid comes with the
- *          hash of the kernel's boot id: one of another boot is never taken for ours.
- * Thread   [keeper], [anchor]. Appender and compactor (the keeper alone) exclude each other by a
- *          lock on the file; a file is opened anew for each append, so that nobody writes to a
- *          replaced one.
- * Limits   a record that is torn, foreign or out of range is skipped by the reader, and named by
- *          records_examine; a torn tail (full disk) is cut off by the next append. Whole records
- *          that are gone from the end leave no trace here: an end that is not known is reported as
- *          such, a container whose start is not known runs on unseen until its cgroup is removed.
- */
+/* Crash recovery records: fixed-size, appended to files in RUN with one write(2), and not synced.
+ * - starts: an attempt, written before its go byte
+ * - exits: an exit status, written before reaping
+ * - closed: a task that must not restart, or is forgotten
+ * - unstarted: written by a child whose keeper died before the go byte; unlocked, so never compacted
+ * Pids carry a hash of the boot ID. Appends (keeper, anchor) reopen and lock the file to exclude compaction
+ * (keeper). Readers skip invalid records, which records_examine reports; the next append truncates a torn tail. A
+ * lost exit is reported as unknown; a container whose start is lost runs untracked until its cgroup is removed. */
 #ifndef ORLOP_KEEPER_RECORDS_H
 #define ORLOP_KEEPER_RECORDS_H
 
@@ -48,9 +38,9 @@ enum record_start_flag {
     RECORD_START_LOG_NONE = 1,
     RECORD_START_TTY = 2,
     RECORD_START_LEASE = 4,
-    RECORD_START_RESUMES = 8,  /* this process only brings the sandbox, from a snapshot's memory */
-    RECORD_START_RESUMED = 16, /* the same attempt's second record: this is the sandbox */
-    RECORD_START_RELAYED = 32, /* relay.h */
+    RECORD_START_RESUMES = 8,     /* the process only restores the container from a checkpoint */
+    RECORD_START_RESUMED = 16,    /* the same attempt's second record: this is the sandbox */
+    RECORD_START_RELAYED = 32,    /* relay.h */
     RECORD_START_RELAY_LOST = 64, /* the same attempt's second record: it is killed for that */
 };
 
@@ -76,7 +66,7 @@ struct record_exit {
     int64_t time_unix_ns;
     int32_t pid;
     int32_t wait_status;
-    uint32_t known;     /* 0: it ended, nobody knows how */
+    uint32_t known;     /* 0: the exit status is unknown */
     uint32_t never_ran; /* it ended by itself before its exec */
 };
 
@@ -89,8 +79,8 @@ struct record_closed {
     uint32_t reserved;
 };
 
-/* Of one clone: a START that is repeated has the same task, boot and attempt, but another time.
- * The size divides a page: a full disk takes all of it or nothing, and what follows stays whole. */
+/* Identifies one clone; a repeated START differs only in its time. The size divides a page, so a full disk cannot
+ * tear it. */
 struct record_unstarted {
     struct record_head head;
     char task[RECORD_TASK_MAX];
@@ -136,7 +126,7 @@ must_use int records_read_closed(const struct records *r, record_closed_cb each,
 
 /* What the child of START writes to r->unstarted should it get no go byte. */
 struct record_unstarted records_unstarted_of(const struct record_start *start);
-/* Has it? It does so before it ends. */
+/* True if the child wrote that record, which it does before it exits. */
 bool records_never_started(const struct records *r, const struct record_start *start);
 
 /* Rewrite a file with only the records that KEEP wants; not RECORDS_UNSTARTED. */
@@ -153,7 +143,7 @@ struct records_damage {
 const char *records_name(enum records_file file);
 must_use int records_examine(const struct records *r, enum records_file file,
                              struct records_damage *ret);
-/* Delete all: nothing is left to be known. */
+/* Deletes all record files. */
 void records_remove(const struct records *r);
 
 /* From /proc/PID/stat, which a zombie has too. */

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a new keeper finds: records of the one before it, sandboxes that live, FIFOs with bytes.
- *
- * The order matters. Pidfds are opened before the exit records are read: a process that was already
- * reaped when its pidfd was asked for has its record written by then, or the anchor is about to
- * write it (held.c) and it is waited for. A pid counts only with the start ticks and the boot id
- * that were recorded for it; a tenant's, with its cgroup and the boot id.
- */
+/* Recovers records, running containers and FIFOs after a keeper restart.
+ * Pidfds are opened before exit records are read, so a process that is already reaped has a record, or the anchor is
+ * about to write it (held.c). A pid must match its boot ID and start ticks (for tenants, its cgroup). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -154,10 +150,10 @@ static void drop_forgotten(struct recovery *v) {
 
 static void say_damage(const struct keeper *k) {
     static const char *const consequence[] = {
-        [RECORDS_STARTS] = "what was started then is not known here any more",
-        [RECORDS_EXITS] = "ends that are not known otherwise are reported as unknown",
+        [RECORDS_STARTS] = "the affected containers are no longer tracked",
+        [RECORDS_EXITS] = "the affected exit codes may be reported as unknown",
         [RECORDS_CLOSED] = "tasks that were closed may be closed again",
-        [RECORDS_UNSTARTED] = "starts that were cut off may be reported as ends",
+        [RECORDS_UNSTARTED] = "interrupted starts may be reported as exits",
     };
     for (enum records_file f = RECORDS_STARTS; f <= RECORDS_UNSTARTED; f++) {
         struct records_damage d;

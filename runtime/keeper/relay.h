@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/relay.h - a process between a tenant's standard streams and those that we and the agent use.
- *
- * Why      who reads or writes a pipe holds its lock, also while it waits for a page from a disk under --disk-rate, or for
- *          the processor. No call asks for that lock without waiting, and no signal ends the wait. So a tenant gets pipes
- *          that only its relay uses. That is outside of its cgroup, and copies: splice would hold both locks.
- *          A terminal has such locks too, for its size and its end. So the relay has the master, and we that of a second one.
- * Life     it needs neither keeper nor anchor. If it is killed, its process gets SIGPIPE or SIGHUP. That of a sandbox
- *          keeps its output open until the sandbox has ended: so the keeper sees that it is gone, and kills the sandbox (stop.c).
- * Thread   [keeper]; the relay is a copy of it without its tables and heap: no libc but plain calls.
- */
+/* A process that copies a tenant's standard streams, isolating the keeper and agent from pipe and terminal locks. A
+ * throttled container can hold those locks, and waiting for them is uninterruptible. The relay runs outside its
+ * cgroup, avoids splice (which takes both locks), and gives the keeper a second terminal.
+ * It outlives the keeper and anchor. If it dies, the workload gets SIGPIPE or SIGHUP, and the keeper sees the output
+ * close and kills the container (stop.c). It is a fork without the keeper's heap, so it may make only plain system
+ * calls. */
 #ifndef ORLOP_KEEPER_RELAY_H
 #define ORLOP_KEEPER_RELAY_H
 
@@ -25,7 +21,7 @@ struct relay {
     int outer[3];        /* borrowed */
     int readers[2];      /* of OUTER, borrowed: a FIFO without one takes nothing */
     int master, slave;   /* of the second terminal */
-    int gate;  /* until we close it the relay closes nothing: the last to close may have to wait */
+    int gate;  /* the relay closes last, after this gate, because the last close can block */
     int input; /* O_PATH, of NEAR[0] */
 };
 #define RELAY_NONE                                                                                 \
@@ -40,10 +36,10 @@ static inline bool relay_is_wanted(const struct relay *r) {
 
 must_use int relay_add(struct relay *r, int stream, struct err *err); /* FAR and NEAR */
 must_use int relay_add_terminal(struct relay *r, uint32_t rows, uint32_t cols, struct err *err);
-/* If it has one: R takes *MASTER, the process's, and gives its own for it. */
+/* If R has a terminal, takes the process's *MASTER and replaces it with the relay's. */
 void relay_swap_terminal(struct relay *r, int *master);
-/* Once OVER is readable it passes on what was written until then, and ends. The pid of our child; with SIBLING of our
- * parent's, so that who becomes us need not know it. */
+/* Starts the relay and returns its pid. It flushes and exits once OVER is readable. With SIBLING it is a child of
+ * the caller's parent, so an upgraded keeper need not track it. */
 must_use pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err);
 void relay_close(struct relay *r); /* all of ours that is not borrowed */
 

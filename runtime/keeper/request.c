@@ -254,14 +254,13 @@ static int check_request(const struct check *c, const Orlop__KeeperRequest *r) {
     case _ORLOP__KEEPER_REQUEST__WHAT__CASE_IS_INT_SIZE:
         break;
     }
-    return err_say(c->err, -EOPNOTSUPP, "request: of a kind that this keeper does not know");
+    return err_say(c->err, -EOPNOTSUPP, "request: not supported by this container monitor");
 }
 
 int request_decode(struct budget *b, const void *data, size_t len, size_t n_fds,
                    Orlop__KeeperRequest **ret, struct err *err) {
     *ret = orlop__keeper_request__unpack(&b->allocator, len, data);
-    if (!*ret)
-        return err_say(err, -EBADMSG, "request: malformed, or larger than the keeper's budget");
+    if (!*ret) return err_say(err, -EBADMSG, "request: malformed or too large");
     struct check c = {n_fds, err};
     return check_request(&c, *ret);
 }
@@ -280,8 +279,7 @@ static int check_port(const struct check *c, const Orlop__ProxyPort *p) {
 int proxy_want_decode(struct budget *b, const void *data, size_t len, Orlop__ProxyWant **ret,
                       struct err *err) {
     *ret = orlop__proxy_want__unpack(&b->allocator, len, data);
-    if (!*ret)
-        return err_say(err, -EBADMSG, "request: malformed, or larger than the proxy's budget");
+    if (!*ret) return err_say(err, -EBADMSG, "proxy request: malformed or too large");
     struct check c = {0, err};
     if ((*ret)->id == 0) return bad(&c, "id");
     if ((*ret)->n_ports > LIMIT_PORTS) return bad(&c, "ports");

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/request.h - decode and check what comes over keeper.sock and proxy.sock.
- *
- * Role     the edge: a message that request_decode has accepted holds only values in range, strings
- *          of bounded number, and descriptor indices that exist. Nothing behind it checks again.
- * Thread   [keeper], [proxy].
- * Owns     nothing: a message lives in the caller's budget until the next budget_reset.
- */
+/* Decodes and validates requests on keeper.sock and proxy.sock: ranges, string counts and descriptor indices. Later
+ * code does not check again. Messages are valid until budget_reset. */
 #ifndef ORLOP_KEEPER_REQUEST_H
 #define ORLOP_KEEPER_REQUEST_H
 

@@ -114,8 +114,8 @@ static int open_dir(struct sink *s, int dir) {
     if (r == 0) r = open_number(s, dir, highest ? highest : 1);
     if (r == 0 && is_damaged(s, s->index_size)) {
         log_warn("log.damage",
-                 "dir=\"%s\" what=\"%u.idx or %u.log is damaged or cut off: kept as it "
-                 "is, the log goes on in %u.log\"",
+                 "dir=\"%s\" what=\"%u.idx or %u.log is damaged or truncated; logging continues in "
+                 "%u.log\"",
                  s->dir, s->number, s->number, s->number + 1);
         r = open_number(s, dir, s->number + 1);
     }

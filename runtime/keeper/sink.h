@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/sink.h - the writing half of a task's log files (format: logfile.h).
- *
- * Role     moves bytes from a FIFO to the current data file by splice(2), the index record first;
- *          rotates; finds its place again after a crash: the file's size is the truth.
- * Thread   [keeper].
- * Owns     the two files of the current number.
- * Why      a byte is in the pipe or in the file, never in our memory: the kernel takes bytes out of
- *          the pipe only as far as they are in the page cache, and SIGKILL acts between system
- *          calls.
- */
+/* Writes and rotates a task's log files (format: logfile.h) on the keeper's thread. It writes the index record, then
+ * splices from the FIFO, so each byte is always in the pipe or the file and SIGKILL loses nothing. After a crash it
+ * resumes from the file size. */
 #ifndef ORLOP_KEEPER_SINK_H
 #define ORLOP_KEEPER_SINK_H
 
@@ -40,7 +33,7 @@ must_use int sink_open(struct sink *s, const char *dir, uint64_t max_bytes, uint
                        struct err *err);
 void sink_close(struct sink *s);
 
-/* A new attempt begins: what an earlier one left without a newline is a line of its own. */
+/* Marks a new attempt, ending any unterminated line. */
 must_use int sink_boundary(struct sink *s, int64_t now_unix_ns);
 
 /* At most MAX bytes of STREAM (LOG_STDOUT, LOG_STDERR) from FIFO. The count, which may be 0, or a

@@ -64,7 +64,7 @@ static void set_failure(struct attempt *a, int error, const char *phase, const c
 void keeper__lose_starter(struct attempt *a) {
     a->starter = (struct waiter){0};
     if (!(a->start.flags & RECORD_START_RESUMES)) return;
-    set_failure(a, ECANCELED, CRIU_PHASE, "the agent went away while its memory was loaded");
+    set_failure(a, ECANCELED, CRIU_PHASE, "the agent disconnected during the memory restore");
     keeper__kill(a);
 }
 
@@ -108,7 +108,7 @@ static int take_resumed(struct keeper *k, struct attempt *a, pid_t pid, struct e
 /* R and F: of keeper__read_report. Without a report it has not come to anything. */
 static void resolve_resume(struct keeper *k, struct attempt *a, int r,
                            const struct start_failure *f) {
-    struct err err = {.text = "it was killed while its memory was loaded"};
+    struct err err = {.text = "the container was killed during the memory restore"};
     struct reaped dead;
     if (r == 1 && !f->resumed) {
         set_failure(a, f->error, f->phase, f->text);
@@ -213,7 +213,7 @@ static void adopt_child(struct keeper *k, struct attempt *a, struct container_pr
     fd_close(&p->go_fd);
     if (loop_add(&k->loop, &a->status, p->status_fd, EPOLLIN, on_status) < 0) {
         fd_close(&p->status_fd);
-        abort_start(a, p->pidfd, ENOMEM, "keeper", "no memory to watch the start");
+        abort_start(a, p->pidfd, ENOMEM, "keeper", "cannot allocate memory");
     }
     keeper__watch(k, a, steal_fd(&p->pidfd));
 }
@@ -258,7 +258,7 @@ static int find_joined(const struct keeper *k, const char *id, int *ret, struct 
     *ret = -1;
     if (!*id) return 0;
     if (!a || a->state != ATTEMPT_RUNNING || !a->pidfd.ready)
-        return err_say(err, -ESRCH, "task %s, whose namespace it shares, does not run", id);
+        return err_say(err, -ESRCH, "cannot share a namespace: task %s is not running", id);
     *ret = a->pidfd.fd;
     return 0;
 }
@@ -313,7 +313,7 @@ static bool answered(struct peer *p, uint64_t id, struct task *t, const Orlop__S
         known->starter = (struct waiter){p, id};
         if (earlier.peer)
             keeper__send_failed(earlier.peer, earlier.id, EALREADY, "keeper",
-                                "the same start was asked for again");
+                                "superseded by a repeated start request");
         return true;
     }
     if (known) {
@@ -325,10 +325,10 @@ static bool answered(struct peer *p, uint64_t id, struct task *t, const Orlop__S
     struct attempt *newest = keeper__attempt_newest(t);
     if (t->closed) {
         code = ESHUTDOWN;
-        why = "the task is closed: it never starts again";
+        why = "the task is closed and cannot be restarted";
     } else if (keeper__attempt_living(t)) {
         code = EBUSY;
-        why = "another attempt of the task lives";
+        why = "another attempt of the task is running";
     } else if (newest && older(newest, s)) {
         code = ESTALE;
         why = "a later attempt of the task is known";
@@ -342,7 +342,7 @@ void keeper__start(struct keeper *k, struct peer *p, Orlop__KeeperRequest *req, 
     Orlop__SandboxSpec *spec = req->start;
     struct task *t = keeper__task_get(k, spec->task);
     if (!t) {
-        keeper__send_failed(p, req->id, ENOMEM, "keeper", "no memory");
+        keeper__send_failed(p, req->id, ENOMEM, "keeper", "cannot allocate memory");
         return;
     }
     if (answered(p, req->id, t, spec)) return;

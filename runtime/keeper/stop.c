@@ -124,7 +124,7 @@ static void own_child_ended(struct keeper *k, struct attempt *a, const struct re
     struct record_exit rec;
     int r = reap_record(&k->records, dead, &rec);
     if (r < 0) {
-        log_warn("exit.record", "task=%s err=\"%s\" next=\"again soon\"", a->task->id, err_text(r));
+        log_warn("exit.record", "task=%s err=\"%s\" next=\"retry\"", a->task->id, err_text(r));
         await(k, a);
         return;
     }
@@ -242,13 +242,13 @@ static void add_closer(struct task *t, struct peer *p, uint64_t id) {
         t->closers[i] = (struct waiter){p, id};
         return;
     }
-    keeper__send_failed(p, id, EBUSY, "keeper", "too many wait for this task's end already");
+    keeper__send_failed(p, id, EBUSY, "keeper", "too many pending close requests for this task");
 }
 
 void keeper__close(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req) {
     struct task *t = keeper__task_get(k, req->close->task);
     if (!t) {
-        keeper__send_failed(p, req->id, ENOMEM, "keeper", "no memory");
+        keeper__send_failed(p, req->id, ENOMEM, "keeper", "cannot allocate memory");
         return;
     }
     if (!t->closed) {
@@ -279,7 +279,7 @@ void keeper__signal(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
     struct attempt *a = t ? keeper__attempt_find(t, s->boot, s->attempt) : NULL;
     int r = a && a->state != ATTEMPT_ENDED ? send(a, s->signal) : -ESRCH;
     if (r < 0)
-        keeper__send_failed(p, req->id, r, "signal", r == -ESRCH ? "it has ended" : err_text(r));
+        keeper__send_failed(p, req->id, r, "signal", r == -ESRCH ? "already exited" : err_text(r));
     else
         keeper__send_done(p, req->id);
 }
@@ -287,7 +287,7 @@ void keeper__signal(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
 void keeper__forget(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req) {
     struct task *t = keeper__task_find(k, req->forget->task);
     if (t && (!t->closed || keeper__attempt_living(t))) {
-        keeper__send_failed(p, req->id, EBUSY, "keeper", "only a closed task that has ended");
+        keeper__send_failed(p, req->id, EBUSY, "keeper", "the task is still open or running");
         return;
     }
     if (t) {
@@ -308,7 +308,7 @@ void keeper__forget(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
 
 void keeper__shutdown(struct keeper *k, struct peer *p, uint64_t id) {
     if (!keeper__nothing_lives(k)) {
-        keeper__send_failed(p, id, EBUSY, "keeper", "sandboxes live");
+        keeper__send_failed(p, id, EBUSY, "keeper", "containers are still running");
         return;
     }
     keeper__send_done(p, id);

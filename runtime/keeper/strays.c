@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Children that we have not made. A child of ours can give us another by CLONE_PARENT, and each of its threads can make us
- * its tracer. Only we can reap these, and until we do their sandbox does not end, whoever kills it. */
+/* Reaps unexpected children. A container can create them with CLONE_PARENT or by making the keeper its tracer, and
+ * cannot exit until they are reaped. */
 #include <errno.h>
 #include <signal.h>
 #include <sys/signalfd.h>

@@ -191,6 +191,6 @@ void keeper__compact(struct keeper *k) {
         k->exits_read = 0; /* the anchor may have added one meanwhile; the others say nothing new */
     }
     if (r == 0) r = records_compact(&k->records, RECORDS_CLOSED, keep_closed, k);
-    if (r < 0) log_warn("records.compact", "err=\"%s\" next=\"again later\"", err_text(r));
+    if (r < 0) log_warn("records.compact", "err=\"%s\" next=\"retry later\"", err_text(r));
     k->stale = 0;
 }

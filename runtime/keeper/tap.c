@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Who is attached to a sandbox: a pipe of the agent's gets every byte of a stream, by tee, before the
- * log does. While that pipe is full the bytes stay in the FIFO: back-pressure, as with a full disk.
- * A stream with a tap has no rate of its own: its reader has one. One that goes into a tenant's log keeps it (pump.c).
- *
- * A tap ends with its reader, with the last byte, or with this keeper; the container and its log
- * go on. */
+/* Attach: tee(2) copies a stream to the agent's pipe before it is logged. A full pipe applies back-pressure.
+ * Attached streams are not rate limited unless they go to a tenant's log (pump.c). Detaching, or a keeper exit, does
+ * not affect the container or its log. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -32,9 +29,9 @@ static void on_pipe(struct loop_source *source, uint32_t events) {
 static int open_tap(struct keeper *k, struct stream *s, int fd, struct err *err) {
     struct stat st;
     if (fstat(fd, &st) < 0 || !S_ISFIFO(st.st_mode))
-        return err_say(err, -EINVAL, "that is no pipe");
+        return err_say(err, -EINVAL, "the attach descriptor is not a pipe");
     if (s->tap.pipe.ready)
-        return err_say(err, -EBUSY, "somebody is attached already: `orlop logs -f` follows, too");
+        return err_say(err, -EBUSY, "another client is already attached: use `orlop logs -f`");
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) return err_set(err, -errno, "attach");
     int r = loop_add(&k->pump.loop, &s->tap.pipe, own, EPOLLOUT | EPOLLET, on_pipe);
@@ -93,7 +90,7 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
     struct task *t = keeper__task_find(k, x->task);
     struct attempt *a = t ? keeper__attempt_living(t) : NULL;
     if (!a) {
-        keeper__send_failed(p, req->id, ESRCH, "keeper", "the task does not run");
+        keeper__send_failed(p, req->id, ESRCH, "keeper", "the container is not running");
         return;
     }
     struct err err = {0};

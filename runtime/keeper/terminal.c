@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The terminal of a sandbox's own process (`tty: true`): master -> FIFO of its standard output, by
- * splice; from there on as all log bytes (pump.c), so that a keeper killed anywhere loses nothing.
- *
- * The end of a master's last holder is a SIGHUP for the container: the anchor holds it as well. It
- * has no name by which it could be opened again, so a new keeper asks the anchor for it, and until
- * the answer nothing of the terminal is read and its log is not finished. */
+/* Splices a `tty: true` container's terminal into its stdout FIFO. The anchor also holds the master, since the last
+ * close sends SIGHUP. A new keeper must get it back from the anchor before it can read it or finish the log. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -57,7 +53,7 @@ void keeper__terminal_close(struct keeper *k, struct attempt *a) {
 static void answered(struct keeper *k, struct attempt *a, int master) {
     struct err err = {0};
     a->terminal.asked = false;
-    if (master < 0) (void) err_say(&err, -EIO, "nobody has held the terminal");
+    if (master < 0) (void) err_say(&err, -EIO, "the supervisor did not hold the terminal");
     if (master < 0 || keeper__terminal_open(k, a, master, &err) < 0)
         log_error("terminal.lost", "task=%s err=\"%s\"", a->task->id, err.text);
     keeper__stream_wake(k, &a->out[0]); /* if it has ended, its log is finished now */

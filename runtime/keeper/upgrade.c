@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The keeper becomes a newer executable: execve in place, so that it stays the parent of its
- * sandboxes and learns their exit codes. All else is as after its death: the records, the FIFOs by
- * their names. The anchor asks for it (held.c) when it holds all FIFOs. Not while a sandbox starts,
- * an exec runs or somebody is attached: of those only this program knows. */
+/* Upgrades the keeper with execve, so it remains the containers' parent; it then recovers as after a crash. The
+ * anchor requests this once it holds all FIFOs. Starts, execs and attaches delay it, because they are not recorded. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -24,10 +22,10 @@ static bool calm(const struct keeper *k) {
 
 void keeper__upgrade_turn(struct keeper *k) {
     if (k->upgrade < 0 || !calm(k)) return;
-    log_info("keeper.upgrade", "next=\"the same process goes on as another executable\"");
+    log_info("keeper.upgrade", "next=\"exec the new executable\"");
     (void) fcntl(k->lock, F_SETFD, 0); /* held all the time: no other keeper may come */
     int r = sys_execveat(k->upgrade, "", k->argv, environ, AT_EMPTY_PATH);
     (void) fcntl(k->lock, F_SETFD, FD_CLOEXEC);
-    log_error("keeper.upgrade", "err=\"%s\" next=\"goes on as it is\"", err_text(r));
+    log_error("keeper.upgrade", "err=\"%s\" next=\"keep the current version\"", err_text(r));
     fd_close(&k->upgrade);
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/keeper/watchdog.h - limits how long the keeper or the anchor waits for the lock of a container's FIFO.
+/* Limits how long the keeper or the anchor waits for the lock of a container's FIFO.
  *
- * Why      splice(2) and sendfile(2) hold a pipe's lock while they wait for the socket at their other end. To open, read or
- *          close that pipe then blocks, despite O_NONBLOCK, and no signal ends the wait. A relay (relay.h) avoids this, but
- *          costs a process for each container and a wake-up for each line.
- * Role     a thread notices that a guarded section is blocked, and runs `orlop-keeper unblock` (unblock.h). The first
- *          section starts the thread; it sleeps while none is entered.
- * Thread   [keeper] or the anchor's main thread.
+ * Splice(2) and sendfile(2) hold a pipe's lock while they wait for the socket at their other end. To open, read or
+ * close that pipe then blocks, despite O_NONBLOCK, and no signal ends the wait. A relay (relay.h) avoids this, but
+ * costs a process for each container and a wake-up for each line.
+ * A thread notices that a guarded section is blocked, and runs `orlop-keeper unblock` (unblock.h). The first
+ * section starts the thread; it sleeps while none is entered.
+ * Thread: [keeper] or the anchor's main thread.
  */
 #ifndef ORLOP_KEEPER_WATCHDOG_H
 #define ORLOP_KEEPER_WATCHDOG_H

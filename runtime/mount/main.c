@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-mount: makes one mount for the agent (mount.h says how), which may take for ever. */
+/* orlop-mount: performs one mount for the agent, which may block indefinitely (see mount.h). */
 #include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>

@@ -37,13 +37,11 @@ static int propagation_of(const struct mount_how *how, unsigned long *ret, struc
     *ret = 0;
     if (str_empty(s) || str_eq(s, "rprivate") || str_eq(s, "private")) return 0;
     *ret = str_eq(s, "rslave") || str_eq(s, "slave") ? MS_SLAVE : MS_SHARED;
-    return takes_part(how->source)
-               ? 0
-               : err_say(
-                     err, -EINVAL,
-                     "bind mount of %s: propagation '%s' is in vain: the mount that it is on is "
-                     "private",
-                     how->source, s);
+    return takes_part(how->source) ? 0
+                                   : err_say(err, -EINVAL,
+                                             "bind mount of %s: propagation '%s' has no effect: "
+                                             "the source mount is private",
+                                             how->source, s);
 }
 
 static int find_folder(const struct mount_how *how, struct err *err) {

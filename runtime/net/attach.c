@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The routed veth: no bridge. A /32 route leads to the task, everything of the task's leads to its gateway, and
- * each end has a permanent neighbour entry for the other: there is no ARP on the link. The kernel
- * has one table of neighbours for all namespaces, and whoever may ask, or be asked for, would fill it. Both ends'
- * hardware addresses follow from the task's address, so that nothing has to be asked back; a task
- * may have another, which any number of tasks may have: each is alone with the host on its link. */
+/* Routed veth pairs, without a bridge. Both ends have permanent neighbour entries, because ARP would let a container
+ * fill the global neighbour table. MAC addresses derive from the task's IP address; custom ones need not be unique. */
 #include "attach.h"
 
 #include <arpa/inet.h>
@@ -134,11 +131,10 @@ static int move_device(int netlink, const Orlop__SandboxLink *l, struct err *err
     struct mac ours = task_mac(l);
     struct attach_batch b;
     attach_batch_init(&b);
-    attach_batch_add(&b, "give the device its hardware address", RTM_SETLINK, 0, &head,
-                     sizeof head);
+    attach_batch_add(&b, "set the MAC address", RTM_SETLINK, 0, &head, sizeof head);
     attach_attr(&b, IFLA_ADDRESS, &ours, sizeof ours);
     if (l->mtu) attach_attr_u32(&b, IFLA_MTU, l->mtu);
-    attach_batch_add(&b, "hand the device over", RTM_SETLINK, 0, &head, sizeof head);
+    attach_batch_add(&b, "move the device", RTM_SETLINK, 0, &head, sizeof head);
     attach_attr_str(&b, IFLA_IFNAME, l->name);
     attach_attr_u32(&b, IFLA_NET_NS_FD, (uint32_t) netns);
     return attach_batch_run(&b, netlink, err);
@@ -169,7 +165,7 @@ static void add_no_ipv6(struct attach_batch *b, int index) {
 
 static void add_proxy_arp(struct attach_batch *b, int index) {
     struct ifinfomsg head = {.ifi_family = AF_UNSPEC, .ifi_index = index};
-    attach_batch_add(b, "answer ARP for all", RTM_SETLINK, 0, &head, sizeof head);
+    attach_batch_add(b, "enable proxy ARP", RTM_SETLINK, 0, &head, sizeof head);
     size_t spec = attach_nest(b, IFLA_AF_SPEC);
     size_t inet = attach_nest(b, AF_INET);
     size_t conf = attach_nest(b, IFLA_INET_CONF);
@@ -189,7 +185,7 @@ static void add_proxy_arp(struct attach_batch *b, int index) {
 static void add_proxy_delay(struct attach_batch *b, int index) {
     struct ndtmsg head = {.ndtm_family = AF_INET};
     uint64_t none = 0;
-    attach_batch_add(b, "answer ARP at once", RTM_SETNEIGHTBL, NLM_F_REPLACE, &head, sizeof head);
+    attach_batch_add(b, "set the ARP delay", RTM_SETNEIGHTBL, NLM_F_REPLACE, &head, sizeof head);
     attach_attr_str(b, NDTA_NAME, "arp_cache");
     size_t parms = attach_nest(b, NDTA_PARMS);
     attach_attr_u32(b, NDTPA_IFINDEX, (uint32_t) index);
@@ -204,8 +200,8 @@ static unsigned arp_flags(const Orlop__SandboxLink *l) {
 
 static void add_neighbour(struct attach_batch *b, int index, uint32_t address, struct mac theirs) {
     struct ndmsg head = {.ndm_family = AF_INET, .ndm_ifindex = index, .ndm_state = NUD_PERMANENT};
-    attach_batch_add(b, "tell one end the other's hardware address", RTM_NEWNEIGH,
-                     NLM_F_CREATE | NLM_F_REPLACE, &head, sizeof head);
+    attach_batch_add(b, "add a neighbour entry", RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, &head,
+                     sizeof head);
     attach_attr_u32(b, NDA_DST, htonl(address));
     attach_attr(b, NDA_LLADDR, &theirs, sizeof theirs);
 }
@@ -220,7 +216,7 @@ static void add_host_route(struct attach_batch *b, const Orlop__SandboxLink *l, 
         .rtm_scope = RT_SCOPE_LINK,
         .rtm_type = RTN_UNICAST,
     };
-    attach_batch_add(b, "route to the task", RTM_NEWROUTE, flags, &head, sizeof head);
+    attach_batch_add(b, "add the host route", RTM_NEWROUTE, flags, &head, sizeof head);
     attach_attr_u32(b, RTA_DST, htonl(l->address));
     attach_attr_u32(b, RTA_OIF, (uint32_t) index);
 }
@@ -250,7 +246,7 @@ static int hold_back(int netlink, int index, uint64_t bytes, struct err *err) {
                             .limit = (uint32_t) (2 * at_once)};
     struct attach_batch b;
     attach_batch_init(&b);
-    attach_batch_add(&b, "limit what a link carries (is there a module sch_tbf?)", RTM_NEWQDISC,
+    attach_batch_add(&b, "limit the link's bandwidth (requires the sch_tbf module)", RTM_NEWQDISC,
                      NLM_F_CREATE | NLM_F_REPLACE, &head, sizeof head);
     attach_attr_str(&b, TCA_KIND, "tbf");
     size_t options = attach_nest(&b, TCA_OPTIONS);
@@ -309,7 +305,7 @@ static void add_address(struct attach_batch *b, const Orlop__SandboxLink *l, int
     struct ifaddrmsg head = {.ifa_family = AF_INET,
                              .ifa_prefixlen = (uint8_t) l->prefix_len,
                              .ifa_index = (uint32_t) index};
-    attach_batch_add(b, "give the task its address", RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &head,
+    attach_batch_add(b, "assign the IP address", RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &head,
                      sizeof head);
     /* add_routes has its own: all neighbours behind the gateway */
     if (l->gateway) attach_attr_u32(b, IFA_FLAGS, IFA_F_NOPREFIXROUTE);
@@ -373,8 +369,7 @@ static int bring_lo_up(int netlink, struct err *err) {
 static int check_link(const Orlop__SandboxLink *l, struct err *err) {
     if (!l->host_name[0] || strlen(l->host_name) >= IFNAMSIZ || !l->name[0] ||
         strlen(l->name) >= IFNAMSIZ)
-        return err_say(err, -EINVAL, "\"%s\", \"%s\" are no names for a link", l->host_name,
-                       l->name);
+        return err_say(err, -EINVAL, "invalid link names \"%s\", \"%s\"", l->host_name, l->name);
     bool routed = l->default_route || l->route_prefix_len;
     if (l->address == 0 || l->prefix_len > 32 || l->route_prefix_len > 32 ||
         (routed && l->gateway == 0))
@@ -444,9 +439,8 @@ static int clear_inside(int netlink, const Orlop__SandboxLink *l, struct err *er
     struct attach_batch b;
     attach_batch_init(&b);
     attach_batch_add(&b, "take the link down", RTM_SETLINK, 0, &head, sizeof head);
-    attach_batch_add(&b, "take its address away", RTM_DELADDR, 0, &first, sizeof first);
-    attach_batch_add(&b, "give the device its hardware address", RTM_SETLINK, 0, &head,
-                     sizeof head);
+    attach_batch_add(&b, "remove the IP address", RTM_DELADDR, 0, &first, sizeof first);
+    attach_batch_add(&b, "set the MAC address", RTM_SETLINK, 0, &head, sizeof head);
     attach_attr(&b, IFLA_ADDRESS, &ours, sizeof ours);
     return attach_batch_run(&b, netlink, err);
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/attach.h - give a new network namespace its routed veths. Part of the keeper: runs in
- * the child, libc only (Debian has no static libmnl; one message builder of 40 lines instead).
- *
- * Thread   [child] between clone and exec: no heap.
- */
+/* Creates the veth pairs of a container's network namespace. Runs between clone and exec, so it must not allocate,
+ * and uses only libc. */
 #ifndef ORLOP_NET_ATTACH_H
 #define ORLOP_NET_ATTACH_H
 
@@ -25,13 +22,13 @@ void attach_host_close(struct attach_host *h);
 must_use int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *links,
                           size_t n, struct err *err);
 
-/* In a namespace that has LINKS: a route to all of each one's network, which may have grown since. [any] */
+/* Adds an IP route to each link's whole network, which may have grown. Any thread. */
 must_use int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
-/* In a namespace that has devices with the names of LINKS, and the addresses of another task: they get these. [any] */
+/* Replaces the addresses of existing devices with those of LINKS. Any thread. */
 must_use int attach_anew(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
-/* That of the task's end of L. [any] */
+/* Returns the MAC address of the container's end. Any thread. */
 uint64_t attach_mac(const Orlop__SandboxLink *l);
 
 #endif

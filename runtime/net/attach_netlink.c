@@ -101,7 +101,7 @@ int attach_batch_run(struct attach_batch *b, int netlink, struct err *err) {
         _Alignas(struct nlmsghdr) char buf[4096];
         ssize_t n = recv(netlink, buf, sizeof buf, 0);
         if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "answer of rtnetlink");
+        if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "receive from rtnetlink");
         acks += read_acks(b, buf, (size_t) n, &failed);
     }
     if (failed.error == 0) return 0;

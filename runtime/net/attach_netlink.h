@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/attach_netlink.h - the little of rtnetlink that attach.c needs: a batch of requests
- * in one packet, their acknowledgements counted. No heap, no libmnl (Debian has no static one).
- *
- * Thread   [child]
- * Limits   ATTACH_BATCH_MAX bytes a batch; what does not fit is -EMSGSIZE at the end.
- */
+/* A minimal netlink batch builder without heap or libmnl (Debian has no static one). A batch above ATTACH_BATCH_MAX
+ * bytes fails with -EMSGSIZE when it is run. */
 #ifndef ORLOP_NET_ATTACH_NETLINK_H
 #define ORLOP_NET_ATTACH_NETLINK_H
 
@@ -22,7 +18,7 @@ struct attach_batch {
     size_t at;    /* where the current request begins */
     uint32_t seq; /* of the last request: 1, 2, ... */
     bool too_long;
-    const char *what[ATTACH_REQUESTS_MAX + 1]; /* by seq: for the error's sentence */
+    const char *what[ATTACH_REQUESTS_MAX + 1]; /* by seq: for the error's message */
     _Alignas(struct nlmsghdr) char data[ATTACH_BATCH_MAX];
 };
 

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/conntrack.h - the kernel's connections that task addresses answer: count, forget.
- *
- * Role     one dump by reply source (an address that a VIP, a published port or nobody has
- *          translated answers by itself), which the kernel filters when one address is meant, then
- *          deletions by original tuple and id. Where nothing is counted, a kernel that can
- *          deletes by filter.
- * Thread   [loop]. A dump is 9 ms in the kernel with 262,144 buckets, 18 ms with 40,000 entries; its
- *          processor takes no packets meanwhile. A delete by filter passes over empty buckets, and yields.
- */
+/* Counts and deletes conntrack entries by reply source, which is the serving task's address with or without DNAT.
+ * Runs on the event loop.
+ * A dump takes 9 ms with 262,144 buckets (18 ms with 40,000 entries) and blocks packets on its CPU. When no count is
+ * needed, the cheaper delete-by-filter is used if the kernel has it. */
 #ifndef ORLOP_NET_CONNTRACK_H
 #define ORLOP_NET_CONNTRACK_H
 
@@ -18,14 +13,13 @@ struct fastpath;
 
 struct conntrack {
     struct netlink dump, change;
-    struct fastpath
-        *fastpath; /* has connections of its own, which are looked at alike; NULL = none */
+    struct fastpath *fastpath; /* its flows are included; NULL = none */
 };
 
 must_use int conntrack_open(struct conntrack *c, struct err *err);
 void conntrack_close(struct conntrack *c);
 
-/* Entries in the kernel's table, and how many it takes. 0: it does not say. */
+/* The table's entry count and capacity; 0 if unknown. */
 uint32_t conntrack_count(void);
 uint32_t conntrack_size(void);
 
@@ -40,20 +34,20 @@ struct conntrack_entry {
     uint16_t port;                              /* that was asked for; 0 = the protocol has none */
     uint8_t protocol;
     int tcp_state;       /* -1 = no TCP */
-    bool asker_finished; /* first: the one who answers may still be at it */
+    bool asker_finished; /* the client closed first; the server may still respond */
     uint32_t status;
     bool has_id;
     uint32_t id;                          /* as it came */
     const struct nlattr *original, *zone; /* inside the message; NULL: it is the fast path's */
 };
-/* Any bytes (fuzzed). -EBADMSG: no IPv4 entry. */
+/* Accepts arbitrary input (fuzzed). -EBADMSG: no IPv4 entry. */
 must_use int conntrack__parse(const struct nlmsghdr *h, struct conntrack_entry *ret);
 
-/* Forget all entries that are WRONG: walks every one there is. How many. */
+/* Scans the table and deletes the entries that WRONG selects. Returns their number. */
 typedef bool (*conntrack_wrong_cb)(const void *arg, const struct conntrack_entry *e);
 must_use int conntrack_forget(struct conntrack *c, conntrack_wrong_cb wrong, const void *arg,
                               struct err *err);
-/* Those that begin or end in SUBNET, at the end of everything. */
+/* Deletes the entries from or to SUBNET. */
 must_use int conntrack_forget_subnet(struct conntrack *c, uint32_t subnet, uint32_t prefix_len,
                                      struct err *err);
 

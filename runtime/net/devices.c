@@ -201,7 +201,7 @@ static int ensure_gateway(struct devices *d, const struct snapshot *s, const str
         if (index == 0) return err_set(err, -ENODEV, "find the gateway device %s", name);
         note(log, "device", name);
     } else if (!str_eq(l->kind, "bridge")) {
-        return err_say(err, -EEXIST, "the device %s is somebody else's: it is no bridge", name);
+        return err_say(err, -EEXIST, "device %s already exists and is not a bridge", name);
     } else if (l->group != n->id || !l->up) {
         r = link_set(d, index, n->id);
         if (r < 0) return err_set(err, r, "set up the gateway device %s", name);
@@ -271,7 +271,7 @@ static void collect_uplinks(struct devices *d, const struct snapshot *s, struct 
         if (!has_address || l->loopback || (l->group & 0xffff0000) == NET__GROUP_BASE) continue;
         struct err err = {0};
         if (uplink_forward(d, l->name, log, &err) < 0)
-            snprintf(d->conflict, sizeof d->conflict, "containers reach nothing by %s: %.180s",
+            snprintf(d->conflict, sizeof d->conflict, "cannot forward traffic through %s: %.180s",
                      l->name, err.text);
     }
 }

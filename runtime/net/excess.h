@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/excess.h - what tenants keep in the kernel's only table of connections, beyond their shares.
- *
- * Role     the rules count a connection when a task or a client begins it, and until it ends. But packets keep one that
- *          has ended in the table, and one that was reset can begin again without being new. Nor is it counted what the
- *          host has begun, as a question to a task's `dns`. A full table refuses everybody. So each time that half
- *          of its room has gone it is walked, and the excess forgotten.
- * Thread   [loop]
- * Limits   twice its share for each kind that a tenant has: see party_of.
- * Errors   what cannot be forgotten is found by the next walk.
- */
+/* Evicts conntrack entries above twice a tenant's quota, per category (party_of). The nftables limits miss closed,
+ * reopened and host-initiated connections, and a full table affects everyone. The table is scanned whenever its free
+ * space halves; failed deletions wait for the next scan. Runs on the event loop. */
 #ifndef ORLOP_NET_EXCESS_H
 #define ORLOP_NET_EXCESS_H
 
@@ -22,7 +15,8 @@ struct excess {
     int64_t after_mono_ms;
 };
 
-int64_t excess_due(const struct excess *x, const struct net__state *s); /* -1: nobody has a share */
+int64_t excess_due(const struct excess *x,
+                   const struct net__state *s); /* -1: no tenant has a quota */
 void excess_look(struct excess *x, struct conntrack *c, const struct net__state *s);
 
 #endif

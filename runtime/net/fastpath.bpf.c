@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only
-/* TCP between tasks of one network, past everything that a packet meets otherwise: this runs in the
- * kernel, on what comes from a task's link or from another machine. A connection's first packet is judged
- * by the host's own routes, and what follows goes straight to the other device. Whatever this does not
- * know goes the ordinary way, where nftables judges it: UDP, published ports, VIPs of a task's second
- * network, a task that asks itself, fragments, IP options, and connections older than this program. */
+/* The BPF fast path for TCP within one network. The first packet is checked against the host's IP routes; later ones
+ * are redirected to the target device. The rest goes through nftables: UDP, published ports, VIPs of a second
+ * network, hairpin traffic, fragments, IP options and older connections. */
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/in.h>

@@ -188,7 +188,7 @@ static bool begin(struct fastpath *f, struct netlink *rt) {
     if (r < 0 && table >= 0) r = fastpath__load(f, -1);
     f->useless = r < 0;
     if (r < 0)
-        log_info("net.fastpath", "what=\"connections between tasks go by nftables\" err=\"%s\"",
+        log_info("net.fastpath", "what=\"fast path unavailable, using nftables\" err=\"%s\"",
                  err_text(r));
     f->sweep_mono_ms = clock_mono_ms();
     f->generation = (uint32_t) f->sweep_mono_ms; /* none that a connection of before knows */

@@ -1,16 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/fastpath.h - TCP between tasks goes past nftables: a program in the kernel
- * (fastpath.bpf.c) on each task's link and on the way to other machines.
- *
- * Role     loads it with the first task, tells it of networks and VIPs, puts it on links. What it does not
- *          take, and everything where the kernel has no such programs, goes the ordinary way: nothing
- *          depends on it.
- * Thread   [loop]; fastpath_look's own, which changes nothing but the map of links
- * Owns     the program on the ingress of task links and of the overlay's device, and its maps, which
- *          stay when the agent goes. The next one takes over what is connected.
- * Limits   fastpath_shared.h
- * Errors   are told in the log, once; the ordinary way is always there.
- */
+/* Manages the optional BPF program that lets TCP between tasks bypass nftables. It is loaded with the first task and
+ * attached to the ingress of task links and the overlay device. The program and maps outlive the agent, whose
+ * successor adopts the flows. Errors are logged once, and traffic falls back to nftables.
+ * Runs on the event loop; the thread of fastpath_look changes only the link map. */
 #ifndef ORLOP_NET_FASTPATH_H
 #define ORLOP_NET_FASTPATH_H
 
@@ -22,11 +14,11 @@
 #include "state.h"
 
 struct fastpath {
-    bool open, useless; /* the kernel would not have it */
-    bool told;          /* of networks, services and machines: else it begins nothing */
+    bool open, useless; /* useless: the kernel rejected the program */
+    bool told;          /* the maps are populated; until then no flow is created */
     int program, flows, networks, vips, slots, links, machines, settings;
     uint32_t generation;   /* see fastpath_shared.h */
-    int64_t sweep_mono_ms; /* when to look for what is over */
+    int64_t sweep_mono_ms; /* next expiry scan */
     bool looking;          /* THREAD looks at the links, and sets LOOKED as the last thing */
     pthread_t thread;
     atomic_bool looked;
@@ -37,22 +29,22 @@ void fastpath_close(struct fastpath *f); /* leaves the kernel as it is */
 /* From OLD to WANT; one that is not open yet takes all of WANT. */
 void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__state *old,
                     const struct net__state *want);
-/* The same of services alone. */
+/* Like fastpath_apply, for services only. */
 void fastpath_services(struct fastpath *f, const struct net__state *old,
                        const struct net__state *want);
 
-/* A device is there, or not any more: KIND 0. */
+/* Registers a device, or removes it if KIND is 0. */
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index, enum fastpath_link kind);
-/* Look at whatever devices there are, on a thread of its own: see settle_links. Does it still? */
+/* Starts a background scan of devices (see settle_links); reports whether it is running. */
 void fastpath_look(struct fastpath *f);
 bool fastpath_looks(struct fastpath *f);
-/* 0: it is none that tasks talk by. */
+/* Returns 0 for a device that carries no task traffic. */
 enum fastpath_link fastpath_kind(const struct netlink_link *l);
 
-/* Asks OVER about each connection, told as one of conntrack's, and forgets those that are. How many. */
+/* Deletes the flows that OVER selects, and returns their number. */
 int fastpath_forget(struct fastpath *f, conntrack_wrong_cb over, const void *arg);
 
-/* Connections that have ended, or of which nothing was heard for long. */
+/* Expiry of closed and idle flows. */
 int64_t fastpath_due(const struct fastpath *f); /* -1 = never */
 void fastpath_sweep(struct fastpath *f, uint32_t tick);
 uint32_t fastpath_tick(void);

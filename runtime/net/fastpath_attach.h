@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/fastpath_attach.h - a program on the ingress of a device: by itself (linux 6.6), else as
- * a filter of the queueing discipline "clsact", which costs each packet more.
- *
- * Thread   [loop], in RT's network namespace
- */
+/* Attaches a BPF program to a device's ingress, directly on Linux 6.6 or with the slower clsact qdisc. Runs on the
+ * event loop, in RT's network namespace. */
 #ifndef ORLOP_NET_FASTPATH_ATTACH_H
 #define ORLOP_NET_FASTPATH_ATTACH_H
 
@@ -11,12 +8,12 @@
 
 #define FASTPATH_PROGRAM "fastpath" /* its name in the kernel */
 
-/* Instead of the one of ours that is there. */
+/* Replaces any earlier Orlop program. */
 must_use int fastpath__attach(struct netlink *rt, uint32_t link, int program);
-/* The id of ours; 0 = none. */
+/* Returns the ID of the attached Orlop program, or 0. */
 uint32_t fastpath__attached(struct netlink *rt, uint32_t link);
 
-/* One message: any bytes (fuzzed). 0: it is of no program of ours. */
+/* One message: arbitrary input is safe (fuzzed). 0: it is of no program of ours. */
 uint32_t fastpath__parse_filter(const struct nlmsghdr *h);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The connections that the program in the kernel has begun. */
+/* Scans and expires the fast path's flow table. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/fastpath_load.h - the kernel's program and its maps, into the kernel.
- *
- * Thread   [loop]
- */
+/* Loads the fast path's BPF program and maps. Runs on the event loop. */
 #ifndef ORLOP_NET_FASTPATH_LOAD_H
 #define ORLOP_NET_FASTPATH_LOAD_H
 
@@ -10,7 +7,7 @@
 
 /* The table of connections that PROGRAM, which an earlier agent loaded, works with; -1 = none. */
 must_use int fastpath__table(uint32_t program);
-/* With the connections of TABLE; -1: with none. */
+/* Loads the program, reusing the flow TABLE unless it is -1. */
 must_use int fastpath__load(struct fastpath *f, int table);
 
 void fastpath__join(struct fastpath *f); /* before anything that its thread uses is closed */

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/fastpath_maps.h - what the kernel's program knows of networks, services and machines.
- *
- * Thread   [loop]
- */
+/* Updates the fast path's maps of networks, services and nodes. Runs on the event loop. */
 #ifndef ORLOP_NET_FASTPATH_MAPS_H
 #define ORLOP_NET_FASTPATH_MAPS_H
 
 #include "fastpath.h"
 
-/* From OLD to WANT. What has no room is left out, and goes by nftables. */
+/* Applies the difference. Entries that do not fit fall back to nftables. */
 void fastpath__tell(struct fastpath *f, const struct net__state *old,
                     const struct net__state *want);
 

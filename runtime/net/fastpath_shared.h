@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only
-/* runtime/net/fastpath_shared.h - what the program in the kernel and the agent both read and write.
- *
- * Role     addresses and ports as they are in packets. Each connection has two entries in the table of
- *          flows, one for each direction; what is known of both stands in the asker's.
- * See      fastpath.h
- */
+/* Map layouts shared by the BPF fast path and the agent. Addresses and ports are in network byte order. A connection
+ * has one flow entry per direction; the client's holds the shared state. */
 #ifndef ORLOP_NET_FASTPATH_SHARED_H
 #define ORLOP_NET_FASTPATH_SHARED_H
 
@@ -20,7 +16,7 @@ enum {
     FASTPATH_WAYS_MAX = 4096, /* that are remembered */
 };
 
-/* Of the frames between machines; fastpath.c sees to it that they are everybody's. */
+/* VXLAN parameters; must match the overlay's. */
 #define FASTPATH_PORT 7671
 #define FASTPATH_VNI 0x4f52
 
@@ -30,8 +26,7 @@ struct fastpath_ethernet {
     __u8 to[6], from[6];
 };
 
-/* How packets get to an address, by the host's routes: good for a tick, and for a generation of the
- * settings. */
+/* A cached IP route lookup, valid for one tick and one settings generation. */
 struct fastpath_way {
     __u32 seen, generation;
     __u32 network; /* that the address is in */
@@ -39,7 +34,7 @@ struct fastpath_way {
     struct fastpath_ethernet ethernet;
     __u16 peer;          /* DEVICE is a veth: straight to its other end */
     __u16 mss;           /* 0 = that of a task's link */
-    __be32 machine, own; /* whose frames it goes in; 0 = the overlay's device makes them */
+    __be32 machine, own; /* VXLAN endpoints; 0 = the overlay device encapsulates */
     __u32 uplink;        /* by which they leave */
     struct fastpath_ethernet outer;
 };
@@ -50,18 +45,17 @@ struct fastpath_tuple {
 };
 
 enum fastpath_bits {
-    FASTPATH_ASKER = 1, /* this is the asker's direction */
+    FASTPATH_ASKER = 1, /* client-to-server direction */
     FASTPATH_ANSWERED = 2,
     FASTPATH_ASKER_FINISHED = 4,
     FASTPATH_ANSWERER_FINISHED = 8,
     FASTPATH_ASKER_FIRST = 16, /* to finish */
-    FASTPATH_WELCOMED = 32, /* the answerer's first packet has come, which may be lost further on */
+    FASTPATH_WELCOMED = 32,    /* the server's first packet was seen */
 };
 
-/* A release of Orlop takes over the table of another: whoever changes this gives the map in
- * fastpath.bpf.c another name, and brings over what is in the old one. */
+/* This table survives upgrades. If you change the layout, rename the map in fastpath.bpf.c and migrate its entries. */
 struct fastpath_flow {
-    struct fastpath_tuple to; /* how it goes on */
+    struct fastpath_tuple to; /* the translated tuple */
     __u32 from;               /* the device that it comes from */
     __u32 bits;
     __u32 seen; /* a tick */
@@ -81,7 +75,7 @@ struct fastpath_subnet { /* of a network: the value is its id */
 
 struct fastpath_settings {
     __u32 overlay;    /* the device */
-    __u32 generation; /* another one when ways may be different */
+    __u32 generation; /* changed to invalidate cached routes */
 };
 
 /* A device whose packets the program sees. */

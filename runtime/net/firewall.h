@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/firewall.h - the filters of Docker, ufw, firewalld and others, as far as they would
- * stop our networks: an `accept` in our tables does not end their chains.
- *
- * Role     firewall_look() reads the chains of other programs that decide on forwarded packets, on
- *          those to the host and from it. firewall_plan() is pure: where do rules of ours have to
- *          stand, first in such a chain, and do they? It answers with commands for the program that
- *          the chain's owner uses himself, as another's rules make that one fail. What our rules let
- *          pass there is still judged by our own tables.
- * Thread   firewall_look [loop], the others [any]
- * Limits   FIREWALL_CHAINS_MAX chains; more are left as they are.
- * See      agent/network/firewall.h, which runs the commands; tests/unit/net/test_firewall.c
- */
+/* Allows Orlop's traffic through other firewalls (Docker, ufw, firewalld), whose chains run even after an `accept`
+ * in Orlop's tables.
+ * firewall_look() reads up to FIREWALL_CHAINS_MAX forward, input and output chains, on the event loop. The pure
+ * firewall_plan() emits commands for the owner's own tool, since rules from another tool would break it. Orlop's
+ * tables still filter this traffic. agent/network/firewall.h runs the commands. */
 #ifndef ORLOP_NET_FIREWALL_H
 #define ORLOP_NET_FIREWALL_H
 
@@ -29,7 +22,7 @@ enum firewall_tool {
     FIREWALL_NFT,       /* a table made with nft */
     FIREWALL_IPTABLES,  /* one of iptables-nft: Docker's and ufw's, mostly */
     FIREWALL_LEGACY,    /* of iptables-legacy, which nftables does not know of */
-    FIREWALL_FIREWALLD, /* its own: nobody else may change it */
+    FIREWALL_FIREWALLD, /* only firewalld may change it */
     FIREWALL__TOOL_COUNT
 };
 
@@ -45,7 +38,7 @@ struct firewall_chain {
     char table[FIREWALL_NAME_MAX], name[FIREWALL_NAME_MAX];
     uint8_t family; /* NFPROTO_* */
     uint32_t hook;  /* NF_INET_* */
-    bool drops;     /* what no rule decides on */
+    bool drops;     /* the default policy is drop */
     bool ufw;       /* it is ufw's */
     uint32_t n_rules;
     struct firewall_rule ours[FIREWALL_OURS_MAX];
@@ -53,9 +46,9 @@ struct firewall_chain {
 };
 
 enum firewall_wish {
-    FIREWALL_NOTHING, /* all of ours go */
+    FIREWALL_NOTHING, /* remove all of Orlop's rules */
     FIREWALL_ALONE,   /* our devices pass */
-    FIREWALL_CLUSTER, /* and the frames between machines */
+    FIREWALL_CLUSTER, /* also allow overlay traffic */
 };
 
 struct firewall {
@@ -65,8 +58,7 @@ struct firewall {
     size_t n_open;
 };
 
-/* Who closes the host's ports to other machines, and how he is told to open one: a command with PORT
- * and PROTOCOL in it. */
+/* The firewall that blocks incoming ports, and a command template (PORT, PROTOCOL) to open one. */
 struct firewall_closer {
     char name[16];
     char command[192];
@@ -74,18 +66,18 @@ struct firewall_closer {
 
 must_use int firewall_look(struct firewall *ret, struct err *err);
 
-/* The commands that put C right, for C->tool's program; none when it is. */
+/* Appends the commands for C->tool that correct C, if any. */
 void firewall_plan(const struct firewall_chain *c, enum firewall_wish wish, struct buf *out);
 
-/* Ours are all there, whoever stands before them. */
+/* True if all of Orlop's rules are present, in any position. */
 bool firewall_lets_through(const struct firewall_chain *c, enum firewall_wish wish);
-/* Firewalld has no place for a single port of ours: somebody has to open the one for frames. */
+/* True if the administrator must open the overlay port in firewalld. */
 bool firewall_stops_frames(const struct firewall *f);
 
-/* False: nobody does. */
+/* Returns false if no firewall blocks incoming ports. */
 bool firewall_closer(const struct firewall *f, struct firewall_closer *ret);
 
-/* One message of nftables: any bytes (fuzzed). */
+/* One message of nftables: arbitrary input is safe (fuzzed). */
 void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h);
 void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h);
 void firewall__port_message(struct firewall *f, const struct nlmsghdr *h);

@@ -35,8 +35,8 @@ void hang_up(int *netlink, int fd) {
     if (*netlink < 0)
         *netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
     attach_batch_init(&b);
-    attach_batch_add(&b, "forget a connection", NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE,
-                     0, &head, sizeof head);
+    attach_batch_add(&b, "delete a conntrack entry",
+                     NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, &head, sizeof head);
     add_tuple(&b, &own, &peer);
     (void) !attach_batch_run(&b, *netlink, NULL); /* there may be none */
 }

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/hang_up.h - the end of datagrams between the host and somebody who is not trusted.
- *
- * Role     a tenant may answer the host. The kernel remembers that for as long as answers come, also when the socket is
- *          closed: they would reach whichever program has its port next.
- * Thread   [any]. Part of the proxy, too: libc only.
- */
+/* Deletes the conntrack entry of a host UDP socket. Otherwise an untrusted peer could keep it alive and reach the
+ * port's next owner. Any thread; libc only. */
 #ifndef ORLOP_NET_HANG_UP_H
 #define ORLOP_NET_HANG_UP_H
 
-/* The kernel forgets the connection of FD, a connected UDP socket of IPv4 that sends nothing more. *NETLINK begins as -1,
- * and is the caller's to close. It is kept, as its close waits for whoever changes nftables. */
+/* FD is a connected IPv4 UDP socket that has finished sending. Initialize *NETLINK to -1 and close it eventually; it
+ * is cached because closing blocks during nftables changes. */
 void hang_up(int *netlink, int fd);
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/link_remove.h - delete a link without waiting for all that the kernel does then.
- *
- * Role     a veth has gone after 1 to 3 ms, but its deletion returns after 15, a bridge's after 30 and
- *          more: the kernel waits until no processor looks at it any more. That wait is a thread's.
- * Thread   [any]
- */
+/* Fast link deletion, from any thread. A link disappears in 1 to 3 ms, but the call takes 15 to 30 ms or more
+ * because of RCU, so a background thread waits for it. */
 #ifndef ORLOP_NET_LINK_REMOVE_H
 #define ORLOP_NET_LINK_REMOVE_H
 
@@ -12,11 +8,11 @@
 
 #include "netlink.h"
 
-/* The request itself, which returns when the kernel is done with all of that. */
+/* Deletes synchronously. */
 must_use int link_delete(struct netlink *rt, uint32_t index);
-/* 0: nobody finds the link (any more), nor routes by it. Its addresses go a little later. */
+/* Returns once the link and its IP routes are gone. Its addresses follow shortly. */
 must_use int link_remove(uint32_t index);
-/* The same, and its addresses and its entries in /sys are gone too, also those of a veth's peer. */
+/* Like link_remove, but also waits for its addresses and /sys entries, and those of a veth's peer. */
 must_use int link_remove_fully(uint32_t index);
 
 #endif

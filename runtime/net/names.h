@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/names.h - the names, numbers and hardware addresses by which the kernel knows what is ours.
- *
- * Thread   [any]
- */
+/* Names, IDs and MAC addresses of Orlop's network devices. Usable from any thread. */
 #ifndef ORLOP_NET_NAMES_H
 #define ORLOP_NET_NAMES_H
 
@@ -14,21 +11,21 @@ void names_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]);
 bool names_is_gateway(const char *name);
 bool names_is_task_link(const char *name);
 
-/* Of the link NAME; 0: there is none. In place of if_nametoindex(3), for which the kernel then runs modprobe twice. */
+/* Returns the link's index or 0. Unlike if_nametoindex(3), a miss does not run modprobe twice. */
 uint32_t names_index(const char *name);
 
 #define OVERLAY_DEVICE "olx0"
 enum {
     OVERLAY_VNI = 0x4f52,
     OVERLAY_PROTOCOL = 80,
-    OVERLAY_MARK = 0x4f000000, /* and the number of the machine */
+    OVERLAY_MARK = 0x4f000000, /* and the number of the node */
     OVERLAY_TABLE = 0x4f000000,
-    OVERLAY_RULES = 200,   /* the first of ours; before everybody's but the local table's */
+    OVERLAY_RULES = 200,   /* first rule priority, after only the local table */
     OVERLAY_HEADERS = 50,  /* of the underlay's MTU */
     OVERLAY_HEADERS6 = 70, /* the same, where that is IPv6 */
 };
 
-/* The hardware address of machine NUMBER. */
+/* The hardware address of node NUMBER. */
 enum { OVERLAY_MAC_TEXT = 18 };
 void overlay_mac(uint32_t number, uint8_t ret[static 6]);
 void overlay_mac_text(uint32_t number, char ret[static OVERLAY_MAC_TEXT]);

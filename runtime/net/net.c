@@ -112,7 +112,7 @@ static int check_config(const struct net_config *cfg, struct err *err) {
     for (int i = 0; i < 2; i++) {
         uint32_t prefix = pools[i][1];
         if (prefix < 8 || prefix > 30 || (pools[i][0] & (UINT32_MAX >> prefix)) != 0)
-            return err_say(err, -EINVAL, "the %s pool is no network", i ? "VIP" : "task");
+            return err_say(err, -EINVAL, "the %s pool is not a valid subnet", i ? "VIP" : "task");
     }
     uint32_t shorter = pools[0][1] < pools[1][1] ? pools[0][1] : pools[1][1];
     if ((pools[0][0] ^ pools[1][0]) >> (32 - shorter) == 0)
@@ -227,9 +227,8 @@ static void load_admit(struct net *n) {
     net__rules_admit(&n->text);
     int r = commit(n, &err);
     if (r < 0 && !n->not_admitted)
-        report(n,
-               "this kernel cannot send packets round (nft_dup_ipv4): clients of published ports "
-               "seem to come from the host");
+        report(n, "this kernel lacks nft_dup_ipv4: connections to published ports appear to come "
+                  "from the host");
     n->not_admitted = r < 0;
 }
 
@@ -249,7 +248,7 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
         n->cfg.no_timeouts = r == 0;
         if (r == 0)
             log_info("net.timeouts",
-                     "what=\"who is not answered by one task keeps asking it\" err=\"%s\"",
+                     "what=\"unanswered SYNs are not retried on other replicas\" err=\"%s\"",
                      said.text);
     } else if (r < 0 && err) {
         *err = said;
@@ -291,7 +290,7 @@ static int look_at_reached(struct net *n, struct err *err) {
     int r = routes_find_reached(&n->devices.rt, &n->cfg, &now, err);
     if (r < 0 || same_reached(&now, &n->cfg.reached)) return r;
     if (now.more && !n->cfg.reached.more)
-        report(n, "the host has more routes into the pool of networks than tasks can follow");
+        report(n, "too many host IP routes overlap the network pool: containers cannot use all");
     n->cfg.reached = now;
     n->whole = true;
     return 0;
@@ -433,7 +432,7 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     net__part_fini(&part);
     if (r < 0) {
         n->whole = true;
-        return err_set(err, r, "note what changed in the network");
+        return err_set(err, r, "record the network change");
     }
     if (!n->fastpath.told) fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, n->loaded);
     if (refused == 0) {
@@ -495,7 +494,7 @@ static int repair_devices(struct net *n, struct err *err) {
     }
     if (r == 0 && log.len > 0) {
         char text[ERR_TEXT_MAX];
-        snprintf(text, sizeof text, "somebody else changed the network; restored: %s",
+        snprintf(text, sizeof text, "another program changed the network; restored: %s",
                  buf_str(&log));
         report(n, text);
     }
@@ -522,7 +521,7 @@ static int repair_tables(struct net *n, struct err *err) {
     }
     char text[ERR_TEXT_MAX];
     snprintf(text, sizeof text, "the nftables table orlop was changed by %s; it is restored",
-             who[0] ? who : "somebody else");
+             who[0] ? who : "another program");
     report(n, text);
     return 0;
 }

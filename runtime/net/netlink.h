@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/netlink.h - request, acknowledgement and dump over one netlink socket; strict parsers
- * of what the kernel tells about links and addresses.
- *
- * Thread   [any], one for each socket. Blocking, but the kernel answers within the call.
- * Limits   parsers accept any bytes (fuzzed): an attribute of the wrong size counts as absent.
- * See      tests/fuzz/fuzz_netlink.c
- */
+/* Synchronous netlink requests and dumps, one thread per socket. The parsers accept arbitrary bytes
+ * (tests/fuzz/fuzz_netlink.c) and ignore attributes of the wrong size. */
 #ifndef ORLOP_NET_NETLINK_H
 #define ORLOP_NET_NETLINK_H
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/nft.h - one long-lived libnftables context. Its netlink socket owns `orlop_hold`: the
+/* One long-lived libnftables context. Its netlink socket owns `orlop_hold`: the
  * table is changed by this context only and goes when it is freed.
  *
- * Thread   [loop]
+ * Thread: [loop]
  */
 #ifndef ORLOP_NET_NFT_H
 #define ORLOP_NET_NFT_H
@@ -18,10 +18,10 @@ void nft_close(struct nft_ctx *ctx);
  * else. */
 must_use int nft_run(struct nft_ctx *ctx, const char *text, struct err *err);
 
-/* What the last command has printed; until the next one. */
+/* Returns the last command's output, valid until the next command. */
 const char *nft_said(struct nft_ctx *ctx);
 
-/* Give back the memory of a command, 3 MiB: for when no other one is likely to follow soon. */
+/* Frees 3 MiB of command memory. Call when idle. */
 void nft_rest(struct nft_ctx *ctx);
 
 /* The kernel's nf_tables modules (kernel/modprobe loads nothing for netlink when the program is

@@ -65,7 +65,7 @@ static int underlay_mtu(const struct host_ip *address, struct err *err) {
     freeifaddrs(list);
     host_from_ip(address, ip);
     if (r == -EADDRNOTAVAIL)
-        return err_say(err, r, "no device of this machine has its address %s", ip);
+        return err_say(err, r, "no network interface has this node's address %s", ip);
     if (r < 0) return err_set(err, r, "ask for the MTU of the device with %s", ip);
     return r;
 }
@@ -98,7 +98,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
         r = overlay__add_address(rt, OVERLAY_DEVICE, net__hop(own->number, &own->address));
     if (r == -EOPNOTSUPP)
         return err_say(err, r,
-                       "this kernel has no VXLAN: tasks of other machines are out of reach");
+                       "this kernel has no VXLAN: containers on other nodes are unreachable");
     return r < 0 ? err_set(err, r, "make the device " OVERLAY_DEVICE) : 0;
 }
 
@@ -247,7 +247,7 @@ int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct
         if (!has_peer(old, &want->peers[i])) keep_first(&r, put_peer(&c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++)
         if (!has_remote(old, &want->remotes[i])) keep_first(&r, put_remote(&c, &want->remotes[i]));
-    return r < 0 ? err_set(err, r, "change the routes to other machines") : 0;
+    return r < 0 ? err_set(err, r, "update the IP routes to other nodes") : 0;
 }
 
 /* --- from whatever is there --- */
@@ -354,7 +354,7 @@ int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct
     struct change c = begin(rt, wireguard, want);
     r = remove_strays(rt, want);
     if (r == 0) r = put_all(&c, want);
-    if (r < 0) return err_set(err, r, "make the routes to other machines");
-    if (c.n_made) note(log, "routes to other machines");
+    if (r < 0) return err_set(err, r, "add the IP routes to other nodes");
+    if (c.n_made) note(log, "routes to other nodes");
     return 0;
 }

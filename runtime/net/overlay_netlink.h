@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/overlay_netlink.h - what overlay.c asks the kernel for, a request each.
- *
- * Thread   [loop]
- */
+/* The netlink requests used by overlay.c. Runs on the event loop. */
 #ifndef ORLOP_NET_OVERLAY_NETLINK_H
 #define ORLOP_NET_OVERLAY_NETLINK_H
 
@@ -11,7 +8,7 @@
 
 /* The VXLAN device. -EEXIST: there is one of that name. */
 must_use int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu);
-/* NAME, of that or of WireGuard: up, with what it needs to take packets of anybody's. V6: IPv6, too. */
+/* Configures and brings up the VXLAN or WireGuard device NAME. V6 also enables IPv6. */
 must_use int overlay__dress(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
                             bool v6);
 must_use int overlay__add_address(struct netlink *rt, const char *name, uint32_t address);
@@ -25,9 +22,8 @@ struct overlay__device {
 };
 must_use int overlay__look(struct netlink *rt, struct overlay__device *ret);
 
-/* THROUGH: the device that its frames leave by; 0 = as any packet there does.
- * All of these are made anew where they are, but for rules (-EEXIST), and deleted by the same
- * request: ADD = false. */
+/* These add or replace an entry (rules: -EEXIST), or delete it if ADD is false. THROUGH is the outgoing device; 0 =
+ * normal routing. */
 must_use int overlay__forwarding_entry(struct netlink *rt, bool add, uint32_t link,
                                        uint32_t through, const struct net__peer *p);
 must_use int overlay__neighbour(struct netlink *rt, bool add, uint32_t link,
@@ -48,7 +44,7 @@ struct overlay__rule {
 };
 must_use int overlay__rule(struct netlink *rt, bool add, const struct overlay__rule *r);
 
-/* One message: any bytes (fuzzed). -EBADMSG: none of ours. */
+/* One message: arbitrary input is safe (fuzzed). -EBADMSG: none of ours. */
 must_use int overlay__parse_route(const struct nlmsghdr *h, struct overlay__route *ret);
 must_use int overlay__parse_rule(const struct nlmsghdr *h, struct overlay__rule *ret);
 void overlay__parse_device(const struct nlmsghdr *h, struct overlay__device *ret);

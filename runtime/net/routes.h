@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/routes.h - the unreachable routes of ours, and what the host has in a subnet.
- *
- * Role     where a task's own route is missing, an unreachable one tells the host at once, instead
- *          of the default route: one for each network. They take nothing from the host: where it has
- *          a way of its own to some of a network, that one has none. What tasks send is held back by
- *          rules (rules_chains.c), with or without them.
- * Thread   [loop]
- * Owns     routes of protocol ROUTES_PROTOCOL.
- */
+/* IP routes of ROUTES_PROTOCOL, and subnet conflict checks. Each network gets an unreachable route, so that traffic
+ * to a missing task fails instead of taking the default route, unless the host has its own route into the subnet.
+ * Isolation does not depend on these routes. Runs on the event loop. */
 #ifndef ORLOP_NET_ROUTES_H
 #define ORLOP_NET_ROUTES_H
 
@@ -17,7 +11,7 @@
 
 enum {
     ROUTES_PROTOCOL = 79, /* 'O' */
-    /* What is wider leads everywhere: the default route, or the halves of it that a VPN has. */
+    /* Shorter prefixes count as default routes, like a VPN's two halves. */
     ROUTES_WIDEST = 8,
 };
 
@@ -34,8 +28,8 @@ must_use int routes_find_reached(struct netlink *rt, const struct net_config *cf
 /* The route to a task, as attach made it. GATEWAY 0: none. -EEXIST: it is there. */
 must_use int routes_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32_t gateway);
 
-/* 0: the host reaches nobody in SUBNET but by a route wider than WIDEST, and has no address there.
- * -EADDRINUSE: the sentence names the device. What is ours does not count. */
+/* Returns -EADDRINUSE, naming the device, if the host has an address or IP route in SUBNET. Ignores Orlop's own, and
+ * routes wider than WIDEST. */
 must_use int routes_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len,
                                uint32_t widest, struct err *err);
 

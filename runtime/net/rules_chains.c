@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The chains of both tables. Where there are other machines they have a few rules more: those that
- * stand in far(). */
+/* The static chains of both tables. Rules in far() apply only with several nodes. */
 #include <stdio.h>
 
 #include "admit.h"

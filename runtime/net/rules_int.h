@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/rules_int.h - shared by rules.c (what changes) and rules_chains.c (what does not).
- * Pure. */
+/* Definitions shared by rules.c (dynamic elements) and rules_chains.c (static chains). */
 #ifndef ORLOP_NET_RULES_INT_H
 #define ORLOP_NET_RULES_INT_H
 

@@ -1,16 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/state.h - what the nft tables hold, as sorted arrays: checked once when made from a
- * view, then compared with what was loaded.
- *
- * Role     pure: no kernel, no clock. A *forward* is what traffic is spread over by number of
- *          replica: a VIP or a published port. Its *slots* are map elements 0..n: the live ones are
- *          chosen from, stale ones are still in the kernel for packets that are between two
- *          lookups.
- * Thread   [any], one owner.
- * Limits   NET__SLOTS_MAX slots of a forward, NET__TARGETS_MAX of all; NET__NETWORKS_MAX,
- *          NET__LOCAL_MAX. What is wrong, or too much, is left out by itself: see struct net__left
- *          and enum net__refusal. Nothing of one app keeps the others out of the kernel.
- */
+/* A validated model of the nftables contents, as sorted arrays. No I/O; not thread-safe.
+ * A *forward* is a load-balanced VIP or published port, and its *slots* are its backends. Stale slots remain briefly
+ * for packets between two lookups. Invalid or excess items are rejected individually (net__left, net__refusal), so
+ * one app cannot block others. */
 #ifndef ORLOP_NET_STATE_H
 #define ORLOP_NET_STATE_H
 
@@ -32,7 +24,7 @@ enum {
     NET__REMOTES_MAX = 262144,
     NET__BLOCK = 28,
     NET__GROUP_BASE = 0x4f520000,
-    NET__GROUP_OVERLAY = 0x4f52ffff, /* no network's, as the next one */
+    NET__GROUP_OVERLAY = 0x4f52ffff, /* this and the next group belong to no network */
     NET__GROUP_SEALED = 0x4f52fffe,
 };
 
@@ -51,7 +43,7 @@ typedef uint64_t net__target;
 struct net__forward {
     struct net__key key;
     uint64_t service; /* whose it is: its id in the view */
-    bool here;        /* mode: host: it leads to tasks of this machine alone */
+    bool here;        /* mode: host: it leads to tasks of this node alone */
     net__target *slots;
     uint32_t n_live, n_loaded; /* slots[n_live..n_loaded) are stale */
     int64_t stale_since_mono_ms;
@@ -72,52 +64,51 @@ enum net__refusal {
     NET__MEETS_OTHER,
     NET__CROWDED,
 };
-struct net__left { /* a service to which nothing leads */
+struct net__left { /* a rejected service */
     uint64_t service;
-    const char *why; /* lasts for ever: "its ..." */
+    const char *why; /* static string: "its ..." */
 };
 enum { NET__SHARE_PARTS = 16 };
-struct net__share { /* of the connections that the node remembers */
+struct net__share { /* a conntrack quota */
     uint32_t network;
     uint32_t owner; /* net_owner(): networks of one tenant have one share */
     uint32_t each;  /* of NET__SHARE_PARTS parts */
 };
-struct net__self { /* traffic of a task to itself by a VIP seems to come from the gateway */
+struct net__self { /* hairpin NAT: traffic to the task's own VIP comes from the gateway */
     uint32_t source, destination, gateway;
 };
 struct net__cross { /* a task of several networks: its address in the network that a packet goes to
                      */
     uint32_t source, group, address;
-    uint32_t subnet,
-        prefix_len; /* of that network, where parts of it are on other machines; else 0 */
+    uint32_t subnet, prefix_len; /* of that network, where parts of it are on other nodes; else 0 */
 };
-struct net__peer { /* another machine */
+struct net__peer { /* another node */
     uint32_t number;
     uint32_t hop;                    /* its address in routes: see net__hop */
     uint32_t key[NET_KEY_BYTES / 4]; /* for WireGuard; zeros: it or we have none */
     struct host_ip address;          /* where its frames go */
 };
 struct
-    net__machine { /* what other machines are reached by, also who is down: no tenant's, but for published ports */
+    net__machine { /* another node's address, even if it is down; tenants reach only its published ports */
     uint32_t address;
-    uint32_t unproven; /* it may be a stranger's: no port of it is taken for a published one */
+    uint32_t unproven; /* unverified: none of its ports counts as published */
 };
-struct net__remote { /* a part of a network that lives there */
+struct net__remote { /* an address block on another node */
     uint32_t subnet, prefix_len;
     uint32_t peer; /* its hop */
     uint32_t network;
     uint32_t sealed; /* by WireGuard */
-    uint32_t number; /* the machine's */
+    uint32_t number; /* the node's */
 };
-struct net__place { /* the same, as frames are judged by: who may speak for its tasks */
+struct net__place {              /* source addresses that a node may use */
     uint32_t subnet, prefix_len; /* NET__BLOCK, as the scheduler gives out most parts, or 32 */
     uint32_t number;
 };
-struct net__open {       /* a task's port that other machines let clients to: it is published */
+struct net__open {       /* a published task port, reachable through other nodes */
     uint32_t service[2]; /* its id, as words */
     uint32_t address, protocol, port;
 };
-struct net__uplink { /* the host was no router: forwards for us only */
+struct net__uplink { /* forwarding was enabled by Orlop */
     char name[IF_NAMESIZE];
 };
 
@@ -146,9 +137,9 @@ struct net__state {
     size_t n_remotes;
     struct net__place *places; /* by subnet; none lies in another */
     size_t n_places;
-    struct net__open *opens; /* by service; none on a machine that is alone */
+    struct net__open *opens; /* by service; none on a node that is alone */
     size_t n_opens;
-    char unreachable[ERR_TEXT_MAX]; /* a sentence about a machine that is left out; "" = none */
+    char unreachable[ERR_TEXT_MAX]; /* a message about a node that is left out; "" = none */
     uint8_t chains[NET__KIND__COUNT][NET__SLOTS_MAX + 1]; /* enum net__chain, by number of slots */
 };
 enum net__chain {
@@ -157,8 +148,8 @@ enum net__chain {
 };
 
 #define NET__HOPS 0xf0000000u
-/* Routes name machines by IPv4 addresses. One that has none for the others gets one of class E, which is
- * nobody's: it is the source, too, of what that machine itself sends to tasks elsewhere. */
+/* Returns a node's IPv4 next hop. An IPv6 node gets a class E address, which is also the source of its own traffic
+ * to remote tasks. */
 static inline uint32_t net__hop(uint32_t number, const struct host_ip *address) {
     return host_is_v6(address) ? NET__HOPS + number : address->v4;
 }
@@ -168,7 +159,7 @@ static inline bool net__is_sealed(const struct net__peer *p) {
     return memcmp(p->key, none, sizeof none) != 0;
 }
 
-/* A subnet that the scheduler chose, or a part of where it chooses; others are the user's. */
+/* True for the scheduler's address pool, false for user-defined subnets. */
 static inline bool net__in_pool(const struct net_config *cfg, uint32_t subnet) {
     return (subnet ^ cfg->task_pool) >> (32 - cfg->task_pool_prefix) == 0;
 }
@@ -176,8 +167,7 @@ static inline bool net__in_pool(const struct net_config *cfg, uint32_t subnet) {
 struct net__state *net__state_new(void);
 void net__state_free(struct net__state *s);
 
-/* Make VIEW a state with nothing stale. -ENOMEM is its only error: what is wrong with a network or a
- * service is noted there, and the others are none the worse. */
+/* Builds a state from VIEW. Fails only with -ENOMEM; invalid networks and services are recorded in it. */
 must_use int net__state_from_view(const struct net_config *cfg, const struct net_view *view,
                                   struct net__state **ret, struct err *err);
 
@@ -199,12 +189,12 @@ must_use int net__state_part(const struct net_config *cfg, const struct net__sta
 must_use int net__state_merge(struct net__state *loaded, struct net__part *part);
 void net__part_fini(struct net__part *part);
 
-/* A network is `refused` from now on, or not any more: nothing leads to its parts elsewhere. */
+/* Drops the remote blocks of rejected networks. Call after `refused` changes. */
 void net__state_drop_refused(struct net__state *s);
 
 const struct net__network *net__state_network(const struct net__state *s, uint32_t id);
 const char *net__state_left(const struct net__state *s,
-                            uint64_t service);        /* why; NULL = it is not */
+                            uint64_t service);        /* the reason, or NULL if accepted */
 const char *net__refusal_text(enum net__refusal why); /* "its ..." */
 const struct net__forward *net__state_find(const struct net__state *s, const struct net__key *key);
 
@@ -212,7 +202,7 @@ const struct net__forward *net__state_find(const struct net__state *s, const str
 enum { NET__STALE_MS = 1000 };
 int64_t net__state_trim_due(const struct net__state *s);
 bool net__forward_due(const struct net__forward *f, int64_t now_mono_ms);
-/* They are out of the kernel: forget those that were due at NOW; INT64_MAX = all of them. */
+/* Drops the stale slots due at NOW (INT64_MAX = all), after their removal from the kernel. */
 void net__state_trimmed(struct net__state *s, int64_t now_mono_ms);
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A change as two small states, cut out of the big one and put back: what a service costs when it
- * changes does not depend on how many there are, but for one pass over sorted arrays. */
+/* Incremental updates: extracts the affected part of the state and merges it back, in one pass over the sorted
+ * arrays. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/state_int.h - shared by state.c and state_*.c. Pure. */
+/* Shared by state.c and state_*.c. Pure. */
 #ifndef ORLOP_NET_STATE_INT_H
 #define ORLOP_NET_STATE_INT_H
 
@@ -14,7 +14,7 @@ must_use int net__state_from_change(const struct net_config *cfg, const struct n
                                     const struct net_change *change, struct net__state **ret,
                                     struct err *err);
 
-/* The other machines, and what of the networks lives there. */
+/* Adds the other nodes and their address blocks. */
 must_use int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
                                   const struct net_view *view, struct err *err);
 /* Ports of mode host lead to none but LOCAL tasks. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What of the view is about other machines. */
+/* Builds the state for other nodes and their address blocks. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,12 +21,12 @@ static struct host_ip address_of(const Orlop__ViewPeer *p) {
 /* NULL: nothing. One VXLAN device sends by IPv4 or by IPv6. */
 static const char *what_is_wrong(const struct host_ip *own, const struct host_ip *ip) {
     bool v6 = host_is_v6(ip);
-    if (memcmp(own, ip, sizeof *own) == 0) return "this machine's";
+    if (memcmp(own, ip, sizeof *own) == 0) return "this node's";
     if (v6 ? ip->v6[0] == 0xff : !ip->v4 || ip->v4 >> 24 == 127 || ip->v4 >> 28 >= 14)
-        return "nobody's";
+        return "invalid";
     if (v6 == host_is_v6(own)) return NULL;
-    return v6 ? "IPv6, and this machine's is IPv4: all have to join by the same"
-              : "IPv4, and this machine's is IPv6: all have to join by the same";
+    return v6 ? "IPv6, but this node's is IPv4: all nodes must use the same family"
+              : "IPv4, but this node's is IPv6: all nodes must use the same family";
 }
 
 /* One whose address is unknown or useless is left out, and told: the others are none the worse. */
@@ -37,8 +37,8 @@ static bool is_usable(struct net__state *s, const Orlop__ViewPeer *p) {
     if (!wrong && p->number && p->number <= NET__NUMBER_MAX && p->number != s->own.number)
         return true;
     snprintf(s->unreachable, sizeof s->unreachable,
-             "tasks on %.60s are out of reach: its address %s is %s", p->node,
-             host_from_ip(&ip, text), wrong ? wrong : "nobody's");
+             "containers on %.60s are unreachable: its address %s is %s", p->node,
+             host_from_ip(&ip, text), wrong ? wrong : "invalid");
     return false;
 }
 
@@ -126,7 +126,7 @@ static void drop_same_address(struct net__state *s, const struct peers *peers) {
         for (size_t k = 0; k < peers->n; k++)
             if (peers->v[k]->number == p->number)
                 snprintf(s->unreachable, sizeof s->unreachable,
-                         "tasks on %.60s are out of reach: another machine has its address %s",
+                         "containers on %.60s are unreachable: another node has its address %s",
                          peers->v[k]->node, host_from_ip(&p->address, ip));
     }
     s->n_peers = n;
@@ -143,7 +143,7 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
         if (p->down || !is_usable(s, p)) continue;
         if (s->n_peers == NET__PEERS_MAX) {
             snprintf(s->unreachable, sizeof s->unreachable,
-                     "tasks on %.60s are out of reach: there are more than %d other machines",
+                     "containers on %.60s are unreachable: there are more than %d other nodes",
                      p->node, NET__PEERS_MAX);
             break;
         }
@@ -162,7 +162,7 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
             s->peers[n++] = s->peers[i];
         else
             snprintf(s->unreachable, sizeof s->unreachable,
-                     "tasks of a machine are out of reach: two have the number %u",
+                     "some containers are unreachable: two nodes have the number %u",
                      s->peers[i].number);
     }
     s->n_peers = n;
@@ -191,18 +191,18 @@ static void add_routes(struct net__state *s, const Orlop__ViewNetwork *v,
         const Orlop__ViewRoute *w = v->routes[i];
         if (w->prefix_len > 32 || w->prefix_len < v->prefix_len || w->prefix_len < WIDEST_PART ||
             !value_subnets_meet(w->address, w->prefix_len, v->subnet, v->prefix_len)) {
-            snprintf(
-                s->unreachable, sizeof s->unreachable,
-                "network %.100s: its tasks on %.60s are out of reach: that part is outside of it",
-                v->name, w->node);
+            snprintf(s->unreachable, sizeof s->unreachable,
+                     "network %.100s: containers on %.60s are unreachable: their address block is "
+                     "outside the subnet",
+                     v->name, w->node);
             continue;
         }
         const struct net__peer *peer = peer_named(s, peers, w->node);
         if (!peer) continue;
         if (s->n_remotes == NET__REMOTES_MAX) {
             snprintf(s->unreachable, sizeof s->unreachable,
-                     "network %.100s: some of its tasks are out of reach: networks have more than "
-                     "%d parts on other machines",
+                     "network %.100s: some containers are unreachable: other nodes have more than "
+                     "%d address blocks",
                      v->name, NET__REMOTES_MAX);
             return;
         }
@@ -291,11 +291,11 @@ static int add_remotes(struct net__state *s, const struct net_view *view, const 
     for (size_t i = 0; i < view->n_networks; i++) n += view->networks[i]->n_routes;
     if (n > NET__REMOTES_MAX) n = NET__REMOTES_MAX;
     s->remotes = mem_array(n + 1, sizeof *s->remotes);
-    if (!s->remotes) return err_set(err, -ENOMEM, "parts of networks");
+    if (!s->remotes) return err_set(err, -ENOMEM, "remote address blocks");
     for (size_t i = 0; i < view->n_networks; i++) add_routes(s, view->networks[i], peers);
     drop_doubles(s);
     net__state_drop_refused(s);
-    return add_places(s) < 0 ? err_set(err, -ENOMEM, "parts of networks") : 0;
+    return add_places(s) < 0 ? err_set(err, -ENOMEM, "remote address blocks") : 0;
 }
 
 int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
@@ -303,7 +303,7 @@ int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
     struct peers peers = {0};
     if (!host_is_known(&view->own.address) || view->own.number > NET__NUMBER_MAX) {
         snprintf(s->unreachable, sizeof s->unreachable,
-                 "tasks of other machines are out of reach: no address of this one is known");
+                 "containers on other nodes are unreachable: this node's address is unknown");
         return 0;
     }
     s->own = view->own;

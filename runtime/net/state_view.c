@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* From a view to a state. What is wrong, or too much, is noted and left out by itself: one app's network
- * or service never keeps those of others out of the kernel. */
+/* Converts a view to a state, rejecting invalid or excess items individually. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -36,9 +35,9 @@ const char *net__refusal_text(enum net__refusal why) {
     case NET__TAKEN:
         return "its subnet is taken on this node";
     case NET__FOREIGN:
-        return "its number is no link group of ours";
+        return "its ID is not an Orlop link group";
     case NET__NO_SUBNET:
-        return "its subnet is none";
+        return "its subnet is invalid";
     case NET__MEETS_POOL:
         return "its subnet overlaps a pool";
     case NET__NO_GATEWAY:
@@ -46,7 +45,7 @@ const char *net__refusal_text(enum net__refusal why) {
     case NET__MEETS_OTHER:
         return "its subnet overlaps that of another network";
     case NET__CROWDED:
-        return "a node can have 4096 networks, and there are more";
+        return "the limit of 4096 networks per node is exceeded";
     }
     return NULL;
 }
@@ -152,10 +151,10 @@ static const char *wrong_port(const Orlop__Port *p) {
     uint32_t address;
     if (p->published == 0) return NULL; /* not chosen yet */
     if (p->published > UINT16_MAX || p->target == 0 || p->target > UINT16_MAX)
-        return "one of its published ports is none";
+        return "one of its published ports is invalid";
     if (str_empty(p->host_ip) || strchr(p->host_ip, ':')) return NULL;
     return str_to_ipv4(p->host_ip, &address) < 0
-               ? "a published port of it is for an address that is none"
+               ? "one of its published ports has an invalid host address"
                : NULL;
 }
 
@@ -163,8 +162,8 @@ static const char *what_is_wrong(const struct net__state *s, const struct net_co
                                  const Orlop__ViewService *v) {
     const struct net__network *net = net__state_network(s, v->network);
     const char *wrong = NULL;
-    if (!net) return "its network is not in the view";
-    if (net->refused > NET__TAKEN) return "its network is left out";
+    if (!net) return "its network is unknown to this node";
+    if (net->refused > NET__TAKEN) return "its network was rejected";
     if (v->vip != 0 && !inside(v->vip, cfg->vip_pool, cfg->vip_pool_prefix))
         return "its virtual address is outside of the pool";
     for (size_t i = 0; i < v->n_endpoints; i++)
@@ -264,8 +263,8 @@ static int leave_out_largest(struct load *loads, Orlop__ViewService *const *serv
         if (all + loads[i].targets <= NET__TARGETS_MAX)
             all += loads[i].targets;
         else
-            loads[i].wrong = "its replicas, times the ports that it publishes, are more than the "
-                             "nodes can keep beside all others";
+            loads[i].wrong = "its replicas times its published ports exceed the node's remaining "
+                             "load balancer capacity";
     }
     qsort(loads, n, sizeof *loads, by_place);
     return 0;

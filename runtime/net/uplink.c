@@ -63,7 +63,7 @@ static void forget_gone(struct devices *d) {
 static int remember(struct devices *d, const char *name, struct err *err) {
     if (d->n_uplinks == NET__UPLINKS_MAX) forget_gone(d);
     if (d->n_uplinks == NET__UPLINKS_MAX)
-        return err_say(err, -ENOSPC, "%d devices that lead outside are as many as there can be",
+        return err_say(err, -ENOSPC, "too many uplink interfaces (the limit is %d)",
                        NET__UPLINKS_MAX);
     struct net__uplink u = {{0}};
     memcpy(u.name, name, strlen(name));
@@ -101,7 +101,7 @@ int uplink_forward(struct devices *d, const char *name, struct buf *log, struct 
     }
     r = uplink_set_forwarding(name, true);
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "let %s forward", name);
+    if (r < 0) return err_set(err, r, "enable forwarding on %s", name);
     buf_printf(log, "%sforwarding of %s", log->len ? "; " : "", name);
     return 0;
 }
@@ -133,7 +133,7 @@ int uplink_restore(struct devices *d, struct err *err) {
         const char *name = d->uplinks[d->n_uplinks - 1].name;
         /* On a host that has become a router meanwhile, its forwarding is not ours to end. */
         int r = forwards("all") == 1 ? 0 : uplink_set_forwarding(name, false);
-        if (r < 0 && r != -ENOENT) return err_set(err, r, "end the forwarding of %s", name);
+        if (r < 0 && r != -ENOENT) return err_set(err, r, "disable forwarding on %s", name);
         forget(d, d->n_uplinks - 1);
     }
     if (d->record && unlink(d->record) < 0 && errno != ENOENT)

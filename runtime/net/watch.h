@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/watch.h - hear from the kernel that somebody changed what is ours.
- *
- * Role     two sockets: nf_tables' notifications (what was touched, by which netlink port; the
- *          closing NEWGEN names the process), and rtnetlink's (links, addresses, routes, forwarding
- *          switches). Decides only *whether* to look again; devices.c and net.c look and repair.
- * Thread   [loop]
- * Limits   a burst that overflows the socket counts as "everything may have changed", unless the
- *          generation number proves that only our own commits were lost.
- */
+/* Watches nftables and rtnetlink notifications on the event loop, so that net.c can repair external changes. A
+ * socket overflow counts as a change to everything, unless the generation number shows that only Orlop's commits
+ * were missed. */
 #ifndef ORLOP_NET_WATCH_H
 #define ORLOP_NET_WATCH_H
 
@@ -31,12 +25,12 @@ struct watch {
 enum { WATCH_LINKS = 64 };
 
 struct watch_events {
-    bool tables;  /* a stranger changed `orlop` */
+    bool tables;  /* another program changed the table `orlop` */
     bool others;  /* the rules of another program are different */
     bool links;   /* a task's link has gone */
     bool devices; /* a link, address, route or switch that matters to us changed */
     bool routes;  /* the host's own, to where addresses of ours are */
-    bool overlay; /* the way to other machines is not what it was */
+    bool overlay; /* the overlay changed */
     char who[64]; /* "nft (pid 4711)"; "" = not known */
     struct {
         uint32_t index;
@@ -54,7 +48,7 @@ void watch_own_commit(struct watch *w);
 /* Read all that has come; adds to *ret. */
 void watch_drain(struct watch *w, struct watch_events *ret);
 
-/* One message of each kind: any bytes (fuzzed). */
+/* One message of each kind: arbitrary input is safe (fuzzed). */
 void watch__nft_message(struct watch *w, const struct nlmsghdr *h, struct watch_events *ev);
 void watch__rt_message(const struct watch *w, const struct nlmsghdr *h, struct watch_events *ev);
 

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/net/wireguard.h - frames between machines, sealed where both kernels have WireGuard.
- *
- * Role     one device. A peer's address leads into it by its forwarding entry in the VXLAN device
- *          alone: no route does, so that whatever else goes there goes as before.
- * Thread   [loop]
- * Owns     the device "olw0"; the file with the private key, made once, mode 0600.
- */
+/* Encrypts overlay traffic when both nodes have WireGuard. Only VXLAN forwarding entries use the device olw0, so
+ * other traffic is unaffected. Owns the private key file (0600). Runs on the event loop. */
 #ifndef ORLOP_NET_WIREGUARD_H
 #define ORLOP_NET_WIREGUARD_H
 
@@ -24,10 +19,10 @@ struct wireguard {
 
 void wireguard_init(struct wireguard *w, const char *path);
 void wireguard_fini(struct wireguard *w); /* leaves the device as it is */
-/* From then on there is a key, made where there was none. -EOPNOTSUPP: this kernel has no WireGuard. */
+/* Loads or generates the key. -EOPNOTSUPP without kernel support. */
 must_use int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err);
 
-/* The device, with nobody else's peers. */
+/* Creates the device if needed, and removes unknown peers. */
 must_use int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
                               const struct net__state *want, struct err *err);
 must_use int wireguard_remove(struct netlink *rt);
@@ -36,7 +31,7 @@ must_use int wireguard_peer(struct wireguard *w, bool add, const struct net__pee
 /* The bits that a private key has to have. */
 void wireguard__clamp(uint8_t key[static NET_KEY_BYTES]);
 
-/* One message of the device: any bytes (fuzzed). The keys of its peers go to EACH. */
+/* One message of the device: arbitrary input is safe (fuzzed). The keys of its peers go to EACH. */
 void wireguard__parse(const struct nlmsghdr *h, uint8_t public_key[static NET_KEY_BYTES],
                       void (*each)(void *arg, const uint8_t *key), void *arg);
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/boot.h - the kernel and the initramfs that micro-VMs boot.
- *
- * Role     the agent's side of orlop-vm-boot, which finds, unpacks and keeps them.
- * Thread   [pool]: it takes a second the first time, milliseconds later.
- */
+/* Opens the micro-VM kernel and initramfs, which orlop-vm-boot prepares and caches. Blocks for a second on first
+ * use, and milliseconds later. */
 #ifndef ORLOP_VM_BOOT_H
 #define ORLOP_VM_BOOT_H
 
@@ -14,12 +11,12 @@
 struct vm_boot {
     int kernel, initrd; /* open for reading, the caller's */
     char version[65];   /* "6.1.0-59-cloud-amd64" */
-    char key[33];       /* other kernel or initramfs, other key */
-    bool reads_disks;   /* before it says hello: it has their driver built in */
+    char key[33];       /* identifies the kernel and initramfs */
+    bool reads_disks;   /* the disk driver is built in, and probes during boot */
 };
 
-/* FOLDER is made where it is missing. KERNEL: a path, or NULL: the newest of /boot. What is missing on this
- * node is said in ERR, in words for `orlop why`. */
+/* Creates the cache directory FOLDER if needed. KERNEL is a path, or NULL for the newest in /boot. ERR names
+ * anything missing. */
 must_use int vm_boot_open(const char *folder, const char *kernel, struct vm_boot *ret,
                           struct err *err);
 void vm_boot_close(struct vm_boot *b);

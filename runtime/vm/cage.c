@@ -307,7 +307,7 @@ static int limit(uint64_t file_bytes, struct err *err) {
     const struct rlimit size = {file_bytes, file_bytes};
     if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0 ||
         setrlimit(RLIMIT_FSIZE, &size) < 0)
-        return err_set(err, -errno, "limits of the monitor");
+        return err_set(err, -errno, "set QEMU's resource limits");
     return 0;
 }
 

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/cage.h - what a virtual machine monitor may still do once its guest has taken it over.
- *
- * Role     the last steps of the monitor's process before its program runs: limits, no new rights, and a
- *          seccomp program that lets through the system calls in cage.c's list and nothing else. The
- *          namespaces, the empty root and the lost capabilities are the jail's, which a container is.
- * Thread   a child between fork and exec: no heap.
- */
+/* Sandboxes QEMU against a guest escape with resource limits, no_new_privs and a seccomp allowlist. The enclosing
+ * container provides namespaces, an empty root and dropped capabilities. Runs between fork and exec; must not
+ * allocate. */
 #ifndef ORLOP_VM_CAGE_H
 #define ORLOP_VM_CAGE_H
 
@@ -16,8 +12,8 @@
 
 #include "runtime/base/err.h"
 
-/* One execve, the one that has this in the three registers that execve does not use. Whoever runs
- * after it cannot know it: the kernel clears the registers, and shows nobody the program. */
+/* A secret, passed in three unused registers, that permits one execve. The new program cannot recover it: the kernel
+ * clears the registers and hides the filter. */
 struct cage_key {
     uint64_t words[3];
 };
@@ -33,7 +29,8 @@ struct cage {
  * for writing; what there is else in its root is read-only. */
 void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key *key);
 
-/* Become PROGRAM in the cage, with no environment. It can make no file larger than FILE_BYTES. Returns only on failure. */
+/* Execs PROGRAM in the sandbox, without an environment and with files limited to FILE_BYTES. Returns only on
+ * failure. */
 int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
               struct err *err);
 

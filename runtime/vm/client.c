@@ -82,12 +82,12 @@ int client_run(const char *path) {
     (void) sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
     int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
     auto_fd int socket = connect_patiently(path);
-    if (signals < 0 || socket < 0) return say_failure(ESRCH, "the micro-VM has ended");
+    if (signals < 0 || socket < 0) return say_failure(ESRCH, "the micro-VM has exited");
     if (tcgetattr(0, &t) == 0) { /* the guest's terminal does what is to be done to lines */
         cfmakeraw(&t);
         (void) tcsetattr(0, TCSANOW, &t);
     }
     int r = packet_send(socket, &first, sizeof first, fds, array_len(fds));
-    if (r < 0) return say_failure(-r, "the micro-VM takes no exec");
+    if (r < 0) return say_failure(-r, "cannot send the exec request to the micro-VM");
     return wait_for_end(socket, signals);
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/client.h - `orlop-vm exec`: stands in the jail for a program in the guest. */
+/* `orlop-vm exec`: the host-side proxy for a process in the guest. */
 #ifndef ORLOP_VM_CLIENT_H
 #define ORLOP_VM_CLIENT_H
 
-/* Ends as the program ends. 126, 127: it could not be started, as a shell says it. */
+/* Returns the process's exit code, or 126 or 127 if it could not start. */
 int client_run(const char *socket);
 
 #endif

@@ -72,12 +72,12 @@ static void accept_all(struct execs *e) {
 static int read_exec(int fd, struct arena *a, Orlop__KeeperExec **ret, struct err *err) {
     struct stat st;
     if (fstat(fd, &st) < 0 || st.st_size <= 0 || st.st_size > LIMIT_PACKET_BYTES)
-        return err_say(err, -EBADMSG, "an exec that is none");
+        return err_say(err, -EBADMSG, "invalid exec request");
     auto_free char *bytes = mem_alloc((size_t) st.st_size);
     if (!bytes || pread(fd, bytes, (size_t) st.st_size, 0) != st.st_size)
-        return err_say(err, -ENOMEM, "an exec that cannot be read");
+        return err_say(err, -ENOMEM, "cannot read the exec request");
     *ret = arena_unpack(a, &orlop__keeper_exec__descriptor, bytes, (size_t) st.st_size);
-    return *ret ? 0 : err_say(err, -EBADMSG, "an exec that is none");
+    return *ret ? 0 : err_say(err, -EBADMSG, "invalid exec request");
 }
 
 static int ask_guest(struct link *l, uint64_t number, int fd, struct err *err) {
@@ -97,7 +97,7 @@ static void begin(struct exec *x, int *fds, size_t n) {
     x->begun = true;
     if (n != 4) {
         for (size_t i = 0; i < n; i++) fd_close(&fds[i]);
-        answer(x, EXEC_FAILED, EBADMSG, "an exec without its streams");
+        answer(x, EXEC_FAILED, EBADMSG, "the exec request has no streams");
         return;
     }
     x->order = fds[0];

@@ -1,16 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/execs.h - the programs of `orlop exec`, health checks and hooks: `orlop-vm exec` in the jail
- * asks the first process of the jail, by a socket there.
- *
- *   client                                  first process
- *   memfd with the KeeperExec, its 0 1 2 -> exec in the guest
- *   EXEC_SIGNAL, EXEC_RESIZE             ->
- *                                        <- EXEC_FAILED | EXEC_ENDED, after the last byte was written
- *
- * The streams go straight to the descriptors that came along. A client that hangs up was killed: so is its
- * process. One that comes before the workload runs waits for it.
- * Thread   one.
- */
+/* The single-threaded exec server of orlop-vm, for `orlop exec`, health checks and hooks. A client sends a memfd
+ * with a KeeperExec and its three streams, then EXEC_SIGNAL or EXEC_RESIZE. It receives EXEC_FAILED, or EXEC_ENDED
+ * after all output. A disconnect kills the process. Early clients wait for the workload to start. */
 #ifndef ORLOP_VM_EXECS_H
 #define ORLOP_VM_EXECS_H
 
@@ -37,12 +28,12 @@ struct execs {
 
 /* At PATH. Without a listener there are no execs: ERR says why. */
 must_use int execs_init(struct execs *e, const char *path, struct err *err);
-void execs_fini(struct execs *e); /* all clients are hung up on */
+void execs_fini(struct execs *e); /* disconnects all clients */
 
 void execs_watch(const struct execs *e, const struct link *l, struct watches *w);
-/* Whatever can be done now. A failure is the guest's. */
+/* Does all non-blocking work. An error means that the guest misbehaved. */
 must_use int execs_turn(struct execs *e, struct link *l, struct err *err);
-/* M, accepted by the session, is about an exec. */
+/* Handles a validated message about an exec. */
 must_use int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err);
 
 #endif

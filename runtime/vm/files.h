@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/files.h - what a jail's root must hold for QEMU to run: nothing else of the host.
- *
- * Thread   [pool]: starts two programs, takes a tenth of a second.
- */
+/* Lists the host files that QEMU needs in its container. Runs two programs and blocks for 0.1 s. */
 #ifndef ORLOP_VM_FILES_H
 #define ORLOP_VM_FILES_H
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/kvm.h - can this machine run guests' kernels on its own processor?
- *
- * Role     that /dev/kvm is there, and even that it makes machines, proves nothing where this machine is a
- *          guest itself: some run a few instructions, and fail at those that every kernel uses.
- * Thread   [any]; a few milliseconds.
- */
+/* Tests KVM by running a tiny guest, in a few milliseconds. With nested virtualization, /dev/kvm can exist yet fail
+ * on instructions that every kernel uses. */
 #ifndef ORLOP_VM_KVM_H
 #define ORLOP_VM_KVM_H
 

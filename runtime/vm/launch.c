@@ -71,7 +71,7 @@ static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, int memory,
     if (r == 0 &&
         (dup2(null, 0) < 0 || dup2(p->errors[THEIRS], 1) < 0 || dup2(p->errors[THEIRS], 2) < 0))
         r = -errno;
-    return r < 0 ? err_set(err, r, "hand descriptors to the monitor") : 0;
+    return r < 0 ? err_set(err, r, "pass descriptors to QEMU") : 0;
 }
 
 /* Disks are all the files that the monitor writes to: it maps its memory, and its state goes through a socket. */
@@ -80,7 +80,7 @@ static int find_largest_disk(const Orlop__VmOrder *o, uint64_t *ret, struct err 
     for (size_t i = 0; i < o->n_disks; i++) {
         struct stat st;
         if (o->disks[i]->read_only) continue;
-        if (fstat(o->disks[i]->fd, &st) < 0) return err_set(err, -errno, "look at its disks");
+        if (fstat(o->disks[i]->fd, &st) < 0) return err_set(err, -errno, "inspect the disks");
         if ((uint64_t) st.st_size > *ret) *ret = (uint64_t) st.st_size;
     }
     return 0;
@@ -95,7 +95,7 @@ _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], cons
     int r = hand_over(p, o, memory, &err);
     if (r == 0) r = find_largest_disk(o, &file_bytes, &err);
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
-        r = err_set(&err, -errno, "die with orlop-vm");
+        r = err_set(&err, -errno, "set the parent-death signal");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
     if (r == 0) r = cage_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
     err.code = r;
@@ -108,7 +108,7 @@ static int wait_for_exec(int status, struct err *err) {
     struct err said = {0};
     ssize_t n = fd_read_full(status, &said, sizeof said);
     if (n == 0) return 0;
-    if (n != sizeof said || said.code >= 0) return err_say(err, -ECHILD, "the monitor was killed");
+    if (n != sizeof said || said.code >= 0) return err_say(err, -ECHILD, "QEMU was killed");
     said.text[sizeof said.text - 1] = 0;
     return err_say(err, said.code, "%s", said.text);
 }
@@ -125,7 +125,7 @@ int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launch
     const struct vmm_ends ends = {p.control[THEIRS], p.monitor[THEIRS], p.console[THEIRS], memory};
     if (r == 0) {
         r = vmm->arguments(order, &ends, &argv);
-        if (r < 0) err_set(err, r, "the monitor's arguments");
+        if (r < 0) err_set(err, r, "build QEMU's arguments");
     }
     pid_t pid = r < 0 ? r : fork();
     if (pid == 0) become(vmm, argv.v, &p, order, memory);

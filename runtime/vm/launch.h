@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/launch.h - start the monitor's program, in its cage. [orlop-vm] */
+/* Starts the sandboxed virtual machine monitor (QEMU) from orlop-vm. */
 #ifndef ORLOP_VM_LAUNCH_H
 #define ORLOP_VM_LAUNCH_H
 

@@ -20,8 +20,8 @@ int link_send(struct link *l, const Orlop__GuestDown *m, struct err *err) {
     if (r == -ESRCH && m->what_case != ORLOP__GUEST_DOWN__WHAT_EXEC) return 0;
     if (r < 0) return r;
     r = guest_channel_add(&l->channel, &m->base);
-    if (r == -ENOBUFS) return err_say(err, r, "the guest does not read what it is told");
-    return r < 0 ? err_set(err, r, "speak with the guest") : 0;
+    if (r == -ENOBUFS) return err_say(err, r, "the guest is not reading its control channel");
+    return r < 0 ? err_set(err, r, "send to the guest") : 0;
 }
 
 static uint32_t input_credit(const struct link *l, const struct relay *r) {

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/link.h - the guest's init, as orlop-vm speaks with it.
- *
- * Role     frames and the session's rules in one; moves the streams of a process (relay.h) over it.
- * Thread   one.
- */
+/* The host's end of the guest control channel: framing, session validation and stream relaying. Single-threaded. */
 #ifndef ORLOP_VM_LINK_H
 #define ORLOP_VM_LINK_H
 
@@ -22,8 +18,8 @@ struct link {
 void link_init(struct link *l, int fd);
 void link_fini(struct link *l);
 
-/* One frame down, now or when the guest reads. What is about a process that has ended meanwhile is dropped.
- * Failures are the guest's fault, or the frame's: -EMFILE, -ESRCH for an exec. */
+/* Queues a frame for the guest, or drops it if its process has exited. Errors come from the guest, except -EMFILE
+ * and -ESRCH for an exec. */
 must_use int link_send(struct link *l, const Orlop__GuestDown *m, struct err *err);
 
 /* Move what can be moved of R's streams, both ways. */

@@ -96,17 +96,16 @@ static void explain_end(struct machine *m, int wait_status) {
     char said[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
     tail_line(&m->console, said);
     if (m->monitor.end == VMM_END_RESET) {
-        snprintf(text, sizeof text, "the guest's kernel has given up: %s", said);
+        snprintf(text, sizeof text, "the guest kernel panicked: %s", said);
     } else if (m->monitor.end == VMM_END_OFF) {
-        snprintf(text, sizeof text, "the guest has switched itself off%s%s", *said ? ": " : "",
-                 said);
+        snprintf(text, sizeof text, "the guest powered off%s%s", *said ? ": " : "", said);
     } else if (WIFSIGNALED(wait_status)) {
         snprintf(text, sizeof text, "the virtual machine was killed by signal %d%s",
                  WTERMSIG(wait_status),
-                 WTERMSIG(wait_status) == SIGKILL ? ": for want of the host's memory?" : "");
+                 WTERMSIG(wait_status) == SIGKILL ? " (the node may be low on memory)" : "");
     } else {
         tail_line(&m->errors, said);
-        snprintf(text, sizeof text, "the virtual machine ended with code %d%s%s",
+        snprintf(text, sizeof text, "the virtual machine exited with code %d%s%s",
                  WEXITSTATUS(wait_status), *said ? ": " : "", said);
     }
     fail(m, ECHILD, "vm", text);
@@ -352,7 +351,7 @@ static int save_for(struct machine *m, int asker, struct err *err) {
 }
 
 static int serve_asker(struct machine *m, struct err *err) {
-    static const struct err does_not = {-EBUSY, "its workload has ended, or cannot be frozen"};
+    static const struct err does_not = {-EBUSY, "its workload has exited, or cannot be frozen"};
     auto_fd int asker = m->phase == RUNNING ? accept4(m->saves, NULL, NULL, SOCK_CLOEXEC) : -1;
     if (asker < 0) return 0;
     int r = bring_to_stand(m, asker, err);

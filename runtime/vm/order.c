@@ -38,7 +38,7 @@ static int check(const Orlop__VmOrder *o, struct err *err) {
         return err_say(err, -EINVAL, "a micro-VM with %ju MiB of memory: it needs %d to boot",
                        (uintmax_t) mib, VM_MEMORY_MIN_MIB);
     if (o->cpus < 1 || o->cpus > VM_CPUS_MAX)
-        return err_say(err, -EINVAL, "a micro-VM with %u processors: 1 to %d", o->cpus,
+        return err_say(err, -EINVAL, "a micro-VM with %u CPUs: the range is 1 to %d", o->cpus,
                        VM_CPUS_MAX);
     if (o->n_disks + o->n_taps > VM_DEVICES_MAX)
         return err_say(err, -EINVAL, "a micro-VM with %zu disks and %zu networks: %d at most",
@@ -50,16 +50,16 @@ static int check(const Orlop__VmOrder *o, struct err *err) {
 
 int order_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err) {
     struct stat st;
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "the micro-VM's order");
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "read the micro-VM spec");
     if (st.st_size <= 0 || st.st_size > GUEST_DOWN_MAX)
-        return err_say(err, -EFBIG, "the micro-VM's order: %jd bytes", (intmax_t) st.st_size);
+        return err_say(err, -EFBIG, "invalid micro-VM spec size: %jd bytes", (intmax_t) st.st_size);
     size_t n = (size_t) st.st_size;
     auto_free char *bytes = mem_alloc(n);
-    if (!bytes) return err_set(err, -ENOMEM, "the micro-VM's order");
+    if (!bytes) return err_set(err, -ENOMEM, "read the micro-VM spec");
     if (pread(fd, bytes, n, 0) != (ssize_t) n)
-        return err_say(err, -EIO, "the micro-VM's order cannot be read");
+        return err_say(err, -EIO, "cannot read the micro-VM spec");
     Orlop__VmOrder *o = arena_unpack(a, &orlop__vm_order__descriptor, bytes, n);
-    if (!o) return err_say(err, -EBADMSG, "the micro-VM's order is none");
+    if (!o) return err_say(err, -EBADMSG, "the micro-VM spec is malformed");
     *ret = o;
     return check(o, err);
 }

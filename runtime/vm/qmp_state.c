@@ -65,7 +65,7 @@ struct flow {
 static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct err *err) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "a socket for the machine's state");
+        return err_set(err, -errno, "create a socket for the VM state");
     *f = (struct flow){.socket = pair[0], .file = file, .out = out};
     *ret_other = pair[1];
     return 0;
@@ -78,12 +78,12 @@ static int flow_move(struct flow *f, struct err *err) {
         ssize_t n = f->out ? recv(f->socket, bytes, sizeof bytes, MSG_DONTWAIT)
                            : pread(f->file, bytes, sizeof bytes, f->at);
         if (n > 0 && f->out && (uint64_t) (f->at + n) > f->max_bytes)
-            return err_say(err, -EFBIG, "the machine's state has no end");
+            return err_say(err, -EFBIG, "the VM state exceeds its size limit");
         if (n > 0)
             n = f->out ? pwrite(f->file, bytes, (size_t) n, f->at)
                        : send(f->socket, bytes, (size_t) n, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
-        if (n < 0) return err_set(err, -errno, "the machine's state");
+        if (n < 0) return err_set(err, -errno, "transfer the VM state");
         if (n == 0) fd_close(&f->socket);
         f->at += n;
     }
@@ -146,14 +146,15 @@ static int save(struct vmm_monitor *m, struct flow *f, int asker, struct err *er
     while (r == 0) {
         r = ask_on(m, query_migrate, -1, f, err);
         if (r < 0 || str_eq(m->text, "completed")) break;
-        if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the machine");
+        if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the VM");
         if (poll(&(struct pollfd){asker, POLLRDHUP, 0}, 1, 0) > 0)
-            return err_say(err, -ECANCELED, "it was called off");
+            return err_say(err, -ECANCELED, "the save was cancelled");
         r = flow_rest(f, AGAIN_MS, err);
     }
     int64_t deadline = clock_mono_ms() + ANSWER_MS;
     while (r == 0 && f->socket >= 0 && clock_mono_ms() < deadline) r = flow_rest(f, AGAIN_MS, err);
-    return r == 0 && f->socket >= 0 ? err_say(err, -ETIMEDOUT, "QEMU does not end the state") : r;
+    return r == 0 && f->socket >= 0 ? err_say(err, -ETIMEDOUT, "timed out reading the VM state")
+                                    : r;
 }
 
 /* One that went on would stop the machine again. */

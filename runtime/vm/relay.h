@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/relay.h - the streams of one process in the guest, at our end.
- *
- * Role     descriptors on one side, frames on the other. What the guest may send is what there is room for: the
- *          session's credit (proto/guest/session.h) is given back as bytes are written out. So a slow reader
- *          stops the process, not us.
- * Thread   one.
- * Owns     its descriptors; GUEST_CREDIT_MAX bytes at most.
- */
+/* Relays a guest process's streams on the host. Credit (proto/guest/session.h) is returned as output is written, so
+ * a slow reader blocks only that process. Owns its descriptors and buffers at most GUEST_CREDIT_MAX bytes.
+ * Single-threaded. */
 #ifndef ORLOP_VM_RELAY_H
 #define ORLOP_VM_RELAY_H
 
@@ -19,11 +14,11 @@ enum relay_stream { RELAY_OUTPUT, RELAY_ERRORS, RELAY__STREAMS };
 
 struct relay {
     uint64_t process; /* its number in the session */
-    int input;        /* -1: its end was told */
+    int input;        /* -1: EOF was sent */
     int out[RELAY__STREAMS];
     struct buf waiting[RELAY__STREAMS];
     uint32_t written; /* since credit was last given */
-    bool broken;      /* somebody has closed what it writes to */
+    bool broken;      /* the output's reader has closed it */
 };
 
 /* TAKES the descriptors; ERRORS may be -1. They become non-blocking. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/renew.h - the time, random bytes and an id for a machine that begins, or that is a copy. */
+/* Generates the time, entropy and machine ID for a new or cloned micro-VM. */
 #ifndef ORLOP_VM_RENEW_H
 #define ORLOP_VM_RENEW_H
 

@@ -49,12 +49,12 @@ static int add_disk(struct facts *f, const Orlop__VmDisk *d) {
     struct stat st;
     if (fstat(d->fd, &st) < 0) return -errno;
     if (!d->read_only) {
-        add(f, "one of its disks is not as it was then", "disk %jd %jd.%09ld",
-            (intmax_t) st.st_size, (intmax_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+        add(f, "a disk has changed since the snapshot", "disk %jd %jd.%09ld", (intmax_t) st.st_size,
+            (intmax_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
         return 0;
     }
     if (pread(d->fd, seal, sizeof seal, st.st_size - IMAGE_SEAL_BYTES) != sizeof seal) return -EIO;
-    add(f, "the disk of its image is not as it was then", "image %016jx",
+    add(f, "the image disk has changed since the snapshot", "image %016jx",
         (uintmax_t) str_hash(seal, sizeof seal));
     return 0;
 }
@@ -63,16 +63,16 @@ static int find_facts(const struct saved_machine *m, struct facts *f, struct err
     const Orlop__VmOrder *o = m->order;
     int r = 0;
     f->n = 0;
-    add(f, "its memory is of another kernel, or another release of Orlop", "boot %s", o->boot_key);
-    add(f, "its memory is of another version of QEMU", "monitor %s", m->monitor->version);
-    add(f, "its memory is of another kind of processor", "processor %d %016jx", o->emulated,
+    add(f, "its memory was saved with another kernel or Orlop release", "boot %s", o->boot_key);
+    add(f, "its memory was saved with another version of QEMU", "monitor %s", m->monitor->version);
+    add(f, "its memory was saved on another CPU type", "processor %d %016jx", o->emulated,
         (uintmax_t) hash_processor());
-    add(f, "its memory is of a machine of another size", "size %u %ju", o->cpus,
+    add(f, "its memory was saved from a micro-VM of another size", "size %u %ju", o->cpus,
         (uintmax_t) o->memory_bytes);
-    add(f, "its memory is of a machine with other disks, networks or secrets",
-        "devices %zu %zu %zu", o->n_disks, o->n_taps, o->start->n_files);
+    add(f, "its memory was saved with other disks, networks or secrets", "devices %zu %zu %zu",
+        o->n_disks, o->n_taps, o->start->n_files);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(f, o->disks[i]);
-    return r < 0 ? err_set(err, r, "look at its disks") : 0;
+    return r < 0 ? err_set(err, r, "inspect the disks") : 0;
 }
 
 static int write_facts(const struct saved_machine *m, int fd, struct err *err) {

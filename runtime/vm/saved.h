@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/saved.h - a machine with its workload, in three files of a snapshot.
- *
- * Role     `state` is the monitor's, and only a monitor reads it. `memory` has the guest's where that lies in a file, else `state` has.
- *          `facts` has a line for each thing that must be the same for it to go on; it is compared, and says how nothing is run.
- * Thread   [orlop-vm]
- */
+/* Saves and restores a running micro-VM as three snapshot files. Only QEMU reads `state`. `memory` holds file-backed
+ * guest memory; otherwise `state` includes it. `facts` lists properties that must match on restore, and is never
+ * used as configuration. */
 #ifndef ORLOP_VM_SAVED_H
 #define ORLOP_VM_SAVED_H
 
@@ -18,10 +15,10 @@ struct saved_machine {
     int memory; /* the file that it has its memory in; -1: none */
 };
 
-/* It stays stopped, whatever this returns. ASKER calls it off by hanging up. */
+/* The VM stays paused whatever the result. A disconnect on ASKER cancels the save. */
 must_use int saved_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT],
                          int asker, struct err *err);
-/* Its monitor has just been started. It becomes the order's `saved`, and runs. -ESTALE: the facts are others. */
+/* Loads order.saved into a newly started QEMU and resumes it. -ESTALE if it is incompatible. */
 must_use int saved_load(const struct saved_machine *m, struct err *err);
 
 #endif

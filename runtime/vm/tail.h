@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/tail.h - the end of a text that may go on for ever: what a console or stderr said last. */
+/* A buffer for the last output of a console or stderr. */
 #ifndef ORLOP_VM_TAIL_H
 #define ORLOP_VM_TAIL_H
 
@@ -16,8 +16,7 @@ struct tail {
 
 void tail_add(struct tail *t, const char *text, size_t n);
 
-/* The line that tells most: a panic's, else the last one; without the kernel's time, and printable.
- * "" when nothing was said. */
+/* Returns the kernel panic line, or else the last line, sanitized and without its timestamp; "" if empty. */
 void tail_line(const struct tail *t, char ret[static ERR_TEXT_MAX]);
 
 #endif

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/template.h - machines that need not boot, since they begin as a copy of one that has.
- *
- * Role     a machine that has said hello, and knows of no workload yet, is copied on the way: its memory and its
- *          state go into two memfds of the agent's, which are sealed before anything of a workload runs. A later
- *          machine gets a copy of that memory, 30 ms for 90 MiB, while its monitor starts. (Mapped privately it would
- *          be shared, but each page that a copy touches for the first time would fill the template, too, at the
- *          expense of whoever did it.)
- * Thread   [orlop-vm]
- * See      order.template; the guest looks for its disks and links, and gets its time, entropy and names, at its start
- */
+/* VM templates, which let a micro-VM skip booting. A booted VM's memory and state are copied to two memfds of the
+ * agent, and sealed before any workload runs. Later VMs copy that memory (30 ms for 90 MiB) while QEMU starts. A
+ * private mapping would instead grow the template on each first touch, charged to that VM. */
 #ifndef ORLOP_VM_TEMPLATE_H
 #define ORLOP_VM_TEMPLATE_H
 
@@ -16,23 +9,21 @@
 
 #include "vmm.h"
 
-/* *RET is the file that ORDER's machine has its memory in, the caller's, and empty. -1: none. */
+/* Creates an empty file for the guest's memory, owned by the caller; -1 if none is needed. */
 must_use int template_memory(const Orlop__VmOrder *order, int *ret, struct err *err);
 
-/* Copy the machine of MONITOR, whose memory is MEMORY, into the order's template. It goes on after that. When only
- * the copy failed the template stays unsealed, and that is all: the failures that are told are the machine's. */
+/* Saves the VM into template T and resumes it. If only the copy fails, T stays unsealed and no error is returned. */
 must_use int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                            const Orlop__VmTemplate *t, int memory, struct err *err);
 
-/* The machine of MONITOR, whose memory is MEMORY, becomes a copy, and runs. The monitor may have just been started: it
- * makes itself ready while the memory is copied. */
+/* Loads T into the VM and resumes it. QEMU may still be starting during the copy. */
 must_use int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                           const Orlop__VmTemplate *t, int memory, struct err *err);
 
-/* TO, which is empty, becomes the first SIZE bytes of FROM, with holes where those have nothing. */
+/* Copies SIZE bytes to the empty file TO, preserving holes. */
 must_use int template_copy_data(int from, int to, off_t size);
 
-/* A copy of it did not live: the agent hands it to nobody else. */
+/* Marks T as bad after a clone failed, so that the agent stops using it. */
 void template_condemn(const Orlop__VmTemplate *t);
 
 #endif

@@ -53,9 +53,8 @@ static void tell_failure(struct vm_template *t) {
     if (t->told || seals < 0 || !(seals & VM_TEMPLATE_BAD)) return;
     ssize_t n = seals & F_SEAL_WRITE ? 0 : pread(t->state, why, sizeof why - 1, 0);
     if (n > 0) why[n] = 0;
-    log_warn("microvm.template",
-             "err=\"%s\" next=\"machines of this kind boot; tried again in %d min\"", why,
-             MAKE_MS / 60000);
+    log_warn("microvm.template", "err=\"%s\" next=\"boot without a template; retry in %d min\"",
+             why, MAKE_MS / 60000);
     t->told = true;
 }
 

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/vm.h - what the agent must know of a micro-VM's jail, and what it costs.
- *
- * The jail is a container whose first process is orlop-vm:
- *   argv         {VM_PROGRAM}; an exec's {VM_PROGRAM, "exec"}
- *   descriptors  ORDER_FD (3): a memfd with the VmOrder, or with the KeeperExec; then those that it names
- *   root         read-only: VM_PROGRAM (mode 0711: who cannot read it cannot trace it), QEMU with its
- *                libraries and firmware at the host's paths; a tmpfs at VM_RUN for the VM's user; /proc, /dev
- *   the end      as the workload ended (128 + signal); VM_EXIT_FAILED: VmReport says why
- *
- * Thread   [any]; pure.
- * See      tests/bench/vm measures what it costs
- */
+/* The contract between the agent and a micro-VM's jail, a container whose init is orlop-vm.
+ * argv is {VM_PROGRAM}, plus "exec" for an exec. ORDER_FD is a memfd with the VmOrder or KeeperExec, followed by the
+ * descriptors that it names. The read-only root has VM_PROGRAM (0711, to prevent tracing), QEMU's files at their
+ * host paths, /proc, /dev and a tmpfs at VM_RUN. The exit code is the workload's (128 + signal), or VM_EXIT_FAILED
+ * with the cause in VmReport. tests/bench/vm measures the overhead. */
 #ifndef ORLOP_VM_VM_H
 #define ORLOP_VM_VM_H
 
@@ -33,7 +26,7 @@ enum {
      * SIGKILL is a power cut. Other signals are the workload's. */
     VM_SIGNAL_KILL = 64,
 
-    VM_QEMU_MAJOR_MIN = 7, /* knows what its command line says */
+    VM_QEMU_MAJOR_MIN = 7, /* supports the options used */
 
     VM_TRANSLATED_MIB = 64, /* emulated: room for translated code, which fills */
     VM_MONITOR_MIB = 48,    /* QEMU's own, orlop-vm, page tables */
@@ -44,13 +37,9 @@ enum {
     VM_DEVICES_MAX = 22, /* disks and networks; QEMU's microvm has 24 places */
 };
 
-/* A snapshot with memory, at VM_SAVE_SOCKET. Until the agent hangs up, or dies, nothing of the workload runs.
- *
- *   agent                                          orlop-vm
- *   connects                                    ->
- *                                               <- an answer: the workload stands still
- *   a byte, with the empty VM_SAVED_FILES       ->
- *                                               <- an answer: they are written, and the disks are of the same moment */
+/* Memory snapshots over VM_SAVE_SOCKET. The agent connects and gets a response once the workload is frozen. It sends
+ * a byte with the empty VM_SAVED_FILES, and gets a response once they are written and consistent with the disks. The
+ * workload resumes on disconnect. */
 #define VM_SAVED_FILES                                                                             \
     { "facts", "state", "memory" }
 enum { VM_SAVED_FACTS, VM_SAVED_STATE, VM_SAVED_MEMORY, VM_SAVED__COUNT };
@@ -59,7 +48,7 @@ struct vm_save_answer {
     char why[ERR_TEXT_MAX];
 };
 
-/* Of memory, beside the guest's: for the limit of the jail's cgroup, and for placement. */
+/* Memory overhead beyond the guest's, for the cgroup limit and for placement. */
 static inline uint64_t vm_overhead_bytes(uint32_t cpus, bool emulated) {
     uint64_t mib = VM_MONITOR_MIB + (uint64_t) VM_CPU_MIB * cpus;
     return (mib + (emulated ? VM_TRANSLATED_MIB : 0)) << 20;

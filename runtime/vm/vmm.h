@@ -1,10 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/vmm.h - a virtual machine monitor, as orlop-vm needs it.
- *
- * Role     what differs between QEMU and another one: the command line, and what it says about the
- *          machine. Everything else (jail, guest, streams, signals) is the same for all.
- * Thread   one.
- */
+/* The interface to a virtual machine monitor such as QEMU: its command line and control protocol. Single-threaded. */
 #ifndef ORLOP_VM_VMM_H
 #define ORLOP_VM_VMM_H
 
@@ -26,7 +21,7 @@ struct vmm_ends {
 enum vmm_end {
     VMM_END_UNSET,
     VMM_END_OFF,   /* the guest has switched itself off */
-    VMM_END_RESET, /* or wanted to start again: its kernel has panicked */
+    VMM_END_RESET, /* reboot after a kernel panic */
 };
 
 enum { VMM_LINE_MAX = 64 << 10 }; /* of what a monitor says */
@@ -48,7 +43,7 @@ enum { VMM_STATE_MAX = 64 << 20 }; /* of a machine without its memory */
 struct vmm_save {
     int out;
     uint64_t max_bytes;
-    int asker; /* when it hangs up, that calls it off; -1: nobody can */
+    int asker; /* a disconnect cancels the save; -1: none */
 };
 
 struct vmm_ops {
@@ -59,12 +54,11 @@ struct vmm_ops {
     /* MONITOR's descriptor is readable. Takes in what is there; -EPIPE: it has hung up; -EPROTO: ERR says
      * what is wrong with the monitor. */
     int (*hear)(struct vmm_monitor *monitor, struct err *err);
-    /* Copies of machines, and snapshots. These wait for the monitor.
-     * Until it takes commands. */
+    /* The remaining operations block. This one waits until the monitor accepts commands. */
     int (*await)(struct vmm_monitor *monitor, struct err *err);
     /* Stop the machine, and write all of it but memory that lies in a file. It stays stopped, also after a failure. */
     int (*save)(struct vmm_monitor *monitor, const struct vmm_save *how, struct err *err);
-    /* The machine was started with order.template or order.saved: become what IN holds. It stays stopped. */
+    /* Loads the state IN into a VM started with order.template or order.saved. It stays paused. */
     int (*load)(struct vmm_monitor *monitor, int in, struct err *err);
     int (*go_on)(struct vmm_monitor *monitor, struct err *err);
 };

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/bundle.h - a tar file used as a set of named members, in any order.
- *
- * Role     OCI layouts and docker archives keep their documents anywhere in the tar: one pass notes
- *          where each member is, then members are read by name. Symlinks between members (docker
- *          archives have them for shared layers) are followed by name, never on a file system.
- * Limits   IMAGE_MEMBERS_MAX members; beyond that the bundle says `overflow`, and it can only be a
- *          root file system. Two members of one name are refused.
- * Thread   [pool], one owner.
- */
+/* Random access by name to the members of an OCI or Docker tar archive, indexed in one pass. Symlinks resolve within
+ * the archive. Duplicate names are rejected. With more than IMAGE_MEMBERS_MAX members, `overflow` is set and the
+ * archive can only be a root file system. Blocking; not thread-safe. */
 #ifndef ORLOP_IMAGE_BUNDLE_H
 #define ORLOP_IMAGE_BUNDLE_H
 
@@ -32,7 +26,7 @@ void image__bundle_fini(struct image_bundle *b);
 
 bool image__bundle_has(const struct image_bundle *b, const char *name); /* a regular file */
 
-/* The whole member, at most MAX bytes, NUL behind it; mem_free. -ENOENT, -EFBIG. */
+/* The whole member, at most MAX bytes, NUL-terminated; mem_free. -ENOENT, -EFBIG. */
 must_use int image__bundle_read(const struct image_bundle *b, const char *name, size_t max,
                                 char **ret, size_t *ret_n, struct err *err);
 

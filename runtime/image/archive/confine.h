@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/confine.h - what is left to whoever takes over a process that
- * reads archives.
- *
- * Role     the store for reading, the stage for writing, on which no device works and nothing can
- *          be executed; no other file, no network, no new process, none but itself to see or
- *          signal. Of root's capabilities those that unpacking needs. Without memory it is the
- *          first to go.
- * Thread   before there is a second one; for good. It goes on in a child: who called waits for
- *          that, ends as it ends (128 + N for signal N), and ends it at SIGTERM.
- */
+/* The sandbox of orlop-import: a read-only store, a writable nodev and noexec staging directory, no network, and
+ * only the capabilities needed to unpack. The rules of runtime/confine/confine.h apply. */
 #ifndef ORLOP_IMAGE_ARCHIVE_CONFINE_H
 #define ORLOP_IMAGE_ARCHIVE_CONFINE_H
 
@@ -21,8 +13,8 @@ enum { IMAGE_READER_IS_BOUNDED = 0 }; /* their shadow is larger than any limit *
 enum { IMAGE_READER_IS_BOUNDED = 1 };
 #endif
 
-/* A reader of archives. *RET_STORE and *RET_STAGE are the directories of those names; paths lead nowhere after this.
- * Standard output and error, which may be the agent's log, lead nowhere either. */
+/* Sandboxes the caller and returns descriptors of STORE and STAGE. Paths no longer resolve, and stdout and stderr
+ * are discarded. */
 must_use int image__confine(const char *store, const char *stage, int *ret_store, int *ret_stage,
                             struct err *err);
 

@@ -264,7 +264,7 @@ static int put_entries(struct writer *w, uint64_t number, const struct entries *
         i = add_block(e, i, &b);
     }
     int r = buf_error(&b);
-    r = r < 0 ? err_set(err, r, "a folder with %zu files", e->names.n)
+    r = r < 0 ? err_set(err, r, "a directory with %zu files", e->names.n)
               : put_bytes(w, number, b.data, b.len, err);
     buf_fini(&b);
     return r;
@@ -281,7 +281,7 @@ static int read_names(int fd, struct entries *ret, struct err *err) {
     ret->inodes = mem_array(ret->names.n + 1, sizeof *ret->inodes);
     ret->types = mem_array(ret->names.n + 1, sizeof *ret->types);
     if (r == 0 && (!ret->inodes || !ret->types)) r = -ENOMEM;
-    return r < 0 ? err_set(err, r, "read a folder of the image") : 0;
+    return r < 0 ? err_set(err, r, "read a directory of the image") : 0;
 }
 
 static uint8_t type_of(mode_t mode) {
@@ -302,7 +302,7 @@ static int add(struct writer *w, int dir, const char *name, uint64_t parent, int
                uint64_t *ret, uint8_t *ret_type, struct err *err) {
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(err, -errno, "look at %s of the image", name);
+        return err_set(err, -errno, "stat %s in the image", name);
     *ret_type = type_of(st.st_mode);
     if (S_ISREG(st.st_mode)) return add_file(w, dir, name, &st, ret, err);
     if (S_ISLNK(st.st_mode)) return add_link(w, dir, name, &st, ret, err);
@@ -318,8 +318,8 @@ static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint
                       struct err *err) {
     struct entries e = {{0}, NULL, NULL};
     struct stat st;
-    if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "folders in folders in folders");
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "look at a folder of the image");
+    if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "directories are nested too deeply");
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "stat a directory of the image");
     int r = add_inode(w, &st, fd, ret, err);
     if (r == 0) r = read_names(fd, &e, err);
     for (size_t i = 0; r == 0 && i < e.names.n; i++) {

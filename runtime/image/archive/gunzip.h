@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/gunzip.h - gzip by ISA-L, several times as fast as by zlib.
- *
- * Role     members one after the other, each with its checksum and length; what stands behind the last
- *          one is left alone. A build without ISA-L has none of it: stream.c takes libarchive.
- * Limits   its state, 90 KiB. What may come out is the caller's to bound.
- * Thread   [pool], one owner.
- */
+/* gzip decompression with ISA-L, several times faster than zlib; without ISA-L, stream.c uses libarchive. Verifies
+ * each member and ignores trailing data. The state takes 90 KiB, and the caller must limit the output. Not
+ * thread-safe. */
 #ifndef ORLOP_IMAGE_GUNZIP_H
 #define ORLOP_IMAGE_GUNZIP_H
 

@@ -17,9 +17,10 @@ static int check_end(struct image_stream *stream, uint64_t rest, const char *blo
     int r = image__stream_end(stream, rest, hex, err);
     if (r == 0 && blob_hex) r = image__stream_input(stream, input, err);
     if (r < 0) return r;
-    if (!str_eq(hex, diff_hex)) return err_set(err, -EBADMSG, "its content is sha256:%s", hex);
+    if (!str_eq(hex, diff_hex))
+        return err_set(err, -EBADMSG, "content mismatch: got sha256:%s", hex);
     if (blob_hex && !str_eq(input, blob_hex))
-        return err_set(err, -EBADMSG, "it came as sha256:%s", input);
+        return err_set(err, -EBADMSG, "digest mismatch: got sha256:%s", input);
     return 0;
 }
 
@@ -66,7 +67,8 @@ int image__layer_unpack(struct image_stage *g, struct image_budget *budget, cons
 int image__read_layer(struct image_stage *g, const char *what, struct err *err) {
     char blob_hex[IMAGE_HEX_MAX] = "";
     struct image_budget budget;
-    if (strlen(what) != 2 * IMAGE_HEX_LEN + 1) return err_set(err, -EINVAL, "%s is no layer", what);
+    if (strlen(what) != 2 * IMAGE_HEX_LEN + 1)
+        return err_set(err, -EINVAL, "invalid layer '%s'", what);
     const char *diff_hex = what + IMAGE_HEX_MAX;
     memcpy(blob_hex, what, IMAGE_HEX_LEN);
     image__stage_budget(g, &budget);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-import: reads one archive for the agent (worker.h says how), apart from it. */
+/* orlop-import: the sandboxed helper that unpacks an archive for the agent (see worker.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -33,7 +33,7 @@ static int on_arrived(void *ctx, struct err *err) {
     (void) ctx;
     int r = say(false, err);
     if (r == 0 && recv(IMAGE_WORKER_CONTROL, &m, sizeof m, 0) != sizeof m) r = -ECANCELED;
-    return r < 0 ? err_set(err, r, "the agent has hung up") : 0;
+    return r < 0 ? err_set(err, r, "the agent has disconnected") : 0;
 }
 
 /* The store as the agent has it open and locked: its directories alone. */

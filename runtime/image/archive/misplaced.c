@@ -48,9 +48,10 @@ int image__check_misplaced(const struct image_bundle *b, struct err *err) {
                        "it was written by a Docker before 1.10: load and save it with a later one");
     only_folder(b, folder);
     if (*folder && (has(b, folder, "index.json") || has(b, folder, "manifest.json")))
-        return err_set(err, -EINVAL, "its image lies in \"%.120s\": import that folder alone",
-                       folder);
+        return err_set(err, -EINVAL,
+                       "the image is nested in \"%.120s\": import only that directory", folder);
     if (map_len(&b->members) == 1 && map_next(&b->members, &i, &name, NULL) && is_archive(name))
-        return err_set(err, -EINVAL, "it has another archive in it: import \"%.120s\" alone", name);
+        return err_set(err, -EINVAL, "the archive contains another archive: import only \"%.120s\"",
+                       name);
     return 0;
 }

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/misplaced.h - what looks like a root file system, and is an image packed once too often.
- *
- * Thread   [pool]. Pure.
- */
+/* Detects an image nested in an extra directory or archive, which would be mistaken for a root file system. */
 #ifndef ORLOP_IMAGE_MISPLACED_H
 #define ORLOP_IMAGE_MISPLACED_H
 
 #include "runtime/image/archive/bundle.h"
 
-/* -EINVAL: it is one, and the sentence says where it lies. */
+/* Returns -EINVAL with the nested image's location. */
 must_use int image__check_misplaced(const struct image_bundle *b, struct err *err);
 
 #endif

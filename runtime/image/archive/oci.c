@@ -29,7 +29,7 @@ static int read_document(const struct image_import *im, const struct image_descr
     r = image__hash_bytes(text, n, hex);
     if (r < 0) return err_set(err, r, "hash \"%s\"", name);
     if (!str_eq(hex, d->hex) || n != d->size)
-        return err_set(err, -EBADMSG, "\"%s\" does not have its digest or size", name);
+        return err_set(err, -EBADMSG, "\"%s\" does not match its digest or size", name);
     *ret = steal_ptr(&text);
     *ret_n = n;
     return 0;
@@ -88,7 +88,7 @@ static int import_descriptor(struct image_import *im, const struct image_descrip
     case IMAGE_MEDIA_FOREIGN_LAYER:
         break;
     }
-    return err_set(err, -EINVAL, "the archive holds a \"%.80s\", which is no image", d->type);
+    return err_set(err, -EINVAL, "the archive contains \"%.80s\", which is not an image", d->type);
 }
 
 static int refuse_others(const struct image_index_doc *doc, struct err *err) {

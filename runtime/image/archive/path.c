@@ -12,13 +12,13 @@ int image__path_clean(const char *name, char ret[static IMAGE_PATH_BYTES_MAX + 1
     for (const char *p = name; *p;) {
         size_t n = strcspn(p, "/");
         if (n == 2 && p[0] == '.' && p[1] == '.')
-            return err_set(err, -EINVAL, "the archive's name \"%.100s\" holds \"..\"", name);
+            return err_set(err, -EINVAL, "archive entry \"%.100s\" contains \"..\"", name);
         if (n && !(n == 1 && p[0] == '.')) {
             if (n > IMAGE_NAME_BYTES_MAX || out + n + 1 > IMAGE_PATH_BYTES_MAX)
-                return err_set(err, -ENAMETOOLONG, "the archive's name \"%.60s...\"", name);
+                return err_set(err, -ENAMETOOLONG, "archive entry \"%.60s...\"", name);
             if (++depth > IMAGE_DEPTH_MAX)
-                return err_say(err, -ELOOP, "the archive's name \"%.60s...\" is deeper than %d",
-                               name, IMAGE_DEPTH_MAX);
+                return err_say(err, -ELOOP, "archive entry \"%.60s...\" is deeper than %d", name,
+                               IMAGE_DEPTH_MAX);
             if (out) ret[out++] = '/';
             memcpy(ret + out, p, n);
             out += n;

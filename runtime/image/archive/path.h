@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/path.h - names inside archives, made plain: relative, no "." or "..", no
- * empty parts.
- *
- * Thread   [any].
- */
+/* Normalizes archive paths: relative, without ".", ".." or empty components. */
 #ifndef ORLOP_IMAGE_PATH_H
 #define ORLOP_IMAGE_PATH_H
 

@@ -27,10 +27,10 @@ static int say_no_tar(const struct image_import *im, struct err *err) {
     for (size_t i = 0; i < array_len(others); i++)
         if (str_starts(first, others[i].magic))
             return err_set(err, -EBADMSG,
-                           "it is packed with %s, which is not read here: unpack it first, or pack "
-                           "it with gzip, zstd, xz or bzip2",
+                           "%s compression is not supported: unpack the archive first, or use "
+                           "gzip, zstd, xz or bzip2",
                            others[i].name);
-    return err_set(err, -EBADMSG, "not a tar archive, or cut off");
+    return err_set(err, -EBADMSG, "not a tar archive, or truncated");
 }
 
 /* What is no archive is refused by its first block, and not read up to the limit. */
@@ -98,7 +98,7 @@ int image__import_blob(struct image_import *im, const char *name, const char *wa
     int r = image__bundle_copy(&im->bundle, name, fd, &im->budget, ret_n, ret_hex, err);
     if (r < 0) return r;
     if (want_hex && !str_eq(want_hex, ret_hex))
-        return err_set(err, -EBADMSG, "\"%.80s\" does not have its digest but sha256:%s", name,
+        return err_set(err, -EBADMSG, "\"%.80s\" does not match its digest: got sha256:%s", name,
                        ret_hex);
     return image__stage_adopt(im->stage, part, ret_hex, err);
 }
@@ -127,7 +127,7 @@ static int read_staged(struct image_import *im, const struct image_descriptor *d
     if (r < 0) return err_set(err, r, "read blob sha256:%s", d->hex);
     if (*ret_n == d->size) return 0;
     mem_free(steal_ptr(ret));
-    return err_set(err, -EBADMSG, "blob sha256:%s is not as large as said", d->hex);
+    return err_set(err, -EBADMSG, "blob sha256:%s does not match its declared size", d->hex);
 }
 
 static int check_config(const struct image_config_doc *c, const struct image_manifest *m,

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/read.h - one archive on its way into a stage: what its three kinds have in
- * common.
- *
- * Way      spool it into the stage (read.c); see what it is; its own file turns it into staged
- *          blobs (oci.c, docker.c, rootfs.c) and calls image__import_image for each image, which
- *          unpacks the layers; the stage's index says which images there are.
- * Thread   [pool], one owner.
- */
+/* Import steps shared by the three archive formats. read.c spools the archive and detects its format. oci.c,
+ * docker.c or rootfs.c stages the blobs and calls image__import_image to unpack each image. Blocking; not
+ * thread-safe. */
 #ifndef ORLOP_IMAGE_ARCHIVE_READ_H
 #define ORLOP_IMAGE_ARCHIVE_READ_H
 
@@ -29,10 +24,10 @@ struct image_import {
     int spool;        /* the tar, not compressed */
     char spool_hex[IMAGE_HEX_MAX];
     uint64_t spool_bytes;
-    bool ended; /* all of it has come: by its marker, or by how it was packed */
+    bool ended; /* an end marker or the compression proves it complete */
     struct image_budget budget;
     struct image_bundle bundle;
-    char platforms[IMAGE_PLATFORMS_MAX]; /* of the index that is read; "": none is */
+    char platforms[IMAGE_PLATFORMS_MAX]; /* of the current index; "" if none */
     struct image_imported *images;
     size_t n_images;
 };

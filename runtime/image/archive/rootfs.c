@@ -53,7 +53,7 @@ static int make_image(struct image_import *im, const char *cmd, int64_t created,
 
 int image__import_rootfs(struct image_import *im, struct err *err) {
     if (!im->ended)
-        return err_set(err, -EBADMSG, "not a tar archive, or cut off: its end marker is missing");
+        return err_set(err, -EBADMSG, "not a tar archive, or truncated: its end marker is missing");
     if (!im->name)
         return err_set(err, -EINVAL, "a root file system has no name in it: a name is needed");
     int64_t created = newest(im, err);

@@ -207,7 +207,7 @@ int image__stream_end(struct image_stream *s, uint64_t max, char ret_hex[static 
         if (n < 0) return (int) n;
         if (n == 0) break;
         if ((uint64_t) n > max)
-            return err_say(err, -EFBIG, "too much data behind the end of the archive");
+            return err_say(err, -EFBIG, "too much data after the end of the archive");
         max -= (uint64_t) n;
     }
     int r = image__hash_end(&s->hash, ret_hex);

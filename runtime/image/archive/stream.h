@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/stream.h - bytes of a file or pipe, decompressed and hashed on the way.
- *
- * Role     gzip and zstd (exactly one layer of it) are told by their magic numbers, of archives that people bring
- *          xz and bzip2, too; anything else goes through as it is. The hash is that of what comes out: the diff id of a layer.
- * Limits   image_limits.ratio of the budget: a compressed byte may give only so much. The budget's
- *          bytes are the caller's to take. libarchive refuses zstd windows above 128 MiB, and xz that wants more than 1 GiB.
- * Thread   [pool], one owner.
- */
+/* A decompressing, hashing reader. Detects one level of gzip or zstd, and xz or bzip2 for imported archives; other
+ * data passes through. The hash covers the output (a layer's diff ID).
+ * Enforces image_limits.ratio; the caller charges the bytes. libarchive rejects zstd windows above 128 MiB and xz
+ * above 1 GiB. Blocking; not thread-safe. */
 #ifndef ORLOP_IMAGE_STREAM_H
 #define ORLOP_IMAGE_STREAM_H
 
@@ -27,20 +23,19 @@ must_use int image__stream_new(int fd, const struct image_budget *budget, struct
 must_use int image__stream_new_archive(int fd, const struct image_budget *budget,
                                        struct image_stream **ret, struct err *err);
 void image__stream_free(struct image_stream *s);
-bool image__stream_is_packed(
-    const struct image_stream *s); /* so an end that comes too early is an error */
+bool image__stream_is_packed(const struct image_stream *s); /* if so, truncation is detected */
 
 /* At most N bytes; 0 = the end. -EBADMSG: damaged data; -EFBIG: expands too much. */
 must_use ssize_t image__stream_read(struct image_stream *s, void *buf, size_t n, struct err *err);
 
-/* The same, which also hashes what goes in. */
+/* Like image__stream_new, and also hashes the compressed input. */
 must_use int image__stream_new_checked(int fd, const struct image_budget *budget,
                                        struct image_stream **ret, struct err *err);
-/* That hash, once the stream has ended: of all of the file. */
+/* Returns the hash of the whole input file, after EOF. */
 must_use int image__stream_input(struct image_stream *s, char ret_hex[static IMAGE_HEX_MAX],
                                  struct err *err);
 
-/* Read on to the end (at most MAX bytes more), then the hash of all that came out. */
+/* Reads at most MAX more bytes to EOF and returns the hash of the output. */
 must_use int image__stream_end(struct image_stream *s, uint64_t max,
                                char ret_hex[static IMAGE_HEX_MAX], struct err *err);
 

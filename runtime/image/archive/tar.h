@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/tar.h - entries of a tar archive: libarchive's reader, nothing else of it.
- *
- * Role     names come out as the bytes that the archive holds: libarchive reads in the C locale
- *          here, because in an UTF-8 one it composes accents and so makes two names one. What
- *          libarchive only warns about (malformed extended headers) is an error.
- * Thread   [pool], one owner.
- */
+/* A tar reader based on libarchive. It uses the C locale, because Unicode normalization could merge two names.
+ * libarchive's warnings are errors. Blocking; not thread-safe. */
 #ifndef ORLOP_IMAGE_TAR_H
 #define ORLOP_IMAGE_TAR_H
 
@@ -34,7 +29,7 @@ must_use int image__tar_next(struct image_tar *t, struct archive_entry **ret, st
 must_use int image__tar_data(struct image_tar *t, const void **ret, size_t *ret_n,
                              uint64_t *ret_offset, struct err *err);
 
-/* Does a member's header have its checksum? What is no archive is known by its first block. */
+/* Checks a header's checksum, to reject non-tar input at its first block. */
 enum { IMAGE_TAR_BLOCK = 512 };
 bool image__tar_is_header(const unsigned char block[static IMAGE_TAR_BLOCK]);
 

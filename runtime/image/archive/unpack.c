@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Where entries go. What they become is in unpack_node.c. */
+/* Resolves the paths of layer entries; unpack_node.c creates the inodes. */
 #include "runtime/image/archive/unpack.h"
 
 #include <archive_entry.h>
@@ -176,7 +176,7 @@ static int make_link(struct image_unpack *u, const char *target, const char *nam
     if (fstatat(from, base, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(err, -errno, "a hard link to \"%.100s\"", target);
     if (S_ISDIR(st.st_mode) || is_whiteout(&st))
-        return err_set(err, -EINVAL, "a hard link to \"%.100s\", which is no file", target);
+        return err_set(err, -EINVAL, "a hard link to \"%.100s\", which is not a file", target);
     if (linkat(from, base, u->parent, name, 0) < 0)
         return err_set(err, -errno, "a hard link to \"%.100s\"", target);
     return 0;

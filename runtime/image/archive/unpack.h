@@ -1,24 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/archive/unpack.h - a layer's tar into an empty directory, as overlayfs wants a
- * lower layer.
- *
- * Role     every name is resolved with openat2 inside the directory as if it were "/", so symlinks
- *          in the layer lead nowhere else; ".." is refused, a leading '/' means the layer's root.
- *          Of two entries with one name the later counts, as in every tar. Parents that the archive
- *          does not have are made 0755 root:root. Policy whiteouts (.wh.NAME, .wh..wh..opq) become
- *          what overlayfs understands: a character device 0/0 and trusted.overlay.opaque; other names
- *          in .wh..wh.* are a union file system's own notes and are passed over, but for files in
- *          .wh..wh.plnk, which others may be hard links to. Devices
- *          and FIFOs are made as the archive says: the store is 0700, and in a container the device
- *          cgroup decides (a container may mknod anyway). A device 0/0 is refused: it would be a
- *          whiteout in disguise. Extended attributes: security.capability, user.*,
- *          system.posix_acl_* are kept; notes of the machine that built the image are left out
- *          (security.selinux, .ima, .evm, com.apple.*, overlayfs's origin and impure); all others
- *          are refused, above all those that would steer overlayfs. Set-user-id bits are
- *          kept: nobody but root reaches them outside a container.
- * Limits   see limits.h; the depth is that of the real directory, not of the name.
- * Thread   [pool]; needs root. The directory is private: nobody else changes it meanwhile.
- */
+/* Extracts a layer into an empty, private directory for overlayfs. Blocking; requires root.
+ * Paths resolve inside the directory (openat2), and ".." is rejected. A later entry replaces an earlier one. Missing
+ * parents are created 0755 root:root. The depth limit (limits.h) applies to the resolved path.
+ * Whiteouts become 0/0 character devices or trusted.overlay.opaque; a literal 0/0 device is rejected. Other
+ * .wh..wh.* entries are skipped, except hard link targets in .wh..wh.plnk. Devices, FIFOs and setuid bits are kept:
+ * the store is 0700, and containers have a device cgroup.
+ * The attributes security.capability, user.* and system.posix_acl_* are kept. Build host metadata (SELinux, IMA,
+ * EVM, com.apple.*, overlayfs origin and impure) is dropped. All others are rejected. */
 #ifndef ORLOP_IMAGE_UNPACK_H
 #define ORLOP_IMAGE_UNPACK_H
 

@@ -150,7 +150,7 @@ static int write_data(struct image_unpack *u, struct image_tar *t, int fd, uint6
     int r;
     while ((r = image__tar_data(t, &p, &n, &offset, err)) > 0) {
         if (offset > size || n > size - offset)
-            return err_set(err, -EBADMSG, "holds more than its size");
+            return err_set(err, -EBADMSG, "data exceeds the declared size");
         /* Behind a hole a byte takes a block. */
         r = image__budget_bytes(u->budget, n + (offset == end ? 0 : BLOCK_BYTES), err);
         end = offset + n;
@@ -178,7 +178,7 @@ static int make_symlink(struct image_unpack *u, struct archive_entry *e, const c
                         struct err *err) {
     const char *target = archive_entry_symlink(e);
     if (!target || !*target || strlen(target) > IMAGE_PATH_BYTES_MAX)
-        return err_set(err, -EINVAL, "a symlink to nothing");
+        return err_set(err, -EINVAL, "invalid symlink target");
     if (symlinkat(target, u->parent, name) < 0) return err_set(err, -errno, "make the symlink");
     return set_attributes_at(u->parent, name, e, err);
 }
@@ -222,6 +222,6 @@ int image__unpack_node(struct image_unpack *u, struct image_tar *t, struct archi
     case AE_IFIFO:
         return make_special(u, e, S_IFIFO, name, err);
     default:
-        return err_set(err, -EINVAL, "a kind of file that images do not have");
+        return err_set(err, -EINVAL, "unsupported file type");
     }
 }

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/boot/cpio.h - an initramfs: an archive in the "newc" format.
- *
- * Thread   [any]. Errors stay in the buffer (buf_error). All is root's, with no times: the same
- *          files give the same bytes.
- * See      Documentation/driver-api/early-userspace/buffer-format.rst
- */
+/* Writes a reproducible initramfs in cpio "newc" format: owned by root, without timestamps. Check buf_error for
+ * errors. */
 #ifndef ORLOP_VM_BOOT_CPIO_H
 #define ORLOP_VM_BOOT_CPIO_H
 

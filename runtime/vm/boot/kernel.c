@@ -39,7 +39,7 @@ static bool is_bzimage(const uint8_t *image, size_t n) {
 }
 
 static int no_kernel(struct err *err) {
-    return err_say(err, -EBADMSG, "this is no Linux kernel for x86-64");
+    return err_say(err, -EBADMSG, "not an x86-64 Linux kernel");
 }
 
 int kernel_version(const uint8_t *image, size_t n, char ret[static KERNEL_VERSION_MAX],
@@ -75,7 +75,7 @@ static int unpack_payload(const uint8_t *in, size_t n, uint8_t **ret, size_t *re
     if (!out) return err_set(err, -ENOMEM, "unpack the kernel");
     ptrdiff_t r = lz4_is_legacy(in, n) ? lz4_unpack_legacy(in, packed, out, size)
                                        : unpack(in, packed, out, size, err);
-    if (r < 0) return err_say(err, (int) r, "the kernel is packed in a way that is not known here");
+    if (r < 0) return err_say(err, (int) r, "the kernel's compression format is not supported");
     if ((size_t) r != size || !is_elf(out, size)) return no_kernel(err);
     *ret = steal_ptr(&out);
     *ret_len = size;

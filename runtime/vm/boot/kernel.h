@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/boot/kernel.h - what a Linux image for x86 holds.
- *
- * Role     bzImage -> the vmlinux in it, which QEMU starts by its PVH entry: the guest needs no time
- *          to unpack it (0.3 s, with XZ 2.6 s).
- * Thread   [any].
- * See      Documentation/arch/x86/boot.rst
- */
+/* Extracts vmlinux from an x86 bzImage for PVH boot, which saves the guest 0.3 s (2.6 s with XZ). See
+ * Documentation/arch/x86/boot.rst. */
 #ifndef ORLOP_VM_BOOT_KERNEL_H
 #define ORLOP_VM_BOOT_KERNEL_H
 

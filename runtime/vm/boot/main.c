@@ -204,7 +204,7 @@ static void remove_others(const struct boot *b) {
 int main(int argc, char **argv) {
     fd_fill_standard();
     if (argc < 3 || argc > 4) {
-        fputs("usage: orlop-vm-boot FOLDER INIT [KERNEL]\n", stderr);
+        fputs("usage: orlop-vm-boot DIRECTORY INIT [KERNEL]\n", stderr);
         return 2;
     }
     struct boot b = {.folder = argv[1], .init = argv[2]};

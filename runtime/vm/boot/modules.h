@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/boot/modules.h - the drivers that a guest needs, in the order in which they load.
+/* The drivers that a guest needs, in the order in which they load.
  *
- * Thread   [any]; pure.
- * See      modules.dep(5), depmod(8)
+ * Thread: [any]; pure.
+ * See modules.dep(5), depmod(8)
  */
 #ifndef ORLOP_VM_BOOT_MODULES_H
 #define ORLOP_VM_BOOT_MODULES_H
@@ -21,8 +21,8 @@ bool modules_lack_disks(const struct strv *chosen);
 enum { MODULE_NAME_MAX = 64 };
 void module_name(const char *path, char ret[static MODULE_NAME_MAX]);
 
-/* The length of MODULE without its signature. The guest has its modules from us, as it has its kernel; to check
- * eleven of them takes an emulated processor a tenth of a second. */
+/* Returns MODULE's length without its signature. The guest trusts the host, and verifying signatures takes 0.1 s
+ * under emulation. */
 size_t module_unsigned(const char *module, size_t n);
 
 #endif

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/vm/boot/unpack.h - what is packed with gzip, xz, zstd, ... whatever libarchive knows; or not
- * at all. [any] */
+/* Decompresses a buffer with libarchive; uncompressed data passes through. */
 #ifndef ORLOP_VM_BOOT_UNPACK_H
 #define ORLOP_VM_BOOT_UNPACK_H
 
@@ -9,7 +8,7 @@
 
 #include "runtime/base/err.h"
 
-/* The length of what came out, at most SIZE; -EBADMSG, -EFBIG, -ENOMEM. */
+/* Returns the output length, at most SIZE, or -EBADMSG, -EFBIG or -ENOMEM. */
 must_use ptrdiff_t unpack(const void *in, size_t n, void *out, size_t size, struct err *err);
 
 #endif
