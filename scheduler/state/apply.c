@@ -211,7 +211,7 @@ static void forget_answer(struct client *c) {
     c->answer = NULL;
     c->answer_len = 0;
     (void) err_say(&c->err, -ESTALE,
-                   "the request has been done, but its answer is not kept any more");
+                   "the request was applied, but its response is no longer available");
 }
 
 /* TENANT has got a large one: the oldest go. */

@@ -174,13 +174,15 @@ static int check_tenants_subnets(const struct state *s, const Orlop__App *a, str
     for (size_t i = 0; *a->tenant && i < a->n_networks; i++) {
         if (str_to_cidr4(a->networks[i]->subnet, &subnet, &len) < 0) continue;
         if (!value_subnets_meet(subnet, len, p->networks, p->networks_len))
-            return err_say(why, -EINVAL,
-                           "tenant %s must not have a subnet outside of %s: it leads to the node",
-                           a->tenant, pools_cidr(p->networks, p->networks_len, pool));
-        if (len < NET_SUBNET_PREFIX)
             return err_say(
-                why, -EINVAL, "tenant %s must not have a subnet larger than /%d: all share %s",
-                a->tenant, NET_SUBNET_PREFIX, pools_cidr(p->networks, p->networks_len, pool));
+                why, -EINVAL,
+                "tenant %s must not have a subnet outside of %s: it would give access to the node",
+                a->tenant, pools_cidr(p->networks, p->networks_len, pool));
+        if (len < NET_SUBNET_PREFIX)
+            return err_say(why, -EINVAL,
+                           "tenant %s must not have a subnet larger than /%d: all tenants share %s",
+                           a->tenant, NET_SUBNET_PREFIX,
+                           pools_cidr(p->networks, p->networks_len, pool));
         if (takes_from_nodes(s, a->tenant, a->networks[i], subnet, len))
             return err_say(why, -EADDRINUSE, "subnet %s is taken: choose another one, or none",
                            a->networks[i]->subnet);

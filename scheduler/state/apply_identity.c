@@ -36,8 +36,7 @@ static int set_row(struct map *table, const char *key, const ProtobufCMessage *m
     if (!row) return -ENOMEM;
     arena_init(&row->arena, ROW_BUDGET);
     row->m = arena_copy(&row->arena, m);
-    int r =
-        row->m ? map_set(table, key, row) : arena_error(&row->arena, "what is said of it", NULL);
+    int r = row->m ? map_set(table, key, row) : arena_error(&row->arena, "description", NULL);
     if (r < 0) {
         free_row(row);
         return r;
@@ -197,7 +196,8 @@ static int make_room_for_token(struct state *s, struct err *why) {
         forget_token(s, t);
         return 0;
     }
-    return err_say(why, -ENOSPC, "there are %d tokens: remove some", IDENTITIES_TOKENS_MAX);
+    return err_say(why, -ENOSPC, "the limit of %d tokens is reached: remove some",
+                   IDENTITIES_TOKENS_MAX);
 }
 
 int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
@@ -214,19 +214,19 @@ static Orlop__TokenKind kind_of_token(const struct state *s, const Orlop__TokenC
 static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
     Orlop__TokenKind kind = kind_of_token(s, r);
     if (!kind && !identities_ca(s))
-        return err_say(why, -EINVAL, "nobody can join this machine yet: 'orlop init' allows it");
+        return err_say(why, -EINVAL, "this node does not accept joins yet: run 'orlop init'");
     if (r->hash.len != TOKEN_HASH_LEN)
         return err_say(why, -EINVAL, "a token's hash has %d bytes", TOKEN_HASH_LEN);
     if (*r->tenant && !tenants_find(s, r->tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
     enum role role = role_of_name(r->role);
     if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER)
-        return err_say(why, -EINVAL,
-                       "there is no role '%.40s': it is node, scheduler, admin or viewer", r->role);
+        return err_say(why, -EINVAL, "unknown role '%.40s': use node, scheduler, admin or viewer",
+                       r->role);
     if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER)
-        return err_say(why, -EINVAL, "a tenant has no machines: its roles are admin and viewer");
+        return err_say(why, -EINVAL, "a tenant's token must have the role admin or viewer");
     if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER)
-        return err_say(why, -EINVAL, "the API is for people: its roles are admin and viewer");
+        return err_say(why, -EINVAL, "an API token must have the role admin or viewer");
     if ((unsigned) kind > ORLOP__TOKEN_KIND__TOKEN_SESSION)
         return err_say(why, -EINVAL, "there is no such kind of token");
     if (r->ttl_ms <= 0 || r->ttl_ms > IDENTITIES_TTL_DAYS_MAX * day_ms)
@@ -255,7 +255,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     if (e < 0) return e;
     char id[TOKEN_ID_MAX];
     if (get_row(&s->identities.tokens, token_id(r->hash.data, id)))
-        return err_say(why, -EEXIST, "there is a token %s already: ask again", id);
+        return err_say(why, -EEXIST, "token %s already exists; retry", id);
     Orlop__StoredToken t = ORLOP__STORED_TOKEN__INIT;
     t.hash = r->hash;
     t.role = r->role;

@@ -69,7 +69,9 @@ static int choose_address(const struct state *s, const struct task *t, const str
     ret->network = n->id;
     ret->address = address_in(t, n->id);
     if (ret->address && is_fixed && fixed != ret->address)
-        return err_say(why, -EBUSY, "it keeps its address while it is in network %s", n->name);
+        return err_say(why, -EBUSY,
+                       "cannot change the container's address while it is connected to network %s",
+                       n->name);
     if (ret->address) return 0;
     ret->address = is_fixed ? fixed : unused_address(s, n);
     if (!ret->address) return err_say(why, -ENOSPC, "network %s has no free address", n->name);
@@ -125,10 +127,11 @@ static int check_running(const struct state *s, const struct task *t, const stru
     int r = 0;
     if (!def || p->app->n_services != 1 || rule_replicas(t->service) != 1 ||
         microvm_wanted(def->def))
-        return err_say(why, -EBUSY, "%s is changed only while it is stopped", t->service->name);
+        return err_say(why, -EBUSY, "%s can be changed only while it is stopped", t->service->name);
     /* The quota would count lower limits at once, though the kernel may refuse them. And its node keeps each change. */
     if (*p->app->tenant)
-        return err_say(why, -EBUSY, "%s is a tenant's, and is changed only while it is stopped",
+        return err_say(why, -EBUSY,
+                       "%s belongs to a tenant, and can be changed only while it is stopped",
                        t->service->name);
     for (size_t i = 0; !r && i < p->app->n_networks; i++)
         if (!p->app->networks[i]->external)
@@ -149,14 +152,14 @@ static int check_service(const struct state *s, const struct service *svc, const
         int r = runs_on(t) ? check_running(s, t, p, why) : 0;
         if (r < 0) return r;
         if (!runs_on(t) && (!rule_final(t) || t->holds || !stays_down))
-            return err_say(why, -EBUSY, "a container of %s is starting or ending just now",
+            return err_say(why, -EBUSY, "a container of %s is starting or stopping; retry",
                            svc->name);
         auto_free uint8_t *before = pack_lasting(t->def->def, &n);
         auto_free uint8_t *after = pack_lasting(def ? def->def : t->def->def, &m);
         if (!before || !after) return -ENOMEM;
         if (!def || (!t->newer && (n != m || memcmp(before, after, n) != 0)))
             return err_say(why, -EINVAL,
-                           "of %s only limits, restart policy and networks change in place",
+                           "only the limits, restart policy and networks of %s can change in place",
                            svc->name);
     }
     return 0;
@@ -169,11 +172,11 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     int e = 0;
     if (!asked && s->rules < RULES_IN_PLACE) return 0; /* an older scheduler applies it, too */
     if (r->has_revision && r->revision != now)
-        return err_say(why, -EBUSY, "app %s has been changed meanwhile", p->app->name);
+        return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
     if (!r->in_place) return 0;
     if (s->rules < RULES_IN_PLACE)
         return err_say(why, -ENOTSUP,
-                       "no container is changed in place before all machines have this release");
+                       "cannot change a container in place until all nodes are upgraded");
     if (!now) return err_say(why, -ENOENT, "there is no app %s", p->app->name);
     for (size_t i = 0; !e && map_next(&a->services, &i, NULL, &svc);)
         e = check_service(s, svc, p, why);

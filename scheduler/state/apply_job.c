@@ -153,9 +153,9 @@ static int skip(struct state *s, struct service *job, uint32_t n, int64_t first_
     ensure(jobs_schedule(job, &when));
     zone_format(&when.zone, first_s, at);
     if (n == 1)
-        snprintf(text, sizeof text, "no run for %s: %s", at, reason);
+        snprintf(text, sizeof text, "skipped the run of %s: %s", at, reason);
     else
-        snprintf(text, sizeof text, "no runs for %s%u moments from %s on: %s",
+        snprintf(text, sizeof text, "skipped %s%u runs since %s: %s",
                  n < JOBS_MISSED_MAX ? "" : "at least ", n, at, reason);
     job->job.skipped += n;
     state__emit(s, CHANGE_JOB_SKIPPED, job->app, job, NULL, text);
@@ -166,7 +166,7 @@ static int run_for(struct state *s, struct service *job, const Orlop__EntryJobDu
     char name[STATE_NAME_MAX];
     struct err why = {0};
     if (e->what == ORLOP__ENTRY_JOB_DUE__WHAT__LATE)
-        return skip(s, job, 1, e->at_unix_s, "its deadline was over");
+        return skip(s, job, 1, e->at_unix_s, "its start deadline had passed");
     int r = start_run(s, job, e->at_unix_s, name, &why);
     return r == 0 || r == -ENOMEM ? r : skip(s, job, 1, e->at_unix_s, why.text);
 }
@@ -191,7 +191,7 @@ int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why
     ensure(jobs_schedule(job, &when));
     if (e->missed)
         r = skip(s, job, e->missed, schedule_next(&when, e->after_unix_s),
-                 "the next one had come before a run could begin");
+                 "the next run was due before it could start");
     return r < 0 ? r : run_for(s, job, e);
 }
 

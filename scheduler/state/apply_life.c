@@ -338,7 +338,8 @@ static struct task *older(const struct state *s, const struct app *a, const char
 
 static int check_older(const Orlop__AppLifeRequest *r, const char *name, struct err *why) {
     if (kills(r)) return 0;
-    return err_say(why, -EINVAL, "%s has been replaced and is to end: it can only be killed", name);
+    return err_say(why, -EINVAL, "%s has been replaced and is stopping: it can only be killed",
+                   name);
 }
 
 static bool halts(const Orlop__AppLifeRequest *r) {
@@ -370,7 +371,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
         return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(r->app));
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__may_rename(s, a, r, why);
     if (r->verb <= ORLOP__LIFE_VERB__LIFE_UNSET || r->verb > ORLOP__LIFE_VERB__LIFE_RENAME)
-        return err_say(why, -ENOTSUP, "the scheduler does not know verb %d", (int) r->verb);
+        return err_say(why, -ENOTSUP, "unknown container action %d", (int) r->verb);
     if (r->signal < 0 || r->signal > SIGNAL_MAX)
         return err_say(why, -EINVAL, "there is no signal %d", r->signal);
     for (size_t i = 0; i < r->n_names; i++) {
@@ -378,7 +379,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
         const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
         if (t && t->service->oneoff && starts(r))
             return err_say(why, -EINVAL, "%s is %s: it runs once", r->names[i],
-                           jobs_run_of(t->service) ? "a run of a job" : "of `orlop run`");
+                           jobs_run_of(t->service) ? "a run of a job" : "a one-off container");
         if (spec_find(a->spec, r->names[i]) || (t && t->service->app == a)) continue;
         if (older(s, a, r->names[i])) {
             int e = check_older(r, r->names[i], why);

@@ -72,14 +72,14 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
     const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? stay_named_on(s, n) : NULL;
     if (volume) /* of what is stopped, or waits */
         return err_say(why, -EBUSY,
-                       "an app needs volume %s of node %s; --force gives that up, and it begins "
-                       "empty elsewhere",
+                       "an app needs volume %s of node %s; with --force, it starts with an empty "
+                       "volume on another node",
                        volume, n->name);
     if (!t) return s->rules >= RULES_ONLY_COPY ? only_copy_check_node(n, why) : 0;
-    return err_say(why, -EBUSY,
-                   "%s waits for node %s: %s is there; --force gives that up, and it begins anew "
-                   "elsewhere",
-                   state_task_name(t, name), n->name, what);
+    return err_say(
+        why, -EBUSY,
+        "%s waits for node %s: %s is there; with --force, it starts without that on another node",
+        state_task_name(t, name), n->name, what);
 }
 
 /* Whatever is left of it is told to nobody any more, and holds nothing. */

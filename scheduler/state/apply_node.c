@@ -56,7 +56,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     if (n && fresh) stay_lose_disk(s, n);
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
-    if (!r && fresh) r = apply__end_all(s, n, "the node came back with an empty store");
+    if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
     if (!r) r = state__take_inventory(n, e->inventory);
     if (r < 0) return r;
     memcpy(n->store, e->store.data, 16);
@@ -117,7 +117,7 @@ static int judge_absent(struct state *s, const Orlop__EntryNodeSync *e, struct n
     for (size_t i = 0; i < count && !r; i++) {
         if (!knew_of(s, e, n, v[i]) || map_get(&reported, v[i]->id)) continue;
         r = apply__end_task(s, v[i], ORLOP__TASK_STATE__FAILED, true,
-                            "lost: its node does not know it any more");
+                            "lost: its node no longer has the container");
     }
     map_fini(&reported);
     return r;

@@ -194,7 +194,8 @@ static int check_ports(const struct state *s, const struct spec *p, bool of_stra
             const struct published *by = taken(&x, port);
             if (by) r = say_taken(&x, port, by, why);
             if (!r && is_kept_for_proxies(&x, port))
-                r = err_say(why, -EADDRINUSE, "port %u/tcp is for routes: choose another one",
+                r = err_say(why, -EADDRINUSE,
+                            "port %u/tcp is reserved for routes: choose another one",
                             port->published);
         }
     ports_fini(&x);

@@ -22,22 +22,20 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
                       struct err *why) {
     char full[TENANT_FULL_MAX];
     if (s->rules < RULES_RENAME)
-        return err_say(why, -ENOTSUP,
-                       "no container gets another name before all machines have "
-                       "this release");
+        return err_say(why, -ENOTSUP, "cannot rename a container until all nodes are upgraded");
     const struct task *t = r->n_names == 1 ? container(s, a, r->names[0]) : NULL;
     if (!t)
         return err_say(why, -ENOENT, "app %s has no container %s", tenant_bare(a->name),
                        r->n_names ? r->names[0] : "");
     const struct service *svc = t->service;
     if (svc->oneoff || svc->removed || rule_replicas(svc) != 1)
-        return err_say(why, -EINVAL, "%s keeps its name: it is not the one replica of a service",
+        return err_say(why, -EINVAL, "cannot rename %s: it is not the only replica of a service",
                        r->names[0]);
     if (svc->update.phase || state_spec_of(svc) != a->spec)
         return err_say(why, -EBUSY, "%s is being updated", r->names[0]);
     int e = *r->to ? value_container(r->to, why) : err_say(why, -EINVAL, "the new name is missing");
     if (!e && state_task_named(s, tenant_beside(a->name, r->to, full)))
-        e = err_say(why, -EEXIST, "there is a container %s already", r->to);
+        e = err_say(why, -EEXIST, "container %s already exists", r->to);
     return e;
 }
 

@@ -35,12 +35,13 @@ static int check_place(const struct state *s, const struct app *a, const struct 
     char full[TENANT_FULL_MAX];
     if (map_get(&a->services, def->name) ||
         state_task_named(s, tenant_beside(a->name, def->container_name, full)))
-        return err_say(why, -EEXIST, "there is a container %s already", def->container_name);
+        return err_say(why, -EEXIST, "container %s already exists", def->container_name);
     for (size_t i = 0; i < def->n_networks; i++) {
         const char *key = def->networks[i]->network;
         const struct network *n = state_network_of(s, p, key);
         if (!n || n->retired)
-            return err_say(why, -ENOENT, "network %s is not there yet: `orlop up` makes it", key);
+            return err_say(why, -ENOENT, "network %s does not exist yet: `orlop up` creates it",
+                           key);
     }
     return 0;
 }

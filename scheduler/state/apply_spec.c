@@ -35,7 +35,8 @@ static int check_gateway(const struct network *n, const Orlop__Network *def, str
     if (!*def->subnet) return 0; /* the pool's: it stays when the network grows */
     if (str_to_ipv4(def->gateway, &gateway) < 0) gateway = n->subnet + 1; /* "": the first one */
     if (gateway == n->gateway) return 0;
-    return err_say(why, -EBUSY, "network %s has the gateway %s: another one needs another subnet",
+    return err_say(why, -EBUSY,
+                   "network %s has the gateway %s: to change the gateway, change the subnet too",
                    def->name, str_from_ipv4(n->gateway, text));
 }
 
@@ -44,15 +45,15 @@ static int check_external(const struct state *s, const struct app *a, const stru
     const struct network *n = state_network_of(s, p, def->key);
     if (!n || n->retired)
         return err_say(why, -ENOENT,
-                       "network \"%s\" is not there; make it with `orlop network create %s`",
+                       "network \"%s\" not found; create it with `orlop network create %s`",
                        def->name, def->name);
     if (n->app && n->app == a)
         return err_say(why, -ENOENT,
-                       "network %s is the app's own: `orlop down` and `orlop network create %s` "
-                       "come before `external`",
+                       "network %s belongs to this app: run `orlop down` and `orlop network create "
+                       "%s` before making it `external`",
                        def->name, def->name);
     if (n->app && n->app->removing && !n->app->leave_networks)
-        return err_say(why, -ENOENT, "network %s goes with app %s, which is being removed",
+        return err_say(why, -ENOENT, "network %s belongs to app %s, which is being removed",
                        def->name, tenant_bare(n->app->name));
     return 0;
 }
@@ -62,7 +63,7 @@ static int check_left(const struct state *s, const struct network *n, const Orlo
                       struct err *why) {
     if (net_goes_on(s, n, def)) return check_gateway(n, def, why);
     return err_say(why, -EBUSY,
-                   "network %s is still there as it was, for others: it cannot change before "
+                   "network %s was kept for other apps with its old settings: to change them, run "
                    "`orlop network rm %s`",
                    n->name, n->name);
 }
@@ -73,7 +74,7 @@ static int check_network(const struct state *s, const struct app *a, const struc
     const struct network *named = state_network_of(s, p, def->key);
     if (net_left(s, p->app, def)) return check_left(s, named, def, why);
     if (named && !named->app)
-        return err_say(why, -EEXIST, "there is a network %s already (external: true joins it)",
+        return err_say(why, -EEXIST, "network %s already exists (external: true joins it)",
                        def->name);
     if (named && named->app != a)
         return err_say(why, -EEXIST, "network %s belongs to app %s (external: true joins it)",
@@ -83,8 +84,9 @@ static int check_network(const struct state *s, const struct app *a, const struc
     if (own && net_goes_on(s, own, def)) return check_gateway(own, def, why);
     uint32_t subnet, prefix_len;
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0)
-        return err_say(why, -EINVAL, "network %s: subnet %s is no a.b.c.d/n without host bits",
-                       def->name, def->subnet);
+        return err_say(why, -EINVAL,
+                       "network %s: invalid subnet %s: use a.b.c.d/n without host bits", def->name,
+                       def->subnet);
     int r = net_check_pools(s, subnet, prefix_len, why);
     if (r < 0) return err_wrap(why, r, "network %s", def->key);
     return net_subnet_free(s, subnet, prefix_len, p->app->tenant, why);
@@ -169,12 +171,10 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     if (a && !str_eq(a->spec->app->tenant, p->app->tenant))
         return err_say(why, -EEXIST, "app %s belongs to another tenant", a->name);
     if ((p->has_jobs || p->scales) && s->rules < RULES_PERIODIC)
-        return err_say(
-            why, -ENOTSUP,
-            "`schedule` and `scale` of x-orlop need all schedulers to be of this release");
-    if (p->takes_snapshots && s->rules < RULES_SNAPSHOTS)
         return err_say(why, -ENOTSUP,
-                       "`snapshot` of x-orlop needs all schedulers to be of this release");
+                       "x-orlop `schedule` and `scale` require all schedulers to be upgraded");
+    if (p->takes_snapshots && s->rules < RULES_SNAPSHOTS)
+        return err_say(why, -ENOTSUP, "x-orlop `snapshot` requires all schedulers to be upgraded");
     int r = later ? apply__check_resting_ports(s, p, why) : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);

@@ -191,7 +191,7 @@ static int swapped(struct state *s, Orlop__Swap next) {
     if (r == -ENOMEM) return r;
     if (r < 0 && !next.back) return turn_back(s, next, why.text);
     if (r < 0) {
-        err_wrap(&why, r, "the files are back, but not the revision");
+        err_wrap(&why, r, "the files were restored, but the revision could not be");
         next.text = why.text;
     }
     for (size_t i = 0; i < next.n_fills; i++) {
@@ -230,8 +230,8 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
     const char *app = tenant_bare(r->swap->app);
     if (!w || snaps_swap_is_over(w))
         return err_say(why, -ENOENT,
-                       "app %s has no rollback or move to %s: what one replaces is kept only "
-                       "until the app has run for %d s",
+                       "app %s has no rollback or move to %s: the previous data is kept only until "
+                       "the app has run for %d s",
                        app, r->undo ? "undo" : "accept", SWAPS_PROVEN_MS / 1000);
     if (r->undo && w->back)
         return err_say(why, -EALREADY, "the %s of app %s is being undone already",
@@ -245,8 +245,8 @@ static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *w
     if (r < 0 || snaps_swap_is_over(w) || swaps_may_go_on(s, w, INT64_MAX, NULL) == 0) return r;
     return err_say(
         why, -EBUSY,
-        "the last %s of app %s has not come to run, and what it has replaced is still kept: "
-        "`orlop app rollback` brings that back with --undo, and lets it go with --accept",
+        "the last %s of app %s did not start successfully, and the previous data is still kept: "
+        "`orlop app rollback` restores it with --undo, or deletes it with --accept",
         snaps_swap_word(w), tenant_bare(w->app));
 }
 
@@ -259,7 +259,7 @@ static int check_volumes(const struct state *s, const Orlop__Swap *next, struct 
         bool is_new = next->kind != ORLOP__SWAP__KIND__MOVE && !f->was_here && !*f->awaited;
         if (other && !str_eq(other->app, next->app)) return swaps_check_volume(s, volume, why);
         if (is_new && stay_node(s, volume))
-            return err_say(why, -EBUSY, "volume %s has been made meanwhile: try again",
+            return err_say(why, -EBUSY, "volume %s was created in the meantime; retry",
                            tenant_bare(volume));
     }
     return 0;
@@ -275,7 +275,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && a && a->removing)
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
-        e = err_say(why, -EEXIST, "there is an app %s already", tenant_bare(a->name));
+        e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
     if (!e && w) e = may_follow(s, w, why);
     if (!e) e = check_volumes(s, r->swap, why);
     if (!e) e = quota_check_swap(s, r->swap, why);

@@ -450,7 +450,7 @@ static int may_go_back(const struct state *s, struct service *svc, struct update
     if (!r) r = quota_nodes_check_back(svc, &why);
     if (r == 0 || r == -ENOMEM) return r ? r : 1;
     size_t len = strnlen(c->reason, sizeof c->reason / 2);
-    snprintf(c->reason + len, sizeof c->reason - len, "; it cannot go back: %.150s", why.text);
+    snprintf(c->reason + len, sizeof c->reason - len, "; it cannot be reverted: %.150s", why.text);
     return 0;
 }
 

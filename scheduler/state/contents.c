@@ -63,7 +63,7 @@ static int check(const struct state *s, const Orlop__StoredContent *m, struct er
         return err_say(why, -EINVAL, "%s %s has %zu bytes; at most %d", word(m->config), m->name,
                        m->data.len, CHECK_CONTENT_BYTES);
     if (contents_find(s, m->tenant, m->config, m->name))
-        return err_say(why, -EEXIST, "there is a %s %s already: remove it, or choose another name",
+        return err_say(why, -EEXIST, "%s %s already exists: remove it, or choose another name",
                        word(m->config), m->name);
     if (*m->tenant && count_of(s, m->tenant) >= TENANT_CONTENTS_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d secrets and configs",
@@ -186,7 +186,8 @@ static int fill(const struct state *s, struct arena *a, const char *tenant, Orlo
         if (!*filled[i]->external) continue;
         const struct stored_content *c = contents_find(s, tenant, config, filled[i]->external);
         if (!c)
-            return err_say(why, -ENOENT, "there is no %s %.255s: `orlop secret create%s` makes it",
+            return err_say(why, -ENOENT,
+                           "there is no %s %.255s: create it with `orlop secret create%s`",
                            word(config), filled[i]->external, config ? " --config" : "");
         Orlop__Content *one = arena_alloc(a, sizeof *one);
         if (!one) return -ENOMEM;

@@ -23,7 +23,8 @@ enum {
     IDENTITIES_ENDED_DAYS = 7, /* how long an expired or used token is still recognised */
 };
 
-#define IDENTITIES_NO_LINK "this link was used, or has run out: 'orlop dashboard' gives another one"
+#define IDENTITIES_NO_LINK                                                                         \
+    "this link has expired or was already used: 'orlop dashboard' creates a new one"
 
 struct state;
 

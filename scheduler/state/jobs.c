@@ -93,12 +93,13 @@ int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t no
     size_t active = 0;
     for (size_t i = 0; i < runs->n; i++) {
         if (def->overlap == ORLOP__SCHEDULE__OVERLAP__FORBID && is_in_the_way(runs->v[i], now_ms))
-            return err_say(why, -EBUSY, "%s has not ended, and `overlap` forbids two at once",
+            return err_say(why, -EBUSY,
+                           "%s is still running, and `overlap` forbids concurrent runs",
                            jobs_container_name(runs->v[i]));
         active += !rule_oneoff_over(runs->v[i]);
     }
     if (active < JOBS_ACTIVE_MAX) return 0;
-    return err_say(why, -EBUSY, "%zu runs have not ended: a job has no more at once", active);
+    return err_say(why, -EBUSY, "%zu runs are still active, which is the limit for a job", active);
 }
 
 bool jobs_waits(const struct service *svc, struct err *why) {

@@ -68,7 +68,7 @@ int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, s
     if (!n) return 0;
     arena_init(&l.arena, BUDGET_BYTES);
     if (fill(&l, old ? old : &none, fresh, n) < 0) {
-        int r = arena_error(&l.arena, "the list of logins", why);
+        int r = arena_error(&l.arena, "registry credentials", why);
         arena_fini(&l.arena);
         return r;
     }

@@ -130,9 +130,8 @@ int net_check_pools(const struct state *s, uint32_t subnet, uint32_t prefix_len,
                        pools_cidr(p->vips, p->vips_len, pool));
     if (prefix_len <= p->networks_len &&
         value_subnets_meet(subnet, prefix_len, p->networks, p->networks_len))
-        return err_say(why, -EINVAL,
-                       "subnet %s holds all of %s, where networks without a subnet get theirs",
-                       text, pools_cidr(p->networks, p->networks_len, pool));
+        return err_say(why, -EINVAL, "subnet %s covers the whole default address pool, %s", text,
+                       pools_cidr(p->networks, p->networks_len, pool));
     return 0;
 }
 
@@ -329,7 +328,7 @@ int apply__pools(struct state *s, const struct pools *p, struct err *why) {
     const struct network *n = index_next(&s->networks, &i);
     if (n)
         return err_say(why, -EBUSY,
-                       "the pools stay as they are while there are networks: %s%s%s is there",
+                       "cannot change the address pools while networks exist, such as %s%s%s",
                        n->name, n->app ? " of app " : "", n->app ? tenant_bare(n->app->name) : "");
     s->pools = *p;
     return 0;
@@ -551,7 +550,7 @@ int net_address_free(const struct state *s, const struct network *n, uint32_t ad
     uint32_t host = address & ~net_mask(n->prefix_len);
     if (!net_contains(n, address) || host == 0 || host == ~net_mask(n->prefix_len) ||
         address == n->gateway || was_an_end(s, n, address))
-        return err_say(why, -EINVAL, "address %s is no host address of network %s",
+        return err_say(why, -EINVAL, "address %s is not a host address in network %s",
                        str_from_ipv4(address, text), n->name);
     const struct service *owner = index_get(&n->reserved, address);
     if (owner && owner != svc)
@@ -562,7 +561,7 @@ int net_address_free(const struct state *s, const struct network *n, uint32_t ad
     if (!held && (!h || rested(s, h) || owner)) return 0;
     if (!why) return -EADDRINUSE; /* the planner asks this of each one at rest */
     return err_say(why, -EADDRINUSE, "address %s is %s", str_from_ipv4(address, text),
-                   held ? "in use" : "at rest after its last use");
+                   held ? "in use" : "reserved for a short time after its last use");
 }
 
 /* --- VIPs ----------------------------------------------------------------------------------------

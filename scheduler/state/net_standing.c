@@ -78,7 +78,7 @@ static int check_room(const struct state *s, const char *tenant, const Orlop__Ne
     if (*tenant && use.networks >= QUOTA_NETWORKS_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d networks", QUOTA_NETWORKS_MAX);
     if (n >= NET_STANDING_MAX)
-        return err_say(why, -ENOSPC, "there are %zu networks made by hand already", n);
+        return err_say(why, -ENOSPC, "the limit of %zu standalone networks is reached", n);
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0) return net_check_room(s, 1, why);
     int r = net_check_pools(s, subnet, prefix_len, why);
     if (r < 0) return err_wrap(why, r, "network %s", def->name);
@@ -133,8 +133,8 @@ int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, 
     const struct network *n = find(s, r->tenant, r->name);
     const struct network *other = n ? NULL : state_network_named(s, r->tenant, r->name);
     if (other && other->app)
-        return err_say(why, -EBUSY, "network %s belongs to app %s, and goes with it", other->name,
-                       tenant_bare(other->app->name));
+        return err_say(why, -EBUSY, "network %s belongs to app %s, and is removed with it",
+                       other->name, tenant_bare(other->app->name));
     if (!n) return err_say(why, -ENOENT, "network %.200s not found", r->name);
     const struct app *user = net_user(s, n, NULL);
     if (user)

@@ -33,7 +33,8 @@ int placing_take(struct placing *p, const Orlop__Placing *m, struct err *why) {
 
 int placing_is_known(const struct state *s, const char *what, struct err *why) {
     if (s->rules >= RULES_CHOICE) return 0;
-    return err_say(why, -ENOTSUP, "not every scheduler knows %s yet: upgrade them all first", what);
+    return err_say(why, -ENOTSUP, "some schedulers do not support %s: upgrade them all first",
+                   what);
 }
 
 int placing_admits(const struct state *s, const Orlop__App *a, struct err *why) {

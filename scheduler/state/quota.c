@@ -128,17 +128,17 @@ static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orl
                         struct err *why) {
     const Orlop__Resources *r = d->resources;
     if (t->disk_bytes && s->rules >= RULES_SHARES && !(r && r->root_bytes))
-        return err_say(why, -EDQUOT,
-                       "service %s is older than the quota of disk of tenant %s: `orlop up` gives "
-                       "it a limit",
-                       d->oneoff ? d->oneoff->service : d->name, t->name);
+        return err_say(
+            why, -EDQUOT,
+            "service %s predates the disk quota of tenant %s: run `orlop up` to give it a limit",
+            d->oneoff ? d->oneoff->service : d->name, t->name);
     const char *what = t->cpu_millis && (!r || !r->cpu_limit_millis)       ? "cpus"
                        : t->memory_bytes && (!r || !r->memory_limit_bytes) ? "memory"
                                                                            : NULL;
     if (!what) return 0;
     return err_say(why, -EDQUOT,
-                   "service %s has no limit of its %s, and tenant %s has a quota of it: "
-                   "write deploy.resources.limits.%s",
+                   "service %s has no %s limit, which the quota of tenant %s requires: set "
+                   "deploy.resources.limits.%s",
                    d->oneoff ? d->oneoff->service : d->name, what, t->name, what);
 }
 
@@ -183,16 +183,17 @@ static void name_left(const struct balance *b, const struct line *l, char *ret, 
     *ret = 0;
     if (left->n > 1) snprintf(more, sizeof more, " and %zu more", left->n - 1);
     if (key)
-        snprintf(ret, size, ", also by volume %.*s, which %s", (int) strcspn(volume, "/"), volume,
-                 unused ? "no app has" : "has been larger");
+        snprintf(ret, size, ", including volume %.*s, which %s", (int) strcspn(volume, "/"), volume,
+                 unused ? "no app uses" : "was larger before");
     else if (disk && left->ended)
-        snprintf(ret, size, ", also by %s, which has ended: `orlop rm` removes it",
+        snprintf(ret, size, ", including %s, which has exited: `orlop rm` removes it",
                  state_task_name(left->ended, name));
     else if (disk && left->larger)
-        snprintf(ret, size, ", also by older files of %s: `orlop stop` and `rm` remove them",
+        snprintf(ret, size, ", including older files of %s: `orlop stop` and `rm` remove them",
                  state_task_name(left->larger, name));
     else if (left->n && l->is_held)
-        snprintf(ret, size, ", also by %s%s, not gone yet", state_task_name(left->one, name), more);
+        snprintf(ret, size, ", including %s%s, still being removed",
+                 state_task_name(left->one, name), more);
 }
 
 static int too_much(const struct balance *b, const struct line *l, struct err *why) {
@@ -219,8 +220,7 @@ static int check_copies(const struct balance *b, struct err *why) {
             "tenant %s would have %lu volumes, with each node's copy counted; at most %d",
             b->t->name, (unsigned long) v->copies, QUOTA_COPIES_MAX);
     if (v->copies + v->of_others <= shares_all(STATE_HOMES_MAX)) return 0;
-    return err_say(why, -ENOSPC,
-                   "all tenants together may have %zu volumes: there is no room for more",
+    return err_say(why, -ENOSPC, "the limit of %zu volumes for all tenants together is reached",
                    shares_all(STATE_HOMES_MAX));
 }
 

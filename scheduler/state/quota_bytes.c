@@ -87,16 +87,14 @@ static int check(const struct state *s, const char *tenant, size_t more, size_t 
         if (str_eq(one->spec->app->tenant, tenant)) own += n;
     }
     if (*tenant && own > QUOTA_BYTES_TENANT)
-        return err_say(
-            why, -EDQUOT,
-            "the apps of tenant %s, with the revisions that are kept, would take %zu MiB of "
-            "%d: `orlop down` of one makes room, and so do smaller configs and secrets",
-            tenant, own >> 20, QUOTA_BYTES_TENANT >> 20);
+        return err_say(why, -EDQUOT,
+                       "the apps of tenant %s and their revision history would take %zu MiB of %d: "
+                       "remove an app, or use smaller configs and secrets",
+                       tenant, own >> 20, QUOTA_BYTES_TENANT >> 20);
     if (all > QUOTA_BYTES_ALL || (*tenant && tenants > QUOTA_BYTES_TENANTS))
         return err_say(
             why, -ENOSPC,
-            "there is no room for the app: all apps%s, with the revisions that are kept, "
-            "may take %d MiB",
+            "there is no room for the app: all apps%s and their revision history may take %d MiB",
             *tenant ? " of tenants" : "", (*tenant ? QUOTA_BYTES_TENANTS : QUOTA_BYTES_ALL) >> 20);
     return 0;
 }

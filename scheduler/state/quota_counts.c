@@ -81,7 +81,7 @@ static int check_ports(const Orlop__Tenant *t, size_t own, size_t all, struct er
     if (own > most) return refuse(t->name, own, "published ports", most, why);
     if (all <= shares_all(LIMIT_PORTS)) return 0;
     return err_say(why, -ENOSPC,
-                   "all tenants together may publish %zu ports: there is no room for more",
+                   "the limit of %zu published ports for all tenants together is reached",
                    shares_all(LIMIT_PORTS));
 }
 
@@ -105,7 +105,7 @@ static int check_leaving(const struct state *s, const struct quota_nodes *q, con
             removed += ((const struct service *) svc)->removed;
     }
     if (!q->app && apps > 2 * (size_t) QUOTA_APPS_MAX)
-        return refuse(tenant, apps, "apps, with those that are being removed",
+        return refuse(tenant, apps, "apps, including those being removed",
                       2 * (size_t) QUOTA_APPS_MAX, why);
     if (removed <= QUOTA_SERVICES_MAX) return 0;
     return refuse(tenant, removed, "services that are being removed", QUOTA_SERVICES_MAX, why);
@@ -128,14 +128,14 @@ int quota_counts_check(const struct state *s, const struct quota_nodes *q, struc
         if (str_eq(a->spec->app->tenant, t->name)) add(&own, is);
     }
     if (next.services > was.services && own.services > QUOTA_SERVICES_MAX)
-        return refuse(t->name, own.services, "services, with those of `orlop run`",
+        return refuse(t->name, own.services, "services, including those of `orlop run`",
                       QUOTA_SERVICES_MAX, why);
     if (next.templates > was.templates && own.templates > QUOTA_TEMPLATES_MAX)
         return refuse(t->name, own.templates, "mounts of volumes with placeholders in their names",
                       QUOTA_TEMPLATES_MAX, why);
     if (s->rules >= RULES_PERIODIC && next.periodic > was.periodic &&
         own.periodic > QUOTA_PERIODIC_MAX)
-        return refuse(t->name, own.periodic, "services that have a schedule or scale by themselves",
-                      QUOTA_PERIODIC_MAX, why);
+        return refuse(t->name, own.periodic, "scheduled or autoscaled services", QUOTA_PERIODIC_MAX,
+                      why);
     return next.ports > was.ports ? check_ports(t, own.ports, all.ports, why) : 0;
 }

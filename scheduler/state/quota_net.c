@@ -84,8 +84,8 @@ static struct net_use sum(const struct state *s, const char *tenant) {
 
 static int refuse(const char *what, size_t wants, size_t most, const char *whose, struct err *why) {
     return err_say(why, *whose ? -EDQUOT : -ENOSPC,
-                   "%s%s would have %zu %s, with those that rest for two minutes after their use; "
-                   "at most %zu: remove some, or try again then",
+                   "%s%s would have %zu %s, including those released in the last two minutes; at "
+                   "most %zu: remove some, or retry later",
                    *whose ? "tenant " : "all tenants", whose, wants, what, most);
 }
 

@@ -92,9 +92,8 @@ static struct told sum_oneoffs(const struct state *s, const struct app *a) {
 static int refuse_tasks(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
     return err_say(
         why, *whose ? -EDQUOT : -ENOSPC,
-        "there is no room for it on the nodes: what all containers%s%s are made of, with "
-        "their secrets and configs, would take %lu MiB of %lu: fewer replicas or smaller "
-        "ones make room",
+        "there is no room for it on the nodes: the definitions of all containers%s%s, with their "
+        "secrets and configs, would take %lu MiB of %lu: use fewer replicas or smaller definitions",
         *whose ? " of tenant " : "", whose, (unsigned long) (bytes >> 20),
         (unsigned long) (most >> 20));
 }
@@ -102,9 +101,8 @@ static int refuse_tasks(uint64_t bytes, uint64_t most, const char *whose, struct
 static int refuse_view(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
     return err_say(
         why, *whose ? -EDQUOT : -ENOSPC,
-        "there is no room for it on the nodes: each knows the names, links and addresses "
-        "of all services%s%s, which would take %lu MiB of %lu: fewer replicas, networks, "
-        "aliases or links make room",
+        "there is no room for it on the nodes: the names, links and addresses of all services%s%s "
+        "would take %lu MiB of %lu on each node: use fewer replicas, networks, aliases or links",
         *whose ? " of tenant " : "", whose, (unsigned long) (bytes >> 20),
         (unsigned long) (most >> 20));
 }
@@ -239,10 +237,10 @@ bool quota_nodes_has_room(struct quota_told told) {
 }
 
 static int refuse_on_node(const char *what, const struct app *a, struct err *why) {
-    return err_say(why, -EDQUOT,
-                   "a node has no room for the %s that each container of app %s would get: "
-                   "fewer replicas make room",
-                   what, tenant_bare(a->name));
+    return err_say(
+        why, -EDQUOT,
+        "a node has no room for the %s that each container of app %s would get: use fewer replicas",
+        what, tenant_bare(a->name));
 }
 
 static int check_on(const struct node *n, const struct quota_nodes *q, struct index *before,
@@ -319,7 +317,7 @@ static int check_each(const struct quota_nodes *q, struct err *why) {
         if (q->oneoff ? !str_eq(svc->def->name, q->oneoff) : !svc->def->replicas) continue;
         if (svc->task_bytes <= most) continue;
         return err_say(why, -EINVAL,
-                       "service %s: what a container is made of, with its labels, volumes, secrets "
+                       "service %s: the container definition, with its labels, volumes, secrets "
                        "and configs, would take %zu KiB; at most %zu",
                        svc->def->oneoff ? svc->def->oneoff->service : svc->def->name,
                        svc->task_bytes >> 10, most >> 10);

@@ -74,7 +74,7 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
         Orlop__Service *d = app->services[i];
         if (d->n_routes && !d->routes[0]->of_labels)
             return err_say(why, -ENOTSUP,
-                           "not every scheduler knows routes yet: upgrade them all first");
+                           "some schedulers do not support routes: upgrade them all first");
         d->n_routes = 0;
         d->unread_labels = nothing;
     }

@@ -70,15 +70,15 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
         return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
     if (!is_one_word(r->acme_server, ACME_URL_MAX) ||
         (*r->acme_server && !str_starts(r->acme_server, "https://")))
-        return err_say(why, -EINVAL, "the ACME server is a URL that begins with https://");
+        return err_say(why, -EINVAL, "the ACME server's URL must begin with https://");
     if (!is_one_word(r->acme_email, ACME_EMAIL_MAX) ||
         (*r->acme_email && !strchr(r->acme_email, '@')))
-        return err_say(why, -EINVAL, "\"%.80s\" is no e-mail address", r->acme_email);
+        return err_say(why, -EINVAL, "invalid e-mail address \"%.80s\"", r->acme_email);
     if (strlen(r->acme_root) >= ACME_ROOT_MAX)
-        return err_say(why, -EINVAL, "the ACME server's root has at most %d KiB",
+        return err_say(why, -EINVAL, "the ACME server's root certificate exceeds %d KiB",
                        ACME_ROOT_MAX >> 10);
     if (m->account_key.len >= ACME_KEY_MAX || strlen(m->thumbprint) >= SITE_THUMBPRINT_MAX)
-        return err_say(why, -EINVAL, "the key of the ACME account is none");
+        return err_say(why, -EINVAL, "invalid ACME account key");
     return 0;
 }
 
@@ -94,7 +94,7 @@ static Orlop__StoredRouting settings_of(const struct state *s, const Orlop__Rout
 static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, struct err *why) {
     if (s->rules < RULES_ROUTES)
         return err_say(why, -ENOTSUP,
-                       "not every scheduler knows routes yet: upgrade them all first");
+                       "some schedulers do not support routes: upgrade them all first");
     int e = check_settings(m, why);
     for (size_t i = 0; !e && i < m->routing->n_nodes; i++) {
         const char *node = m->routing->nodes[i];

@@ -202,7 +202,7 @@ int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
         ok = is_place(f->place, m->app) && (!*f->tree || snaps_is_tree(f->tree)) &&
              check_is_name(f->node, CHECK_NAME_MAX);
     }
-    return ok ? 0 : err_say(why, -EINVAL, "the swap is damaged");
+    return ok ? 0 : err_say(why, -EINVAL, "invalid rollback, clone or move record");
 }
 
 /* --- changes --------------------------------------------------------------------------------- */

@@ -46,7 +46,7 @@ static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t
         return 0;
     return err_say(
         why, -ENOSPC,
-        "the schedulers have no memory for more snapshots: `orlop snapshot rm` makes room");
+        "the limit for snapshot metadata is reached: delete snapshots with `orlop snapshot rm`");
 }
 
 static int check_owner(const struct state *s, const char *app, const Orlop__Tenant **ret,
@@ -55,7 +55,7 @@ static int check_owner(const struct state *s, const char *app, const Orlop__Tena
     snprintf(name, sizeof name, "%.*s", (int) strcspn(app, "@"), app);
     *ret = tenant_len(app) ? tenants_find(s, name) : NULL;
     if (s->rules < RULES_SNAPSHOTS)
-        return err_say(why, -ENOTSUP, "snapshots need all schedulers to be of this release");
+        return err_say(why, -ENOTSUP, "snapshots require all schedulers to be upgraded");
     return *ret || !tenant_len(app) ? 0 : err_say(why, -ENOENT, "there is no tenant %s", name);
 }
 
@@ -128,8 +128,8 @@ static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlo
             continue;
         if (__builtin_add_overflow(bytes, w->aside_bytes, &bytes) || bytes > t->disk_bytes)
             return err_say(why, -EDQUOT,
-                           "tenant %s would keep more files aside than its quota of disk: wait for "
-                           "the %s of app %s, or `orlop app rollback %s --accept`",
+                           "the data kept for undo would exceed the disk quota of tenant %s: wait "
+                           "for the %s of app %s, or run `orlop app rollback %s --accept`",
                            t->name, snaps_swap_word(w), tenant_bare(w->app), tenant_bare(w->app));
     }
     return 0;
@@ -146,7 +146,7 @@ int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *
     if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))
         return err_say(
             why, -ENOSPC,
-            "too many rollbacks, clones and moves are under way, or have not come to run");
+            "too many rollbacks, clones and moves are in progress or have failed to start");
     size_t more = orlop__swap_begin_request__get_packed_size(r) +
                   snaps_bytes_of_items(r->manifest) + snaps_bytes_to_keep(s, r->swap);
     return u.own.swaps ? check_state_bytes(&u, r->swap->app, more, why) : 0;

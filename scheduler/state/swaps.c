@@ -184,8 +184,8 @@ int swaps_check_volume(const struct state *s, const char *volume, struct err *wh
     const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
     if (!w) return 0;
     return err_say(why, -EBUSY,
-                   "volume %s is kept for the %s of app %s, until that has run, or "
-                   "`orlop app rollback --accept` or `--undo` ends it",
+                   "volume %s is kept for the %s of app %s until the app runs, or until `orlop app "
+                   "rollback --accept` or `--undo`",
                    tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app));
 }
 

@@ -127,14 +127,14 @@ int tenants_pin(const Orlop__App *app, char *const *only, size_t n_only, struct 
 static int check(const Orlop__Tenant *m, struct err *why) {
     if (!check_is_app_name(m->name))
         return err_say(why, -EINVAL,
-                       "\"%.80s\" is no name of a tenant: lower-case letters, digits, - and _",
+                       "invalid tenant name \"%.80s\": use lower-case letters, digits, - and _",
                        m->name);
     if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
         return err_say(why, -EINVAL, "isolation \"%.40s\" is not microvm, container or any",
                        m->isolation);
     if (*m->cpuset &&
         (strlen(m->cpuset) >= VALUE_CPUSET_MAX || !value_cpuset_is_within(m->cpuset, m->cpuset)))
-        return err_say(why, -EINVAL, "cpuset \"%.40s\" is no set of processors: 0-2,5, or all",
+        return err_say(why, -EINVAL, "invalid cpuset \"%.40s\": use a list such as 0-2,5, or all",
                        m->cpuset);
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
@@ -177,7 +177,7 @@ int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, stru
     if (!r->wanted) return 0;
     if (r->wanted->n_hosts && s->rules < RULES_ROUTES)
         return err_say(why, -ENOTSUP,
-                       "not every scheduler knows routes yet: upgrade them all first");
+                       "some schedulers do not support routes: upgrade them all first");
     int e = admit_cpuset(s, r->wanted, why);
     if (e < 0) return e;
     return s->rules < RULES_SHARES ? admit_shares(r->wanted, why) : 0;
@@ -201,7 +201,7 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     if (r < 0) return r;
     struct tenant *old = map_get(&s->tenants, m->name);
     if (!old && map_len(&s->tenants) >= TENANTS_MAX)
-        return err_say(why, -ENOSPC, "there are %d tenants already", TENANTS_MAX);
+        return err_say(why, -ENOSPC, "the limit of %d tenants is reached", TENANTS_MAX);
     struct tenant *t = new_tenant(m);
     if (!t) return -ENOMEM;
     const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* without a newer version's fields */
@@ -229,7 +229,7 @@ static void touch_networks(struct state *s, const char *tenant) {
 int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
     if (!r->wanted) return err_say(why, -EINVAL, "the request has no tenant");
     const Orlop__Tenant *old = tenants_find(s, r->wanted->name);
-    if (old && r->create) return err_say(why, -EEXIST, "there is a tenant %s already", old->name);
+    if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
     Orlop__Tenant m = *r->wanted;

@@ -276,7 +276,7 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
         snprintf(ret, UPDATE_REASON_MAX, "the health check of %s fails%s%.200s", name,
                  *t->more->health_output ? ": " : "", t->more->health_output);
     else if (!rule_final(t))
-        snprintf(ret, UPDATE_REASON_MAX, "%s has not come to run in %d minutes%s%.200s", name,
+        snprintf(ret, UPDATE_REASON_MAX, "%s did not start within %d minutes%s%.200s", name,
                  UPDATE_PROGRESS_MS / 60000, *st->reason ? ": " : "", st->reason);
     else if (st->state == ORLOP__TASK_STATE__COMPLETE)
         snprintf(ret, UPDATE_REASON_MAX, "%s ended with exit code %d", name, st->exit_code);
@@ -416,8 +416,8 @@ bool update_can_return(const struct state *s, const struct service *svc, struct 
     for (size_t i = 0; i < def->def->n_ports; i++) {
         const Orlop__Service *other = taker(svc, def->def->ports[i]);
         if (!other) continue;
-        err_say(why, -EADDRINUSE, "its port %u is now that of %s", def->def->ports[i]->published,
-                other->name);
+        err_say(why, -EADDRINUSE, "its port %u is now published by %s",
+                def->def->ports[i]->published, other->name);
         return false;
     }
     return true;

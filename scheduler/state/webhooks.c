@@ -32,34 +32,34 @@ bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char 
 static int check_address(const char *url, struct err *why) {
     size_t scheme = str_starts(url, "https://") ? 8 : str_starts(url, "http://") ? 7 : 0;
     if (!scheme || !strcspn(url + scheme, "/?#:"))
-        return err_say(why, -EINVAL, "a webhook's address begins with https://HOST or http://HOST");
+        return err_say(why, -EINVAL, "a webhook URL must begin with https://HOST or http://HOST");
     if (strlen(url) >= WEBHOOK_URL_MAX)
-        return err_say(why, -EINVAL, "a webhook's address has fewer than %d characters",
+        return err_say(why, -EINVAL, "a webhook URL must have fewer than %d characters",
                        WEBHOOK_URL_MAX);
     for (const unsigned char *c = (const unsigned char *) url; *c; c++)
         if (*c <= ' ' || *c > '~' || *c == '\\')
-            return err_say(why, -EINVAL,
-                           "a webhook's address has a blank, or a character that needs %%XX");
+            return err_say(
+                why, -EINVAL,
+                "the webhook URL contains a space, or a character that must be encoded as %%XX");
     return 0;
 }
 
 static int check_webhook(const struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
     if (!check_is_name(m->name, CHECK_NAME_MAX))
-        return err_say(why, -EINVAL, "\"%.64s\" is no name for a webhook", m->name);
+        return err_say(why, -EINVAL, "invalid webhook name \"%.64s\"", m->name);
     if (m->secret.len < WEBHOOK_SECRET_MIN || m->secret.len > WEBHOOK_SECRET_MAX)
         return err_say(why, -EINVAL, "a webhook's secret has %d to %d bytes", WEBHOOK_SECRET_MIN,
                        WEBHOOK_SECRET_MAX);
-    if (strlen(m->app) >= TENANT_FULL_MAX)
-        return err_say(why, -EINVAL, "there is no app of so long a name");
+    if (strlen(m->app) >= TENANT_FULL_MAX) return err_say(why, -EINVAL, "the app name is too long");
     if (m->n_kinds > WEBHOOK_KINDS_MAX)
         return err_say(why, -EINVAL, "a webhook names at most %d kinds of events",
                        WEBHOOK_KINDS_MAX);
     for (size_t i = 0; i < m->n_kinds; i++)
         if (strlen(m->kinds[i]) > WEBHOOK_KIND_LEN)
-            return err_say(why, -EINVAL, "no event is of so long a kind");
+            return err_say(why, -EINVAL, "the event kind is too long");
     if (webhooks_find(s, m->name))
-        return err_say(why, -EEXIST,
-                       "there is a webhook %s already: remove it, or choose another name", m->name);
+        return err_say(why, -EEXIST, "webhook %s already exists: remove it, or choose another name",
+                       m->name);
     if (map_len(&s->webhooks) >= WEBHOOKS_MAX)
         return err_say(why, -ENOSPC, "a cluster has at most %d webhooks", WEBHOOKS_MAX);
     return check_address(m->url, why);
@@ -86,7 +86,7 @@ int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err 
 static int may_add(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
     if (s->rules < RULES_WEBHOOKS)
         return err_say(why, -ENOTSUP,
-                       "not every scheduler knows webhooks yet: upgrade them all first");
+                       "some schedulers do not support webhooks: upgrade them all first");
     return r->webhook ? 0 : err_say(why, -EINVAL, "the request has no webhook");
 }
 
