@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What the reconciler asks for. Each job in the pool owns its input and result, and ends in exactly
- * one event; without memory for it the process ends (core_fatal). */
+/* Each pool job owns its input and result, and produces exactly one event. Failing to allocate a job is fatal. */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <signal.h>
@@ -61,7 +60,7 @@ static int fill_join(struct agent *a, struct prepare_job *j, const struct task *
     if (mate) snprintf(id, TASK_ID_MAX, "%s", mate->id);
     if (mate || !*service) return 0;
     j->retry = true;
-    return err_say(&j->err, -EAGAIN, "service %s, whose namespace it shares, does not run",
+    return err_say(&j->err, -EAGAIN, "cannot join the namespace of service %s: it is not running",
                    service);
 }
 
@@ -85,13 +84,15 @@ static int fill_container(struct agent *a, struct prepare_job *j, const struct t
         const struct task *o = value;
         if (!o->st || o->state != TASK_RUNNING || !is_container(o->st->spec, wanted)) continue;
         if (!tenant_same(t->st->spec->app, o->st->spec->app) || microvm_wanted(o->st->spec->spec))
-            return err_say(&j->err, -EPERM, "container %.12s shares no namespace", wanted);
+            return err_say(&j->err, -EPERM, "the namespaces of container %.12s cannot be shared",
+                           wanted);
         snprintf(id, TASK_ID_MAX, "%s", o->id);
         return 0;
     }
     j->retry = true;
     return err_say(&j->err, -EAGAIN,
-                   "container %.12s, whose namespace it shares, does not run on this node", wanted);
+                   "cannot join the namespace of container %.12s: it is not running on this node",
+                   wanted);
 }
 
 /* The kernel's number of its PID namespace; 0: it does not run. */
@@ -109,7 +110,8 @@ static int check_tracers(struct agent *a, struct prepare_job *j, const struct ta
     const Orlop__Service *own = t->st->spec->spec;
     void *value;
     j->retry = !shared;
-    if (!shared) return err_say(&j->err, -EAGAIN, "the container that it shares with has ended");
+    if (!shared)
+        return err_say(&j->err, -EAGAIN, "the container that owns the shared namespace has exited");
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (o == t || !o->st || !task_holds(o) || o->parts.kept_out ||
@@ -121,14 +123,14 @@ static int check_tracers(struct agent *a, struct prepare_job *j, const struct ta
         ino_t pids = pids_of(o);
         if (!pids && joins) {
             j->retry = true;
-            return err_say(&j->err, -EAGAIN, "%s, which shares a PID namespace, starts or ends",
-                           s->name);
+            return err_say(&j->err, -EAGAIN,
+                           "%s, which shares a PID namespace, is starting or stopping", s->name);
         }
         if (!traces || pids != shared) continue;
         j->retry = (*own->pid_of && !own->oneoff) || task_leaves(o); /* an update ends a tracer */
         return err_say(&j->err, -EPERM,
-                       "%s has SYS_PTRACE in the PID namespace that it shares, and could take "
-                       "over its start",
+                       "%s has SYS_PTRACE in the shared PID namespace, and could hijack this "
+                       "container as it starts",
                        *s->container_name ? s->container_name : s->name);
     }
     return 0;
@@ -187,7 +189,8 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
     arena_init(&j->arena, 64 << 20);
     j->in.n_networks = aview_task_networks(a->view, spec, j->in.networks);
     if (j->in.n_networks < spec->n_addresses) {
-        j->status = err_say(&j->err, -ENONET, "a network of the task is not in the node's view");
+        j->status =
+            err_say(&j->err, -ENONET, "one of the container's networks is unknown to this node");
         j->retry = true;
     }
 }
@@ -337,7 +340,7 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
             r = prepare_inherit(&a->core.paths, part, last->id, t->id);
         if (!same && last->st->orders.new_volumes) break; /* `up -V`: not from before it */
     }
-    return r < 0 ? err_set(err, r, "go on with the files of task %s", last->id) : 0;
+    return r < 0 ? err_set(err, r, "inherit the files of task %s", last->id) : 0;
 }
 
 /* Who follows another on a node goes on with its anonymous volumes, as with Docker, and a container that
@@ -363,7 +366,7 @@ static void prepare(struct agent *a, struct task *t) {
     }
     const char *volume = volume_going(a, t);
     if (volume) {
-        snprintf(text, sizeof text, "waits until volume %s is removed", volume);
+        snprintf(text, sizeof text, "waiting for volume %s to be removed", volume);
         refuse(a, t, true, text);
         return;
     }
@@ -415,7 +418,7 @@ static void describe_done(uv_work_t *w, int status) {
     core->jobs--;
     if (asked && j->status < 0 && !t->run.describe_after_ms)
         log_warn("task.describe",
-                 "task=%s err=\"%s\" next=\"again; no health check, stop signal TERM until then\"",
+                 "task=%s err=\"%s\" next=\"retry; no health check, stop signal TERM until then\"",
                  j->id, j->err.text);
     if (asked) keep(t, steal_ptr(&j->out));
     prepared_free(j->out);
@@ -431,8 +434,8 @@ static void describe(struct agent *a, struct task *t) {
     struct err err = {0};
     int r = docker_socket_open(&a->docker, t, &err);
     if (r < 0 && r != -ENOENT) /* else an older release has started it */
-        log_warn("task.docker", "task=%s err=\"%s\" next=\"none until it starts again\"", t->id,
-                 err.text);
+        log_warn("task.docker", "task=%s err=\"%s\" next=\"no docker.sock until it restarts\"",
+                 t->id, err.text);
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
     prepare_fill(a, j, t); /* networks do not matter */
     j->in.task = core_must(arena_copy(&j->arena, &t->st->spec->base));
@@ -469,7 +472,7 @@ static void note_attempt(struct agent *a, const struct task *t) {
                                 .signals = t->signals};
     int r = t->st ? astore_note_attempt(a->core.store, t->id, &at, &err) : 0;
     if (r < 0)
-        log_warn("attempt.note", "task=%s err=\"%s\" next=\"the keeper knows it\"", t->id,
+        log_warn("attempt.note", "task=%s err=\"%s\" next=\"rely on the monitor's record\"", t->id,
                  err.text);
 }
 
@@ -519,7 +522,7 @@ static void start(struct agent *a, struct task *t) {
     }
     note_attempt(a, t);
     if (p->n_fds == 0) {
-        start_later(a, t, "its descriptors went with a START whose answer got lost");
+        start_later(a, t, "the container monitor's response to the start request was lost");
         return;
     }
     if (docker_socket_open(&a->docker, t, &err) < 0) {
@@ -587,7 +590,7 @@ static void save_end(struct agent *a, const struct task *t, bool gone) {
     snprintf(s->id, sizeof s->id, "%s", t->id);
     int r = astore_stage_end(a->core.store, &status, &err);
     if (r == 0) r = writer_kick(a->core.writer, saved, s);
-    if (r < 0) core_fatal("a task's end cannot be stored", r);
+    if (r < 0) core_fatal("cannot store a task's final status", r);
 }
 
 /* ---- dispatch ---- */
@@ -677,7 +680,8 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         actions__delete(a, t);
         return;
     case REC_RELIST:
-        if (klink_list(a->klink) == -ENOMEM) core_fatal("no memory to ask the keeper", -ENOMEM);
+        if (klink_list(a->klink) == -ENOMEM)
+            core_fatal("cannot query the container monitor", -ENOMEM);
         return;
     }
 }

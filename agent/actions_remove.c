@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What is removed: an attempt's leftovers, a task, a removed app's volumes, leftovers of nobody. */
+/* Removal of an attempt's resources, of tasks, of a removed app's volumes, and of orphaned files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -77,7 +77,7 @@ static void clean_end(struct clean_job *j) {
     a->core.jobs--;
     fd_close(&j->sockets);
     if (j->status < 0)
-        log_warn("task.clean", "sandbox=%s err=\"%s\" next=\"again\"", j->sandbox, j->err.text);
+        log_warn("task.clean", "sandbox=%s err=\"%s\" next=\"retry\"", j->sandbox, j->err.text);
     core_event(&a->core,
                &(struct rec_event){.kind = j->status < 0 ? REC_EV_CLEAN_FAILED : REC_EV_CLEANED,
                                    .task = j->id,
@@ -139,7 +139,7 @@ static void clean_links(uv_timer_t *t) {
     if (!j->said && waited > LINK_SAY_MS) {
         j->said = true;
         log_warn("task.links",
-                 "sandbox=%s err=\"its network links are still there\" next=\"waiting\"",
+                 "sandbox=%s err=\"its network interfaces still exist\" next=\"waiting\"",
                  j->sandbox);
     }
     fd_close(&j->sockets); /* it holds the namespace open */
@@ -189,7 +189,7 @@ static void delete_end(struct delete_job *j, enum rec_event_kind kind) {
 
 static void delete_failed(struct delete_job *j, int status, const char *text) {
     if (status != -ENOTCONN && status != -ECONNRESET)
-        log_warn("task.delete", "task=%s err=\"%s\" next=\"again\"", j->id, text);
+        log_warn("task.delete", "task=%s err=\"%s\" next=\"retry\"", j->id, text);
     delete_end(j, REC_EV_DELETE_FAILED);
 }
 
@@ -211,7 +211,7 @@ static void delete_forgotten(void *ctx, int status) {
     struct err err = {0};
     int r = astore_stage_deleted(a->core.store, j->id, &err);
     if (r == 0) r = writer_kick(a->core.writer, delete_stored, j);
-    if (r < 0) core_fatal("a deletion cannot be stored", r);
+    if (r < 0) core_fatal("cannot store a task deletion", r);
 }
 
 static void delete_run(uv_work_t *w) {
@@ -303,12 +303,12 @@ static void volume_done(uv_work_t *w, int status) {
     actions_release_volume(a, j->name);
     bool done = j->status == 0 || j->status == -ENOENT;
     if (!done)
-        log_warn("volume.remove", "volume=%s err=\"%s\" next=\"again\"", j->name, j->err.text);
+        log_warn("volume.remove", "volume=%s err=\"%s\" next=\"retry\"", j->name, j->err.text);
     if (j->status == 0) log_info("volume.removed", "volume=%s", j->name);
     if (done) {
         int r = astore_stage_volume_deleted(a->core.store, j->name, &err);
         if (r == 0) r = writer_kick(a->core.writer, NULL, NULL);
-        if (r < 0) core_fatal("a volume's removal cannot be stored", r);
+        if (r < 0) core_fatal("cannot store a volume removal", r);
     }
     mem_free(j->name);
     mem_free(j);
@@ -324,7 +324,7 @@ static bool is_settled(const struct agent *a, const char *name) {
 static void remove_volume(struct agent *a, const char *name, const struct task *holder) {
     mem_free(map_del(&a->volumes_held, name));
     if (holder && map_set(&a->volumes_held, name, core_must(mem_strdup(holder->id))) < 0)
-        core_fatal("no memory for a job", -ENOMEM);
+        core_fatal("cannot allocate a job", -ENOMEM);
     if (holder || !actions_claim_volume(a, name)) return;
     struct volume_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
@@ -342,7 +342,7 @@ void actions_remove_volumes(struct agent *a) {
     for (size_t i = 0; i < gone->n; i++) {
         if (is_settled(a, gone->v[i])) continue;
         if (!looked && rec_volume_holders(&a->core.rec, &holders) < 0)
-            core_fatal("no memory for a job", -ENOMEM);
+            core_fatal("cannot allocate a job", -ENOMEM);
         looked = true;
         remove_volume(a, gone->v[i], map_get(&holders, gone->v[i]));
     }
@@ -384,6 +384,6 @@ void actions_sweep(struct agent *a) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, &key, &value);)
-        if (strv_add(&j->known, key) < 0) core_fatal("no memory for a job", -ENOMEM);
+        if (strv_add(&j->known, key) < 0) core_fatal("cannot allocate a job", -ENOMEM);
     core_queue(&a->core, CORE_TASKS, "", &j->work, sweep_run, sweep_done);
 }

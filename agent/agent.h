@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/agent.h - the daemon's one struct: the core and the parts that hang on it.
- *
- * Role     for those that tie them together: main.c, parts.c, actions.c, requests.c. The parts
- *          know the core and callbacks, never this.
- * Thread   [loop]
- * Owns     every part; made and freed in main.c in written order.
- */
+/* The agent's top-level struct, which owns every subsystem. main.c creates and frees them. Event loop only.
+ * Only the wiring code (main.c, parts.c, actions.c, requests.c) uses it; subsystems see the core and callbacks. */
 #ifndef ORLOP_AGENT_AGENT_H
 #define ORLOP_AGENT_AGENT_H
 
@@ -43,9 +38,9 @@ struct agent {
     struct asnapshots *snapshots;
     struct docker_sockets docker;
 
-    bool swept, sweeping;     /* leftovers of nobody were, are looked for */
-    struct map volumes_going; /* removals under way, by name */
-    struct map volumes_held;  /* those that have to wait: name -> the id of a task that holds it */
+    bool swept, sweeping;     /* the orphan cleanup is done, is running */
+    struct map volumes_going; /* removals in progress, by name */
+    struct map volumes_held;  /* blocked removals: name -> ID of a task that uses it */
 };
 
 #endif

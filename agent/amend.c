@@ -91,7 +91,7 @@ static int rewrite(struct job *j, int root, const char *path, const struct buf *
     auto_fd int fd = open(name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int r = fd < 0 ? -errno : fd_write_all(fd, text->data, text->len);
     if (r == 0 && ftruncate(fd, (off_t) text->len) < 0) r = -errno;
-    return r < 0 ? err_set(&j->err, r, "write its %s", path) : 0;
+    return r < 0 ? err_set(&j->err, r, "write the container's %s", path) : 0;
 }
 
 static int rewrite_etc(struct job *j, int proc) {

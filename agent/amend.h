@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/amend.h - a sandbox that runs follows its task's new limits and networks (AppApplyRequest.in_place).
- *
- * Role     a job of the pool compares with the kernel, not with the spec of before: so it may be done twice, and by the
- *          next agent.
- * Thread   [loop].
- * Limits   one job a task.
- */
+/* In-place update: applies new limits and networks to a running container (AppApplyRequest.in_place).
+ * Call on the event loop. One pool job per task compares the spec with the kernel's state, so the update is
+ * idempotent and survives an agent restart. */
 #ifndef ORLOP_AGENT_AMEND_H
 #define ORLOP_AGENT_AMEND_H
 
 #include "agent/agent.h"
 
-void amend_task(struct agent *a, struct task *t); /* it runs now */
-void amend_all(struct agent *a);                  /* the kernel has a new view */
+void amend_task(struct agent *a, struct task *t); /* call when T starts running */
+void amend_all(struct agent *a);                  /* call after applying a network view */
 
 #endif

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/disk_check.h - the state directory's disk, checked with each heartbeat.
- *
- * Thread   [loop]
- */
+/* Checks free space in the state directory on each heartbeat. Event loop only. */
 #ifndef ORLOP_AGENT_DISK_CHECK_H
 #define ORLOP_AGENT_DISK_CHECK_H
 

@@ -46,12 +46,12 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     m.body = (ProtobufCBinaryData){len, (uint8_t *) (uintptr_t) body};
     if (d->streams >= (d->of_tenant ? DOCKER_TENANT_STREAMS_MAX : DOCKER_STREAMS_MAX) ||
         d->all->streams[d->of_tenant] >= DOCKER_NODE_STREAMS_MAX) {
-        bus_fail(s, -EAGAIN, "too much is asked at once by docker.sock: ask again");
+        bus_fail(s, -EAGAIN, "too many concurrent requests on docker.sock; retry");
         return;
     }
     if (!leader ||
         bus_request_pb(leader, ORLOP__METHOD__FOR_TASK, &m.base, &nobody, NULL, &out) < 0) {
-        bus_fail(s, -EAGAIN, "this node reaches no scheduler that leads: ask again");
+        bus_fail(s, -EAGAIN, "this node cannot reach the cluster's leader; retry");
         return;
     }
     d->streams++;

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/docker_sockets.h - the docker.sock of each container that mounts one.
- *
- * Role     a desk (proto/bus/desk.h) for each. What its worker asks goes to who leads, with the task's id (FOR_TASK); whether
- *          it may is said there. Socket and workers end with the agent, and the next one listens again.
- * Thread   [loop]
- * Owns     task.parts.docker
- * Limits   requests that are under way, as they share the session's connection: DOCKER_STREAMS_MAX of a container,
- *          DOCKER_TENANT_STREAMS_MAX of a tenant's; DOCKER_NODE_STREAMS_MAX of all tenants, and as many of the others.
- */
+/* The per-container docker.sock, served by a socket-activated worker (proto/bus/desk.h). Its requests are forwarded
+ * with the task's ID (FOR_TASK) to the leader, which authorizes them. Sockets and workers exit with the agent, and
+ * the next agent listens again. Event loop only.
+ * Requests share the session's connection, so their concurrency is limited: per container, per tenant's container,
+ * and per node (separately for tenants and non-tenants). */
 #ifndef ORLOP_AGENT_DOCKER_SOCKETS_H
 #define ORLOP_AGENT_DOCKER_SOCKETS_H
 
@@ -19,13 +15,13 @@ enum { DOCKER_STREAMS_MAX = 2048, DOCKER_TENANT_STREAMS_MAX = 128, DOCKER_NODE_S
 struct docker_sockets {
     struct core *core;
     struct bus *bus;
-    struct bus_conn *(*leader)(void *ctx); /* NULL: nobody is known to lead */
+    struct bus_conn *(*leader)(void *ctx); /* returns NULL if no leader is known */
     void *ctx;
-    size_t streams[2]; /* of no tenant, of tenants */
+    size_t streams[2]; /* open requests of non-tenants, of tenants */
 };
 
-/* For the present attempt of T, if it mounts one; harmless twice. -ENOENT: it has no folder for it. */
+/* Listens for T's current attempt if it mounts docker.sock. Idempotent. -ENOENT: no socket directory. */
 must_use int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *err);
-void docker_socket_close(struct task *t); /* harmless without one */
+void docker_socket_close(struct task *t); /* idempotent */
 
 #endif

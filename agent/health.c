@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Happy path   timer -> exec through the keeper -> its output read as it comes -> exit -> verdict ->
- *              event.
- * Timeout      the probe is abandoned (killed by the keeper) and counts as failed.
- * Keeper gone  the probe is killed with it; counts as nothing, the next one follows soon. So it is when the
- *              keeper has no place for it.
- */
+/* A timer starts each probe through the keeper. A probe that times out is killed and counts as failed. If the keeper
+ * is lost or busy, the probe does not count and is retried soon. */
 #include "agent/health.h"
 
 #include <errno.h>
@@ -151,7 +147,7 @@ static void on_timer(uv_timer_t *t) {
     }
     char text[HEALTH_OUTPUT_MAX];
     klink_exec_abandon(w->health->klink, w->exec.id);
-    snprintf(text, sizeof text, "the check did not end within %llu ms",
+    snprintf(text, sizeof text, "health check timed out after %llu ms",
              (unsigned long long) w->state.spec->timeout_ms);
     finish(w, false, text);
 }

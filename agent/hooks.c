@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Happy path   exec through the keeper -> its output read as it comes -> exit 0 -> the next one.
- * It fails     post_start: REC_EV_HOOK_FAILED. pre_stop: logged, the next one.
- * Keeper gone  the hook is killed with it; it is run again by the next keeper, or when this one has a place. */
+/* A failed post_start raises REC_EV_HOOK_FAILED; a failed pre_stop is logged and the next hook runs. If the keeper
+ * is lost or busy, the hook is retried. */
 #include "agent/hooks.h"
 
 #include <errno.h>
@@ -77,7 +76,7 @@ static const Orlop__Hook *hook_at_hand(const struct hook_run *r) {
 
 static void failed(struct hook_run *r, const char *why) {
     char text[ERR_TEXT_MAX];
-    snprintf(text, sizeof text, "its %s hook %.80s failed: %.120s",
+    snprintf(text, sizeof text, "%s hook %.80s failed: %.120s",
              r->stops ? "pre_stop" : "post_start", hook_at_hand(r)->command[0], why);
     log_warn("task.hook", "task=%s err=\"%s\"", r->task->id, text);
     if (!r->stops) {
@@ -164,7 +163,7 @@ int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct 
     int fds[] = {null, tail_fd(x->output), filter};
     c = e.env ? klink_exec(k, &e, fds, filter < 0 ? 2 : 3, x->ops, x, &x->id) : -ENOMEM;
     arena_fini(&a);
-    return c < 0 ? err_set(err, c, "ask the keeper") : 0;
+    return c < 0 ? err_set(err, c, "send a request to the container monitor") : 0;
 }
 
 /* The next hook, or the end. */
@@ -195,7 +194,7 @@ void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_ki
     if (!hook_at_hand(&new)) return;
     struct hook_run *r = t->parts.hooks = core_must(mem_dup(&new, sizeof new));
     int c = tail_new(core->loop, &r->exec.output);
-    if (c < 0) core_fatal("no memory or descriptors for a hook", c);
+    if (c < 0) core_fatal("cannot create a hook's output pipe", c);
     r->again.data = r;
     uv_timer_init(core->loop, &r->again);
     advance(r);

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/hooks.h - post_start and pre_stop: commands that run in the sandbox, one after the other.
- *
- * Role     the exec, its output, what follows: a failed post_start is an event that ends the
- *          attempt; the end of pre_stop, whatever became of it, is one too. The time that a
- *          pre_stop takes is of the task's stop_grace_period.
- * Thread   [loop]
- * Owns     at most one hook a task; the last TAIL_MAX bytes of its output.
- */
+/* Runs a container's post_start and pre_stop hooks in sequence. Event loop only.
+ * A failed post_start ends the attempt. pre_stop raises an event when done, whatever its result, and counts towards
+ * stop_grace_period. The last TAIL_MAX bytes of output are kept. */
 #ifndef ORLOP_AGENT_HOOKS_H
 #define ORLOP_AGENT_HOOKS_H
 
@@ -16,12 +11,12 @@ struct klink;
 
 enum hooks_kind { HOOKS_POST_START = 1, HOOKS_PRE_STOP };
 
-/* T is described; its row is kept until its hooks are over, or until hooks_end. post_start is not for an adopted
- * task, whose hooks an earlier agent has run. */
+/* T must be described, and stay allocated until the hooks finish or hooks_end. Do not run post_start for a task
+ * adopted from an earlier agent. */
 void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_kind kind);
-void hooks_end(struct task *t); /* what runs is killed, and no event comes */
+void hooks_end(struct task *t); /* kills a running hook without raising an event */
 
-/* One command in T, which is described: a hook, or a probe. OPS are called with X. */
+/* Executes one hook or probe in T, which must be described. OPS receive X as their context. */
 struct hooks_exec {
     const struct klink_exec_ops *ops;
     struct tail *output;

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Happy path   connect -> LIST -> listed(); each request gets an id and an entry in `requests`, its
- *              answer finds it by the id; events have id 0.
- * Full socket  the packet waits in `queue` with duplicated descriptors until the socket is
- *              writable.
- * Keeper gone  every request in flight is dropped (execs and waiters are told), lost(), connect
- *              again with back-off. A keeper that talks nonsense is treated as gone.
- */
+/* Responses are matched to `requests` by ID; events have ID 0. When the socket is full, packets wait in `queue` with
+ * duplicated descriptors. A disconnect or malformed message fails all requests in flight, calls lost() and
+ * reconnects with back-off. */
 #include "agent/keeper_link.h"
 
 #include <errno.h>
@@ -400,7 +396,8 @@ static void drop_requests(struct klink *k) {
     while (!list_empty(&all)) {
         struct request *q = list_entry(all.next, struct request, node);
         if ((q->kind == R_EXEC || q->kind == R_ATTACH) && !k->closing)
-            on_exec_failed(q, -ECONNRESET, "keeper", "the keeper is gone");
+            on_exec_failed(q, -ECONNRESET, "keeper",
+                           "lost the connection to the container monitor");
         if (q->kind == R_DONE && !k->closing) q->done(q->ctx, -ECONNRESET);
         request_drop(q);
     }
@@ -433,7 +430,7 @@ static void on_poll(uv_poll_t *h, int status, int events) {
     struct err err = {0};
     if (!c->link) return;
     if (status < 0) {
-        err_set(&err, status, "poll the keeper's socket");
+        err_set(&err, status, "poll the container monitor's socket");
         lost(c->link, &err);
         return;
     }
@@ -447,7 +444,7 @@ static void on_poll(uv_poll_t *h, int status, int events) {
         fd_close(&fd);
         keeper_message_free(m);
         if (r < 0 && c->link) {
-            if (!err.code) err_set(&err, r, "message of the keeper");
+            if (!err.code) err_set(&err, r, "read a message from the container monitor");
             lost(c->link, &err);
         }
     }
@@ -475,7 +472,7 @@ static void connect_now(struct klink *k) {
     want_events(k);
     r = klink_list(k);
     if (r < 0) {
-        err_set(&err, r, "ask the keeper for its list");
+        err_set(&err, r, "list the container monitor's containers");
         lost(k, &err);
     }
 }

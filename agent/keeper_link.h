@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/keeper_link.h - the standing connection to the keeper.
- *
- * Role     connects to keeper.sock for ever, asks for the list after each connect, turns messages
- *          into callbacks. What was not answered when the keeper went away is not repeated here:
- *          the next list tells reconcile, and every exec gets `closed`.
- * Thread   [loop]; callbacks never run inside a call of this header.
- * Owns     the socket, requests in flight, packets that did not fit into the socket (with
- *          duplicates of their descriptors).
- * Limits   no exec or attach while KLINK_QUEUE_MAX packets wait (-EAGAIN).
- */
+/* The agent's client for the keeper (container monitor). It reconnects forever, and lists the containers after each
+ * connect. Requests lost in a disconnect are not retried: the reconciler recovers from the next list, and each exec
+ * gets `closed`.
+ * Event loop only; callbacks are never synchronous. Exec and attach return -EAGAIN while KLINK_QUEUE_MAX packets are
+ * queued. */
 #ifndef ORLOP_AGENT_KEEPER_LINK_H
 #define ORLOP_AGENT_KEEPER_LINK_H
 
@@ -29,7 +24,7 @@ enum {
 
 struct klink;
 
-/* Another exec in place of one, with a descriptor behind the caller's. */
+/* A substitute exec (to enter a micro-VM), with one descriptor appended to the caller's. */
 struct klink_way {
     Orlop__KeeperExec exec;
     int fd; /* closed when it was sent */
@@ -48,7 +43,7 @@ struct klink_ops {
     void (*closed)(void *ctx, const char *task);
     /* The app of TASK, with its tenant; borrowed until return. */
     char *(*app)(void *ctx, const char *task);
-    /* How E, which has N_FDS descriptors, gets into its task. 0: as it is. 1: by *RET. */
+    /* May rewrite E, which has N_FDS descriptors. Returns 0 to send E unchanged, 1 to send *RET. */
     int (*way)(void *ctx, const Orlop__KeeperExec *e, size_t n_fds, struct klink_way *ret);
 };
 
@@ -56,10 +51,11 @@ must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_o
                        struct klink **ret);
 void klink_close(struct klink *k); /* no callback after it; freed in a later loop turn */
 
-bool klink_knows_groups(const struct klink *k); /* as the last list said */
-uint64_t klink_losses(const struct klink *k);   /* how often `lost` was called */
+bool klink_knows_groups(
+    const struct klink *k);                   /* supports per-tenant cgroups, as of the last list */
+uint64_t klink_losses(const struct klink *k); /* how often `lost` was called */
 
-/* All of these: -ENOTCONN while it is down (nothing happens then), -EAGAIN, -ENOMEM. */
+/* All requests can fail with -ENOTCONN (nothing was sent), -EAGAIN or -ENOMEM. */
 must_use int klink_list(struct klink *k);
 /* FDS are borrowed. Answer: started or start_failed. */
 must_use int klink_start(struct klink *k, Orlop__SandboxSpec *spec, const int *fds, size_t n_fds);
@@ -67,40 +63,38 @@ must_use int klink_signal(struct klink *k, const char *task, uint64_t boot, uint
                           int signal);
 must_use int klink_close_task(struct klink *k, const char *task);
 
-/* STATUS 0, or a negative errno of the keeper's, or -ECONNRESET. Exactly once when 0 was returned.
- */
+/* Called exactly once if the request returned 0. STATUS is 0, the keeper's negative errno, or -ECONNRESET. */
 typedef void (*klink_done_cb)(void *ctx, int status);
 must_use int klink_forget(struct klink *k, const char *task, klink_done_cb cb, void *ctx);
 
-/* One more process in a sandbox. */
+/* Callbacks of an exec or attach. */
 struct klink_exec_ops {
-    /* MASTER: the pty with tty, the callee's; else -1. NULL allowed. */
+    /* Optional. The callee owns MASTER, the pty master, which is -1 without a tty. */
     void (*started)(void *ctx, int32_t pid, int master);
-    /* The last callback. WAIT_STATUS is valid when STATUS is 0; else it did not start (negative
-     * errno, sentence in ERR) or the keeper was lost (-ECONNRESET: it was killed). */
+    /* The final callback. WAIT_STATUS is valid if STATUS is 0. Otherwise the process did not start (see ERR), or was
+     * killed because the keeper was lost (-ECONNRESET). */
     void (*closed)(void *ctx, int status, int32_t wait_status, const struct err *err);
-    /* May be NULL. The last callback in place of closed, when all was there but the program: it was
-     * not found (-ENOENT) or cannot be executed. */
+    /* Optional. Replaces `closed` if the program was not found (-ENOENT) or is not executable. */
     void (*no_program)(void *ctx, int status, const struct err *err);
 };
-/* STATUS of `closed` says nothing of the process or its task: it may be tried again. */
+/* True if STATUS means that the keeper was lost or busy, so the exec can be retried. */
 static inline bool klink_exec_had_no_place(int status) {
     return status == -ECONNRESET || status == -EBUSY;
 }
 must_use int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_fds,
                         const struct klink_exec_ops *ops, void *ctx, uint64_t *ret_exec);
-/* A client at TASK's own process: E's pipes get its output. Answer: started, with its terminal or the
- * end of the pipe that it reads (-1: neither), or closed: it was refused. */
+/* Attaches E's pipes to the output of a container's main process. Calls `started` with its terminal, stdin pipe or
+ * -1, or `closed` on failure. */
 must_use int klink_attach(struct klink *k, Orlop__KeeperAttach *e, const int *fds, size_t n_fds,
                           const struct klink_exec_ops *ops, void *ctx, uint64_t *ret_attach);
-/* A client's signals, to an exec and to a task's own process. One is under way at a time; of those that wait the same
- * ones become one, as in the kernel. */
+/* Forward a client's signal to an exec or a main process. One is in flight at a time, and queued duplicates are
+ * merged. */
 must_use int klink_exec_signal(struct klink *k, uint64_t exec, int signal);
 must_use int klink_pass_signal(struct klink *k, const char *task, uint64_t boot, uint32_t attempt,
                                int signal);
-/* The caller is no longer interested: the process is killed, no callback comes. */
+/* Kills the process and suppresses further callbacks. */
 void klink_exec_abandon(struct klink *k, uint64_t exec);
-/* The same, but the process goes on. */
+/* Suppresses further callbacks and leaves the process running. */
 void klink_exec_leave(struct klink *k, uint64_t exec);
 
 #endif

@@ -106,7 +106,7 @@ void kernel_limits_raise(int proc_sys, const char *record) {
     read_record(record, all);
     for (size_t i = 0; i < array_len(limits); i++) due[i] = is_to_raise(proc_sys, i, &all[i]);
     int r = write_record(record, all); /* first: whoever is killed in between has changed nothing */
-    if (r < 0) log_warn("kernel.limits", "err=\"%s\" next=\"they stay raised\"", err_text(r));
+    if (r < 0) log_warn("kernel.limits", "err=\"%s\" next=\"the limits stay raised\"", err_text(r));
     for (size_t i = 0; i < array_len(limits); i++)
         if (due[i]) said(i, write_limit(proc_sys, i, limits[i].value));
 }

@@ -82,7 +82,8 @@ bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e
     if (!s.error) {
         s.error = ECHILD;
         snprintf(s.phase, sizeof s.phase, "vm");
-        snprintf(s.text, sizeof s.text, "its machine ended with status %d before it ran",
+        snprintf(s.text, sizeof s.text,
+                 "the micro-VM exited with status %d before its command started",
                  WIFEXITED(e->wait_status) ? WEXITSTATUS(e->wait_status)
                                            : 128 + WTERMSIG(e->wait_status));
     }

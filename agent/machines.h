@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/machines.h - micro-VMs that boot: their jail was started, their workload was not yet.
- *
- * Role     between the keeper's messages and the reconciler, so that to all others a task runs when its
- *          workload does, and a start that fails in the guest is one that failed.
- * Thread   [loop]
- * Owns     a watch of the file that each machine reports to, until it runs or has ended.
- */
+/* Tracks booting micro-VMs by watching their report files. It delays the keeper's start event until the guest has
+ * executed the workload, so a failure in the guest counts as a failed start. Event loop only. */
 #ifndef ORLOP_AGENT_MACHINES_H
 #define ORLOP_AGENT_MACHINES_H
 
 #include "agent/core/core.h"
 
-/* The keeper has started the jail E of T, whose row is kept: REC_EV_STARTED comes when its workload was exec'ed.
- * False, and none comes: the workload runs already, or its report cannot be watched. */
+/* Defers REC_EV_STARTED for T, whose QEMU container E has started; T must stay allocated. Returns false, without an
+ * event, if the workload already runs or the report cannot be watched. */
 bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e);
-/* E has ended. True: before its workload ran, and the reconciler was told why. */
+/* Handles E's exit. Returns true if the workload never ran and the failure was reported to the reconciler. */
 bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e);
-void machines_let_go(struct task *t); /* harmless when it is not held */
+void machines_let_go(struct task *t); /* idempotent */
 
 #endif

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Order of start: lock, store (boot number on disk), images, network, view of the stored set into
- * the kernel, keeper, scheduler. Nothing starts before the keeper's first list.
- *
- * SIGTERM   the session ends, jobs under way are waited for, the process ends. Sandboxes, maps,
- *           names' devices and published ports live on.
- * SIGUSR1   the sandboxes are ended in reverse depends_on order, then network, private files and
- *           cgroup parent are removed. Tasks stay in the store: the next agent starts them again.
- */
+/* Startup order: lock, store (boot number on disk), images, network, stored view, keeper, scheduler. No task starts
+ * before the keeper's first list.
+ * SIGTERM closes the session, waits for jobs and exits. Containers, networking and published ports keep working.
+ * SIGUSR1 stops containers in reverse depends_on order, then removes the network, private files and parent cgroup.
+ * Tasks stay in the store, and the next agent restarts them. */
 #include "agent/main.h"
 
 #include <errno.h>
@@ -93,7 +90,7 @@ static const struct schedulers_ops schedulers_ops = {
 static void on_hurry(uv_timer_t *t) {
     const struct process *p = container_of(t, struct process, hurry);
     log_warn("agent.end",
-             "jobs=%zu err=\"what is under way does not end\" next=\"left to the next agent\"",
+             "jobs=%zu err=\"jobs did not finish in time\" next=\"left to the next agent\"",
              p->agent.core.jobs);
     _Exit(EXIT_SUCCESS);
 }
@@ -247,7 +244,7 @@ static int take_lock(struct process *p, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, p->agent.core.paths.run, 0700);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, p->agent.core.paths.state, 0700);
     if (r < 0)
-        return err_set(err, r, "make %s and %s", p->agent.core.paths.run,
+        return err_set(err, r, "create %s and %s", p->agent.core.paths.run,
                        p->agent.core.paths.state);
     r = fd_lock_file(paths_run(&p->agent.core.paths, "agent.lock", path), &p->lock, err);
     if (r < 0) return r;
@@ -271,8 +268,8 @@ static int check_last_run(const struct process *p, struct err *err) {
     if (r < 0) return err_set(err, r, "look for containers of %s", run);
     if (containers)
         return err_say(err, -EBUSY,
-                       "%zu containers of this state belong to the run directory %s: run 'orlop "
-                       "--run-dir %s dev --stop' first, or go on with that one",
+                       "%zu containers of this state directory belong to the run directory %s: run "
+                       "'orlop --run-dir %s dev --stop' first, or use that run directory",
                        containers, run, run);
     size_t len = strlen(own->run);
     if (ftruncate(p->state_lock, 0) < 0 || pwrite(p->state_lock, own->run, len, 0) != (ssize_t) len)
@@ -377,7 +374,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
                              .arg = a};
     r = net_open(&cfg, &a->net, err);
     if (r == 0 && in_cluster) find_key(a);
-    return r < 0 ? err_wrap(err, r, "network of the node") : 0;
+    return r < 0 ? err_wrap(err, r, "set up the node's network") : 0;
 }
 
 static void ports_answered(void *ctx) {
@@ -445,7 +442,7 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r == 0) r = bus_new(c->loop, &a->bus);
     if (r == 0) r = requests_new(a);
     a->docker = (struct docker_sockets){.core = c, .bus = a->bus, .leader = leader, .ctx = a};
-    return r < 0 ? err_set(err, r, "start the agent's parts") : 0;
+    return r < 0 ? err_set(err, r, "initialize the agent") : 0;
 }
 
 static void hold_signals(int how) {
@@ -556,7 +553,7 @@ int agent_main(int argc, char **argv) {
         log_error("agent.start", "err=\"%s\"",
                   p ? "usage: orlop agent [--run-dir DIR] [--state-dir DIR] "
                       "[--node NAME] [--microvm-emulation]"
-                    : "no memory");
+                    : "out of memory");
         mem_free(p);
         return EXIT_FAILURE;
     }

@@ -60,12 +60,12 @@ void mount_server_say(const struct mount_how *how, const char *volume,
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mounts, NULL);
     bool known = mount_server(how, r < 0 ? "" : mounts, server);
     if (known && volume)
-        snprintf(ret, ERR_TEXT_MAX, "the server %s of volume %.60s does not answer", server,
+        snprintf(ret, ERR_TEXT_MAX, "the server %s of volume %.60s is not responding", server,
                  volume);
     else if (known)
-        snprintf(ret, ERR_TEXT_MAX, "the server %s of %.60s does not answer", server, source);
+        snprintf(ret, ERR_TEXT_MAX, "the server %s of %.60s is not responding", server, source);
     else if (volume)
-        snprintf(ret, ERR_TEXT_MAX, "%.100s of volume %.80s does not answer", source, volume);
+        snprintf(ret, ERR_TEXT_MAX, "%.100s of volume %.80s is not responding", source, volume);
     else
-        snprintf(ret, ERR_TEXT_MAX, "%.180s does not answer", source);
+        snprintf(ret, ERR_TEXT_MAX, "%.180s is not responding", source);
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/mount_server.h - which other machine a mount is from: the one to name when it does not answer.
- *
- * Thread   [any]
- */
+/* Identifies the file server behind a mount, for error messages. Any thread. */
 #ifndef ORLOP_AGENT_MOUNT_SERVER_H
 #define ORLOP_AGENT_MOUNT_SERVER_H
 
@@ -13,11 +10,10 @@
 
 enum { MOUNT_SERVER_MAX = 128 };
 
-/* Who serves HOW, as its source, its options or MOUNTS (/proc/self/mountinfo) say; false: this node, or it is not
- * known. */
+/* Finds HOW's server from its source, options or MOUNTS (/proc/self/mountinfo). False if local or unknown. */
 bool mount_server(const struct mount_how *how, const char *mounts,
                   char ret[static MOUNT_SERVER_MAX]);
-/* "the server 192.0.2.7 of volume data does not answer". VOLUME NULL: a folder. */
+/* Formats "the server 192.0.2.7 of volume data is not responding". VOLUME is NULL for a bind mount. */
 void mount_server_say(const struct mount_how *how, const char *volume,
                       char ret[static ERR_TEXT_MAX]);
 

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/oom.h - running containers in which the kernel killed a process for memory.
- *
- * Role     a container whose first process lives on says nothing of its own: its worker was killed
- *          and is, or is not, started again. The counter of the whole machine is looked at each
- *          OOM_LOOK_MS; only when it has moved, those of the running tasks: -> REC_EV_OOM.
- * Thread   [loop]
- * Limits   what the kernel counts while no agent runs is told by the next one.
- * See      tests/integration/limits.sh
- */
+/* Detects OOM kills in containers whose main process survives, and raises REC_EV_OOM. It polls the system-wide
+ * counter every OOM_LOOK_MS and reads the cgroups only when that changes. Kills during an agent restart are reported
+ * afterwards. Event loop only. */
 #ifndef ORLOP_AGENT_OOM_H
 #define ORLOP_AGENT_OOM_H
 

@@ -58,7 +58,7 @@ static void note_disk_rate(const struct agent *a, const Orlop__SandboxEntry *e) 
     cgroup_name_of(&a->core.paths, sandbox, t->st->spec, name);
     int r = disk_rates_add(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
     if (r < 0)
-        log_warn("disk.rate", "task=%s err=\"%s\" next=\"it may hold up others\"", t->id,
+        log_warn("disk.rate", "task=%s err=\"%s\" next=\"its rate limit may block syncs\"", t->id,
                  err_text(r));
 }
 
@@ -80,7 +80,8 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
     if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
     if (e->ended && e->relay_lost)
-        snprintf(r.why, sizeof r.why, "killed: its orlop-relay had ended, so its output was lost");
+        snprintf(r.why, sizeof r.why,
+                 "killed: its orlop-relay process exited, so its output was lost");
     return r;
 }
 
@@ -93,7 +94,7 @@ static void forward_logs(struct agent *a) {
 static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
     struct agent *a = ctx;
     struct rec_entry *list = mem_array(n + 1, sizeof *list);
-    if (!list) core_fatal("no memory for the keeper's list", -ENOMEM);
+    if (!list) core_fatal("cannot copy the container list", -ENOMEM);
     size_t k = 0;
     for (size_t i = 0; i < n; i++) {
         if (strlen(entries[i]->task) >= TASK_ID_MAX) continue;
@@ -109,7 +110,7 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
 }
 
 static void on_lost(void *ctx, const struct err *why) {
-    log_warn("keeper.lost", "err=\"%s\" next=\"connecting again\"", why->text);
+    log_warn("keeper.lost", "err=\"%s\" next=\"reconnecting\"", why->text);
     struct agent *a = ctx;
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_KEEPER_LOST});
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/parts.h - the parts that decide what becomes of a task, and what they tell each other. [loop] */
+/* Creates the subsystems that drive the task lifecycle, and connects their callbacks. Event loop only. */
 #ifndef ORLOP_AGENT_PARTS_H
 #define ORLOP_AGENT_PARTS_H
 
 #include "agent/agent.h"
 
-/* Keeper link, hooks, view and session, whose ops get A. Core, network, ports and firewall are there. */
+/* Creates the keeper client, view and session, with A as callback context. Needs core, network, ports and firewall. */
 struct asession_ops;
 must_use int parts_new(struct agent *a, const struct asession_ops *ops);
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Happy path    spawn, request, the process ends, its answer is read, the next one that waits.
- * It hangs      it was not on a processor for PLACES_STILL_MS: all that wait are refused. One that copies much moves.
- * It answers    then it ends, its mount is closed, and who asks again is served.
- * It never does nobody wants it any more: killed. Where the kernel does not let it die it stays until it can. */
+/* A helper that uses no CPU for PLACES_STILL_MS counts as hung, and its waiters fail. If it finishes later, its
+ * mount is closed and retries succeed. It is killed once no task wants the mount, but may linger if uninterruptible. */
 #include "agent/places.h"
 
 #include <errno.h>
@@ -101,11 +99,11 @@ static int spawn(struct mounter *m, struct err *err) {
 
 static int ask(const struct mounter *m, const struct waiter *w, struct err *err) {
     auto_free struct mount_request *q = mem_alloc(sizeof *q);
-    if (!q) return err_set(err, -ENOMEM, "ask %s", program_name);
+    if (!q) return err_set(err, -ENOMEM, "send a request to %s", program_name);
     int r = mount_pack(&w->what->how, q, err);
     if (r < 0) return r;
     r = fetch_send(m->control, q, sizeof *q, w->root);
-    return r < 0 ? err_set(err, r, "ask %s", program_name) : 0;
+    return r < 0 ? err_set(err, r, "send a request to %s", program_name) : 0;
 }
 
 static void on_ended(uv_poll_t *h, int status, int events);
@@ -167,7 +165,7 @@ static int read_answer(const struct mounter *m, bool *ret_file, struct err *err)
     struct mount_answer a;
     int fd;
     int r = fetch_receive(m->control, &a, sizeof a, &fd);
-    if (r <= 0) return err_say(err, -EAGAIN, "%s has ended before it was done", program_name);
+    if (r <= 0) return err_say(err, -EAGAIN, "%s exited unexpectedly", program_name);
     a.err.text[sizeof a.err.text - 1] = 0;
     *ret_file = a.file;
     if (a.err.code == 0 && fd >= 0) return fd;
@@ -217,7 +215,7 @@ static void refuse_all(struct place *p) {
     struct err err = {0};
     struct waiter *w = first(p);
     if (w) mount_server_say(&w->what->how, w->what->volume, p->text);
-    log_warn("place.hangs", "what=\"%s\" next=\"asked again until it does\"", p->text);
+    log_warn("place.hangs", "what=\"%s\" next=\"retry until it responds\"", p->text);
     (void) err_say(&err, -EAGAIN, "%s", p->text);
     p->hangs = true;
     while ((w = first(p))) waiter_end(w, err.code, false, &err);
@@ -247,7 +245,7 @@ static struct place *place_new(struct places *p, const char *name) {
     x->places = p;
     x->name = core_must(mem_strdup(name));
     list_init(&x->waiting);
-    if (map_set(&p->all, name, x) < 0) core_fatal("no memory for a mount", -ENOMEM);
+    if (map_set(&p->all, name, x) < 0) core_fatal("cannot track a mount", -ENOMEM);
     if (map_len(&p->all) == 1) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
     return x;
 }

@@ -117,7 +117,7 @@ static void connected(struct port_forward *f) {
     if (keeps && kept < 0) r = -errno;
     if (r == 0 && !tunnel_new(f->timer.loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
     if (r < 0) {
-        bus_fail(f->stream, r, "the node takes no more now");
+        bus_fail(f->stream, r, "the node cannot forward the connection; retry");
         return;
     }
     f->stream = NULL;
@@ -137,7 +137,7 @@ static void look_at_connect(uv_timer_t *timer) {
     else if (r != -EINPROGRESS)
         bus_fail(f->stream, r, "port %u of %s: %s", f->port, f->name, err_text(r));
     else if (waited_ms >= FORWARD_CONNECT_MS)
-        bus_fail(f->stream, ETIMEDOUT, "%s takes no connection on port %u", f->name, f->port);
+        bus_fail(f->stream, ETIMEDOUT, "timed out connecting to %s on port %u", f->name, f->port);
     else
         uv_timer_start(
             timer, look_at_connect,
@@ -148,7 +148,7 @@ static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, 
     (void) body;
     (void) len;
     uv_timer_stop(&((struct port_forward *) ctx)->timer);
-    bus_fail(s, EPROTO, "nothing is sent before the connection stands");
+    bus_fail(s, EPROTO, "received data before the connection was established");
 }
 
 static void on_early_end(void *ctx, struct bus_stream *s) {
@@ -168,21 +168,21 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
     if (!t || !t->st) return err_say(why, -ENOENT, "task %s is not on this node", q->task);
     const char *app = t->st->spec->app;
     spec_known_name(t->st->spec, name);
-    if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "%u is no port", q->port);
+    if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
     if (microvm_wanted(t->st->spec->spec))
         return err_say(why, -ENOTSUP,
-                       "%s is a micro-VM, whose network is its own kernel's: publish the port, or "
-                       "ask it from a container beside it",
+                       "%s is a micro-VM, which does not support port forwarding: publish the "
+                       "port, or connect from another container",
                        name);
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
     int all = tenant_len(app) ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
     if (q->probe || share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
     if (!tenant_len(app))
-        return err_say(why, -EAGAIN, "its node forwards %d connections already", all);
+        return err_say(why, -EAGAIN, "the node is already forwarding %d connections", all);
     return err_say(why, -EAGAIN,
-                   "its node forwards %d connections for a tenant and %d for all of them, which "
-                   "are taken",
+                   "too many forwarded connections on the node: the limit is %d per tenant and %d "
+                   "for all tenants",
                    FORWARDS_TENANT_MAX, all);
 }
 
@@ -196,7 +196,7 @@ static void begin_connect(struct port_forward *f) {
     if (!f->stream)
         end_forward(f, NULL);
     else if (f->netns < 0)
-        bus_fail(f->stream, -ESRCH, "%s ends just now", f->name);
+        bus_fail(f->stream, -ESRCH, "%s is exiting", f->name);
     else
         look_at_connect(&f->timer);
 }
@@ -214,7 +214,7 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
     static const struct bus_stream_ops ops = {on_early_data, on_early_end, NULL, on_early_close};
     const Orlop__TaskSpec *spec = t->st->spec;
     struct port_forward *f = mem_zalloc(sizeof *f);
-    if (!f) return err_say(why, -ENOMEM, "no memory");
+    if (!f) return err_say(why, -ENOMEM, "out of memory");
     *f = (struct port_forward){.core = c,
                                .stream = s,
                                .netns = -1,
@@ -252,7 +252,7 @@ static void answer_probe(struct bus_stream *s, const struct task *t) {
 void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
                        const uint8_t *body, size_t len) {
     struct arena a;
-    struct err why = {.code = -EBADMSG, .text = "the request does not decode"};
+    struct err why = {.code = -EBADMSG, .text = "malformed request"};
     arena_init(&a, FORWARD_REQUEST_BYTES);
     const Orlop__PortForwardRequest *q =
         arena_unpack(&a, &orlop__port_forward_request__descriptor, body, len);

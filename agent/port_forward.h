@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/port_forward.h - PORT_FORWARD: a connection to a port of a container, from within its own network namespace.
- *
- * Role     tries 127.0.0.1, ::1 and the container's own addresses: where its program listens, and nowhere else.
- * Thread   [loop]. Each ends with its stream; a tenant's when its program has taken all bytes, too.
- * Limits   FORWARDS_MAX at a time of those who are of no tenant; FORWARDS_TENANTS_MAX of all tenants, FORWARDS_TENANT_MAX of one.
- */
+/* Serves PORT_FORWARD: connects to a port from inside the container's network namespace, trying only 127.0.0.1, ::1
+ * and its own addresses. Event loop only.
+ * A connection counts until its stream closes and, for tenants, the container has read all data. The limits below
+ * apply to non-tenants, all tenants and one tenant. */
 #ifndef ORLOP_AGENT_PORT_FORWARD_H
 #define ORLOP_AGENT_PORT_FORWARD_H
 
@@ -14,7 +12,7 @@
 enum { FORWARDS_MAX = 256, FORWARDS_TENANTS_MAX = 128, FORWARDS_TENANT_MAX = 32 };
 enum { FORWARD_CONNECT_MS = 10000 };
 
-/* PLACES: struct share, of all that are open. */
+/* PLACES lists the open connections (struct share). */
 void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
                        const uint8_t *body, size_t len);
 

@@ -129,7 +129,7 @@ static void answer_list(struct volumes_request *q) {
     if (m.n_volumes == q->n)
         bus_answer_pb(q->stream, &m.base);
     else
-        bus_fail(q->stream, ENOMEM, "no memory for the list of volumes");
+        bus_fail(q->stream, ENOMEM, "out of memory");
     map_fini(&holders);
     arena_fini(&a);
 }
@@ -164,23 +164,21 @@ static bool wanted_by_a_task(const struct agent *a, const char *name) {
 }
 
 static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct err *err) {
-    if (!m || !volumes_name_ok(m->name))
-        return err_say(err, -EINVAL, "that is no name of a volume");
+    if (!m || !volumes_name_ok(m->name)) return err_say(err, -EINVAL, "invalid volume name");
     int r = *m->tenant ? threads_admit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
     if (r < 0) return r;
     if (wanted_by_a_task(a, m->name))
-        return err_say(err, -EBUSY, "volume %s is used by a task of this node", m->name);
+        return err_say(err, -EBUSY, "volume %s is in use by a container on this node", m->name);
     return actions_claim_volume(a, m->name)
                ? 0
-               : err_say(err, -EBUSY, "volume %s is being removed already", m->name);
+               : err_say(err, -EBUSY, "volume %s is already being removed", m->name);
 }
 
 static int check_create(const struct agent *a, const Orlop__VolumeCreateRequest *m,
                         struct err *err) {
     if (!m || !volumes_name_ok(m->name))
         return err_say(err, -EINVAL,
-                       "'%.80s' is no name of a volume: letters, digits and _.- are, and at most "
-                       "200 of them",
+                       "invalid volume name '%.80s': use at most 200 letters, digits and _.-",
                        m ? m->name : "");
     if (orlop__volume_create_request__get_packed_size(m) > VOLUMES_MADE_BYTES)
         return err_say(err, -EINVAL, "volume %s: its labels and options take more than %d KiB",
@@ -208,7 +206,7 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
         tenant_full(m ? m->tenant : "", "", q->asker);
         if (q->sizes && !usage_has_room(&a->core, "", true))
             return err_say(err, -EAGAIN,
-                           "too many sizes are asked of this node at once: ask again");
+                           "too many concurrent disk usage requests on this node; retry");
         return threads_admit(&a->core.threads[CORE_LOOKS], q->asker, err);
     }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
@@ -220,7 +218,7 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     struct err err = {0};
     struct volumes_request *q = mem_zalloc(sizeof *q);
     if (!q) {
-        bus_fail(s, ENOMEM, "no memory");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     arena_init(&q->arena, REQUEST_BUDGET);
@@ -296,7 +294,7 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING)
         return err_say(err, -ESRCH, "%s is not running", spec_known_name(t->st->spec, name));
     if (t->run.made != MADE_DESCRIBED)
-        return err_say(err, -EAGAIN, "the agent has just started and still looks at %s",
+        return err_say(err, -EAGAIN, "the agent has just started and is still inspecting %s; retry",
                        spec_known_name(t->st->spec, name));
     int r = check_not_saved(a, t, err);
     if (r < 0) return r;
@@ -379,12 +377,10 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     if (!t || !t->st) return err_say(err, -ENOENT, "task %s is not on this node", id);
     *ret = (struct copy_files){.root = -1, .machine = microvm_wanted(t->st->spec->spec)};
     if (ret->machine && (t->state < TASK_RUNNING || t->state > TASK_STOPPING))
-        return err_say(err, -ESRCH,
-                       "%s is not running: the files of a micro-VM are read and written by itself",
+        return err_say(err, -ESRCH, "%s is not running: copying files needs a running micro-VM",
                        spec_known_name(t->st->spec, name));
     if (ret->machine && (t->run.freezing || t->run.paused))
-        return err_say(err, -EBUSY,
-                       "%s is paused: the files of a micro-VM are read and written by itself",
+        return err_say(err, -EBUSY, "%s is paused: copying files needs a running micro-VM",
                        spec_known_name(t->st->spec, name));
     if (ret->machine) return 0;
     int r = check_not_saved(a, t, err);
@@ -397,7 +393,7 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     bool stays_down = (t->state < TASK_PREPARING || t->state == TASK_CLOSING) &&
                       t->st->want == ORLOP__WANT__WANT_STOP && !t->st->last.boot; /* never begun */
     if ((t->state < TASK_SAVING && !stays_down) || t->state > TASK_GONE)
-        return err_say(err, -EAGAIN, "%s is neither running nor stopped just now",
+        return err_say(err, -EAGAIN, "%s is starting or stopping; retry",
                        spec_known_name(t->st->spec, name));
     ret->paths = &a->core.paths;
     ret->images = a->images;
@@ -422,7 +418,7 @@ static int open_volume(const struct copy_files *f, int root, struct err *err) {
     arena_fini(&a);
     if (elsewhere) return refuse_volume(f->target, err);
     int r = volumes_make_home(all);
-    if (r < 0) return err_set(err, r, "make %s", all);
+    if (r < 0) return err_set(err, r, "create %s", all);
     r = volumes_make(dir, f->app, f->fills ? root : -1, f->target, err);
     if (r < 0) return r;
     r = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -431,7 +427,7 @@ static int open_volume(const struct copy_files *f, int root, struct err *err) {
 
 static int open_live_root(const struct copy_files *f, struct err *err) {
     int fd = process_open_link(f->pid, f->start_ticks, "root", O_PATH | O_DIRECTORY);
-    if (fd == -ESRCH) return err_say(err, -EAGAIN, "the container ends just now");
+    if (fd == -ESRCH) return err_say(err, -EAGAIN, "the container is exiting; retry");
     return fd < 0 ? err_set(err, fd, "open the container's files") : fd;
 }
 
@@ -488,7 +484,7 @@ static void images_in_use(void *ctx, const char *whose, struct strv *ret) {
         if (r == 0 && t->st) r = add_pinned(ret, &seen, t->st->spec->spec);
     }
     map_fini(&seen);
-    if (r < 0) core_fatal("no memory for the list of images in use", r);
+    if (r < 0) core_fatal("cannot list the images in use", r);
 }
 
 /* The store has forgotten which tenants run which images. */
@@ -540,7 +536,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
                    size_t len) {
     /* Its end waits for a moment without jobs. */
     if (!a->logs || (a->core.stop == CORE_HALTS && rec_halted(&a->core.rec))) {
-        bus_fail(s, ESHUTDOWN, "the agent is about to end");
+        bus_fail(s, ESHUTDOWN, "the agent is shutting down");
         return;
     }
     switch (method) {
@@ -579,6 +575,6 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
             return;
         if (packs_request(a->snapshots, a->image_requests, s, method, body, len)) return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
-        bus_fail(s, ENOSYS, "this node does not know method %u", method);
+        bus_fail(s, ENOSYS, "this node does not support method %u", method);
     }
 }

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/requests.h - streams that the scheduler opens to this node: LOGS, EXEC, TASK_USAGE, IMAGE_*, VOLUME_*.
- *
- * Role     decides who handles a method; images, logs and exec are libraries of their own
- *          (images.h, logs.h, exec.h), volumes are here.
- * Thread   [loop]; blocking work in the pool.
- */
+/* Dispatches the scheduler's requests to this node (LOGS, EXEC, TASK_USAGE, IMAGE_*), and serves VOLUME_*. Runs on
+ * the event loop, with blocking work in the thread pool. */
 #ifndef ORLOP_AGENT_REQUESTS_H
 #define ORLOP_AGENT_REQUESTS_H
 

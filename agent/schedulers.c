@@ -84,7 +84,8 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct schedulers *s = ctx;
     struct place *p = place_of(s, c);
     if (c == s->own || (p && p->up))
-        log_warn("scheduler.down", "node=\"%s\" err=\"%s\" next=\"tasks go on; connecting again\"",
+        log_warn("scheduler.down",
+                 "node=\"%s\" err=\"%s\" next=\"tasks keep running; reconnecting\"",
                  p ? p->node : "", why->text);
     if (p) {
         p->up = false;
@@ -106,7 +107,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     } else if (c == s->own || (p && p->up)) {
         s->ops->request(s->ctx, stream, method, body, len);
     } else
-        bus_fail(stream, EPERM, "only a scheduler of the cluster may ask");
+        bus_fail(stream, EPERM, "only the cluster's schedulers may send requests to an agent");
 }
 
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
@@ -126,7 +127,7 @@ static void dial(struct schedulers *s, struct place *p) {
     p->since_ms = clock_mono_ms();
     if (bus_dial(s->bus, url, &conn_ops, s, &p->conn, &err) == 0) return;
     p->conn = NULL;
-    log_warn("scheduler.dial", "node=\"%s\" err=\"%s\" next=\"again\"", p->node, err.text);
+    log_warn("scheduler.dial", "node=\"%s\" err=\"%s\" next=\"retry\"", p->node, err.text);
 }
 
 static void hang_up(struct schedulers *s, struct place *p) {
@@ -188,7 +189,7 @@ static void keep(struct schedulers *s, const Orlop__Member *m) {
     }
     if (!place || strlen(m->node) >= sizeof place->node ||
         strlen(m->address) >= sizeof place->address) {
-        log_warn("scheduler.member", "node=\"%s\" next=\"it is not connected to\"", m->node);
+        log_warn("scheduler.member", "node=\"%s\" next=\"skipped\"", m->node);
         return;
     }
     place->wanted = true;
@@ -221,7 +222,7 @@ static void save(const struct schedulers *s, const Orlop__Members *m) {
     struct err err = {0};
     if (identity_info(s->identity)->role == ROLE_SCHEDULER) return;
     if (members_save(s->dir, m, &err) < 0)
-        log_warn("scheduler.members", "err=\"%s\" next=\"a start finds the old ones\"", err.text);
+        log_warn("scheduler.members", "err=\"%s\" next=\"a restart loads the old list\"", err.text);
 }
 
 /* Nobody has let us in with the old certificate. */
@@ -229,7 +230,7 @@ static void on_renewed(void *ctx, bool expired, bool demoted) {
     struct schedulers *s = ctx;
     s->core->cert_until_s = renewal_expiry_s(s->renewal);
     if (demoted) { /* its own scheduler ends by itself, and is nobody's from then on */
-        log_info("agent.demoted", "next=\"an agent that is of a node\"");
+        log_info("agent.demoted", "next=\"restart as a worker node\"");
         (void) kill(getpid(), SIGTERM);
         return;
     }
@@ -254,7 +255,7 @@ static bool begin_anew(struct schedulers *s) {
     struct identity *id;
     if (s->identity || identity_load(s->dir, &id, NULL) < 0) return false;
     identity_free(id);
-    log_info("agent.joined", "next=\"an agent that is of the cluster\"");
+    log_info("agent.joined", "next=\"restart as a cluster member\"");
     return kill(getpid(), SIGTERM) == 0;
 }
 

@@ -68,7 +68,7 @@ static int add_file(struct registry *g, size_t dir, const char *path, struct err
     int r = fd_read_file(AT_FDCWD, path, CDI_FILE_BYTES_MAX, &data, &len);
     r = r < 0 ? err_set(&why, r, "%s", path) : cdi_file_load(path, data, len, &f->doc, &why);
     if (r < 0 && r != -ENOMEM) {
-        log_warn("cdi.file", "err=\"%s\" next=\"passed over\"", why.text);
+        log_warn("cdi.file", "err=\"%s\" next=\"skipped\"", why.text);
         if (!g->bad.code) g->bad = why;
         return 0;
     }
@@ -123,9 +123,9 @@ static int missing(const struct registry *g, const char *kind, const char *name,
     }
     bool cut = b.len > LIST_TEXT_MAX;
     int r = err_say(err, -ENODEV, "this node has no device %.100s=%.60s%s%.*s%s%s%s", kind, name,
-                    b.len ? ": it has " : ", and no CDI files", cut ? LIST_TEXT_MAX : (int) b.len,
-                    buf_str(&b), cut ? "..." : "", g->bad.code ? "; not read: " : "",
-                    g->bad.code ? g->bad.text : "");
+                    b.len ? "; available: " : ", and no CDI files",
+                    cut ? LIST_TEXT_MAX : (int) b.len, buf_str(&b), cut ? "..." : "",
+                    g->bad.code ? "; skipped: " : "", g->bad.code ? g->bad.text : "");
     buf_fini(&b);
     return r;
 }
@@ -142,7 +142,7 @@ static int find(struct registry *g, const char *kind, const char *name, struct d
         *ret = (struct device){&g->files[i], d};
     }
     if (other)
-        return err_say(err, -EINVAL, "device %.80s=%.60s is both in %s and in %s", kind, name,
+        return err_say(err, -EINVAL, "device %.80s=%.60s is defined in both %s and %s", kind, name,
                        other->path, ret->file->path);
     return ret->obj ? 0 : missing(g, kind, name, err);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/cdi/edits.h - what CDI files say that a container gets: variables, nodes, mounts, groups, hooks. */
+/* CDI container edits: environment variables, device nodes, mounts, groups and hooks. */
 #ifndef ORLOP_AGENT_CDI_EDITS_H
 #define ORLOP_AGENT_CDI_EDITS_H
 
@@ -11,11 +11,11 @@
 #include "proto/limits.h"
 
 enum {
-    CDI_NODES_MAX = 100, /* these and the others: of all devices of a task together */
+    CDI_NODES_MAX = 100, /* all limits are per task */
     CDI_MOUNTS_MAX = 150,
     CDI_VARIABLES_MAX = 256,
     CDI_GROUPS_MAX = 64,
-    CDI_HOOK_SECONDS_MAX = 20, /* shorter than a start may take */
+    CDI_HOOK_SECONDS_MAX = 20, /* less than the start timeout */
 };
 
 struct cdi_node {

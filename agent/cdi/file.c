@@ -18,7 +18,7 @@ static int only(json_t *obj, const char *const *known, struct err *err) {
         const char *key = json_object_iter_key(i);
         const char *const *k = known;
         while (*k && !str_eq(*k, key)) k++;
-        if (!*k) return err_say(err, -EINVAL, "\"%.60s\" is not known to this node", key);
+        if (!*k) return err_say(err, -EINVAL, "unknown key \"%.60s\"", key);
     }
     return 0;
 }
@@ -46,7 +46,7 @@ static int number(json_t *obj, const char *key, uint32_t max, uint32_t *ret, str
     uint64_t v = 0;
     int r = image__doc_u64(obj, key, &v, err);
     if (r < 0 || !json_is_integer(json_object_get(obj, key))) return r;
-    if (v > max) return err_say(err, -EINVAL, "\"%s\" is above %u", key, max);
+    if (v > max) return err_say(err, -EINVAL, "\"%s\" must be at most %u", key, max);
     *ret = (uint32_t) v;
     return 0;
 }
@@ -58,7 +58,7 @@ static int texts(struct arena *a, json_t *obj, const char *key, size_t max, char
     int r = image__doc_array(obj, key, &list, err);
     size_t n = json_array_size(list);
     if (r < 0) return r;
-    if (n > max) return err_say(err, -EINVAL, "\"%s\" has more than %zu words", key, max);
+    if (n > max) return err_say(err, -EINVAL, "\"%s\" has more than %zu entries", key, max);
     char **v = arena_alloc(a, (n + 1) * sizeof *v);
     for (size_t i = 0; v && i < n; i++) {
         const char *s = json_string_value(json_array_get(list, i));
@@ -90,11 +90,11 @@ static int add_node(json_t *o, struct arena *a, struct cdi_edits *e, struct err 
     if (r < 0) return r;
     n.type = str_eq(type, "u") ? 'c' : *type;
     if (*type && (type[1] || !strchr("bcu", *type)))
-        return err_say(err, -EINVAL, "device type \"%.20s\" is not supported: b and c are", type);
+        return err_say(err, -EINVAL, "device type \"%.20s\" is not supported: use b or c", type);
     if (!*n.access) n.access = "rwm";
     if (str_eq(n.access, "none")) n.access = "";
     if (strspn(n.access, "rwm") != strlen(n.access) || strlen(n.access) > 3)
-        return err_say(err, -EINVAL, "permissions \"%.20s\" are neither of r, w and m nor \"none\"",
+        return err_say(err, -EINVAL, "invalid permissions \"%.20s\": use r, w and m, or \"none\"",
                        n.access);
     n.has_numbers = n.type && n.major;
     e->nodes[e->n_nodes++] = n;
@@ -135,7 +135,7 @@ static int add_mount(json_t *o, struct arena *a, struct cdi_edits *e, struct err
     if (r == 0) r = path(a, o, "containerPath", "", &m.target, err);
     if (r == 0) r = text(a, o, "type", "", &type, err);
     if (r == 0 && *type && !str_eq(type, "bind") && !str_eq(type, "none"))
-        r = err_say(err, -EINVAL, "a mount of type \"%.40s\" is not supported: bind is", type);
+        r = err_say(err, -EINVAL, "mount type \"%.40s\" is not supported: use bind", type);
     if (r == 0) r = texts(a, o, "options", 32, &options, &n, err);
     for (size_t i = 0; r == 0 && i < n; i++) r = add_option(options[i], &m, err);
     if (r == 0) e->mounts[e->n_mounts++] = m;
@@ -154,7 +154,7 @@ static int add_hook(json_t *o, struct arena *a, struct cdi_edits *e, struct err 
     if (r == 0) r = path(a, o, "path", "", &program, err);
     if (r == 0 && !str_eq(when, "createContainer"))
         r = err_say(err, -EINVAL,
-                    "the hook %.80s wants to run at \"%.20s\": createContainer is done", program,
+                    "hook %.80s: stage \"%.20s\" is not supported, only createContainer", program,
                     when);
     if (r == 0) r = texts(a, o, "args", LIMIT_HOOK_WORDS, &h->args, &h->n_args, err);
     if (r == 0) r = texts(a, o, "env", CDI_VARIABLES_MAX, &h->env, &h->n_env, err);
@@ -228,7 +228,7 @@ static int check_version(json_t *doc, struct err *err) {
     if (r < 0) return r;
     bool known = s && ((str_starts(s, "0.") && s[2] >= '3' && s[2] <= '9') || str_starts(s, "1."));
     return known ? 0
-                 : err_say(err, -EINVAL, "cdiVersion \"%.20s\" is not known: 0.3.0 to 1.x are",
+                 : err_say(err, -EINVAL, "cdiVersion \"%.20s\" is not supported: use 0.3.0 to 1.x",
                            s ? s : "");
 }
 
@@ -245,7 +245,7 @@ static int check_devices(json_t *doc, struct err *err) {
         if (r == 0) r = image__doc_string(d, "name", &name, err);
         if (r == 0) r = value_device_name(name ? name : "", err);
         if (r == 0 && json_object_get(names, name))
-            r = err_say(err, -EINVAL, "device \"%.60s\" is there twice", name);
+            r = err_say(err, -EINVAL, "duplicate device \"%.60s\"", name);
         if (r == 0 && json_object_set_new(names, name, json_true()) < 0)
             r = err_set(err, -ENOMEM, "CDI file");
         if (r < 0) return err_wrap(err, r, "devices[%zu]", i);

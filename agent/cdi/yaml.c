@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* nvidia-ctk writes YAML unless it is told otherwise. Plain scalars become what YAML 1.1 makes of
- * them, as in the reference implementation: `0666` is octal. */
+/* nvidia-ctk writes YAML by default. Plain scalars follow YAML 1.1, as in the reference implementation: `0666` is
+ * octal. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,7 +63,7 @@ static int read_member(yaml_parser_t *p, const yaml_event_t *key, unsigned depth
         return err_say(err, -EINVAL, "line %zu: a key must be text", key->start_mark.line + 1);
     const char *name = (const char *) key->data.scalar.value;
     if (json_object_get(map, name))
-        return err_say(err, -EINVAL, "line %zu: \"%.60s\" is there twice", key->start_mark.line + 1,
+        return err_say(err, -EINVAL, "line %zu: duplicate key \"%.60s\"", key->start_mark.line + 1,
                        name);
     yaml_event_t e;
     json_t *value = NULL;
@@ -96,9 +96,9 @@ static int read_value(yaml_parser_t *p, const yaml_event_t *e, unsigned depth, j
     if (depth == DEPTH_MAX) return err_say(err, -EINVAL, "line %zu: nested too deep", line);
     bool map = e->type == YAML_MAPPING_START_EVENT, list = e->type == YAML_SEQUENCE_START_EVENT;
     if (!map && !list && e->type != YAML_SCALAR_EVENT)
-        return err_say(err, -EINVAL, "line %zu: aliases are not known here", line);
+        return err_say(err, -EINVAL, "line %zu: aliases are not supported", line);
     json_t *v = map ? json_object() : list ? json_array() : scalar(e);
-    if (!v) return err_say(err, -EINVAL, "line %zu: not UTF-8, or no memory", line);
+    if (!v) return err_say(err, -EINVAL, "line %zu: not UTF-8, or out of memory", line);
     int r = map ? read_map(p, depth + 1, v, err) : list ? read_list(p, depth + 1, v, err) : 0;
     if (r < 0)
         json_decref(v);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Events come from callbacks of the loop. They are queued as copies and handed to the reconciler
- * one by one; what its actions cause at once is queued behind. So rec_step is never entered twice.
- */
+/* Events are copied into a queue and passed to the reconciler one at a time. Events raised by its actions join the
+ * end of the queue, so rec_step is never re-entered. */
 #include "agent/core/core.h"
 
 #include <errno.h>
@@ -22,13 +21,13 @@ struct event {
 };
 
 _Noreturn void core_fatal(const char *what, int code) {
-    log_error("agent.fatal", "what=\"%s\" err=\"%s\" next=\"the next agent goes on\"", what,
+    log_error("agent.fatal", "what=\"%s\" err=\"%s\" next=\"restart the agent\"", what,
               err_text(code));
     _Exit(EXIT_FAILURE);
 }
 
 void *core_must(void *p) {
-    if (!p) core_fatal("no memory for a job", -ENOMEM);
+    if (!p) core_fatal("cannot allocate a job", -ENOMEM);
     return p;
 }
 
@@ -86,13 +85,13 @@ static void step(struct core *c, struct event *e) {
     e->ev.now_ms = clock_mono_ms();
     e->ev.more = !list_empty(&c->events);
     int r = rec_step(&c->rec, &e->ev, &c->actions);
-    if (r < 0) core_fatal("no memory to decide what to do", r);
+    if (r < 0) core_fatal("cannot run the reconciler", r);
     for (size_t i = 0; i < c->actions.n; i++) c->ops->perform(c->ctx, &c->actions.v[i]);
 }
 
 void core_event(struct core *c, const struct rec_event *ev) {
     struct event *e = event_copy(ev);
-    if (!e) core_fatal("no memory for an event", -ENOMEM);
+    if (!e) core_fatal("cannot queue an event", -ENOMEM);
     list_add_tail(&c->events, &e->node);
     if (c->stepping) return;
     c->stepping = true;

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/core/core.h - what every part of the agent stands on: the store, the tasks, their events.
- *
- * Role     core_event() is the only way into the reconciler, core_ops.perform the only way out. Knows
- *          none of the parts: each is given this, the parts that it calls, and callbacks for the others.
- * Thread   [loop]
- * Owns     the reconciler with the rows of the tasks, and the queue in front of it. Borrows store and writer.
- */
+/* State shared by all agent subsystems: the store, the tasks and the event queue. Event loop only.
+ * core_event() is the reconciler's only input and core_ops.perform its only output. The core depends on no
+ * subsystem. It owns the reconciler and the queue, and borrows the store and the writer. */
 #ifndef ORLOP_AGENT_CORE_CORE_H
 #define ORLOP_AGENT_CORE_CORE_H
 
@@ -21,11 +17,11 @@
 
 enum core_stop {
     CORE_RUNS,
-    CORE_LEAVES, /* SIGTERM: everything else lives on */
-    CORE_HALTS,  /* SIGUSR1: sandboxes end, nothing of ours stays in the kernel */
+    CORE_LEAVES, /* SIGTERM: only the agent exits */
+    CORE_HALTS,  /* SIGUSR1: stop containers and remove all kernel state */
 };
 
-/* threads.h */
+/* Thread pool classes; see threads.h. */
 enum core_work {
     CORE_TASKS,
     CORE_REMOVALS,
@@ -38,7 +34,7 @@ enum core_work {
 
 struct core_ops {
     void (*perform)(void *ctx, const struct rec_action *action);
-    /* All events are handled: what waits for something to change may look. */
+    /* Called when the event queue is empty. */
     void (*settled)(void *ctx);
 };
 
@@ -47,17 +43,15 @@ struct core {
     struct paths paths;
     struct astore *store;
     struct writer *writer;
-    char node[ASTORE_NODE_MAX + 1]; /* what this machine is called */
-    struct host_ip
-        address; /* by which other machines reach it; none: there are none, or it is unknown */
-    int64_t
-        cert_until_s; /* when this node's certificate expires; 0: it does not, or there is none */
-    const char *microvms, *no_microvms; /* as Inventory says it */
+    char node[ASTORE_NODE_MAX + 1];     /* this node's name */
+    struct host_ip address;             /* advertised address; empty if standalone or unknown */
+    int64_t cert_until_s;               /* certificate expiry; 0: never, or no certificate */
+    const char *microvms, *no_microvms; /* as in Inventory */
     bool limits_disk;
-    uint8_t wireguard_key[32]; /* the public one; zeros: it has no WireGuard, or is in no cluster */
+    uint8_t wireguard_key[32]; /* public key; zeros if standalone or without WireGuard */
 
     struct rec rec;
-    size_t jobs; /* pool jobs under way */
+    size_t jobs; /* pool jobs in progress */
     struct threads threads[CORE_WORKS];
     enum core_stop stop;
 
@@ -69,28 +63,28 @@ struct core {
     uv_timer_t tick;
 };
 
-/* Loop, paths, store and writer are set; without a name the store's is taken. */
+/* Set loop, paths, store and writer first. The node name defaults to the store's. */
 void core_init(struct core *c, const struct core_ops *ops, void *ctx);
 void core_fini(struct core *c);
 
-/* Feed the reconciler; EV and what it points to are copied. Never fails: without memory the process
- * ends and the next one learns the same from store and keeper. */
+/* Queues a deep copy of EV for the reconciler. Exits when out of memory; the next agent recovers from the store and
+ * the keeper. */
 void core_event(struct core *c, const struct rec_event *ev);
 void core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
 void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec_entry *e);
 
-/* The app of the task ID, "<tenant>@<app>"; "": it is not known. Borrowed until return to the loop. */
+/* Returns task ID's app as "<tenant>@<app>", or "" if unknown. Valid until control returns to the loop. */
 char *core_app_of(const struct core *c, const char *id);
 
-/* A job in the pool, counted: the process does not end before AFTER, which lowers `jobs`. OF: an app's or a
- * volume's full name, "" for what is nobody's. W's `data` is taken. */
+/* Queues a pool job and increments `jobs`, which delays shutdown until AFTER decrements it. OF is the full name of
+ * the app or volume to charge, or "". Overwrites W's `data`. */
 void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *w, uv_work_cb run,
                 uv_after_work_cb after);
 void core_init_threads(struct core *c);
 
-/* Say why and end the process: what must survive is not in it. */
+/* Logs the error and exits. All durable state is outside the process. */
 _Noreturn void core_fatal(const char *what, int code);
-/* P, or the end of the process: without memory for a job it is of no use. */
+/* Returns the allocation P, or exits if it is NULL. */
 void *core_must(void *p);
 
 #endif

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/core/process.h - the first process of a sandbox, by the number that the agent knows it by. It may have ended, and its
- * number be another's: also a process of the machine's own.
- *
- * Thread   [any]. But its stat, root, ns/ and fd/ wait while a process is within execve(2), which a tenant's can be for long
- *          by getting no processor. So of a tenant's they are for threads that count for that tenant.
- */
+/* Opens /proc entries of a container's init process, guarding against PID reuse.
+ * Any thread. Access to stat, root, ns/ and fd/ blocks while the process is in execve(2), which a CPU-throttled
+ * tenant can prolong, so use a thread charged to that tenant. */
 #ifndef ORLOP_AGENT_CORE_PROCESS_H
 #define ORLOP_AGENT_CORE_PROCESS_H
 
@@ -13,11 +10,11 @@
 
 #include "runtime/base/err.h"
 
-/* /proc/PID as a directory, which stays the one process's. -ESRCH: it is not the one that began at START_TICKS. */
+/* Returns a descriptor of /proc/PID, pinned to that process. -ESRCH: its start time is not START_TICKS. */
 must_use int process_open_first(pid_t pid, uint64_t start_ticks);
-/* Its "root" or "ns/net", opened with FLAGS. -ESRCH: as above, or it ends just now. */
+/* Opens LINK ("root" or "ns/net") with FLAGS. -ESRCH: as above, or the process is exiting. */
 must_use int process_open_link(pid_t pid, uint64_t start_ticks, const char *link, int flags);
-/* /proc/PID of one in the cgroup of SANDBOX, without that wait. Only to look at: a user can give a cgroup that name. */
+/* Opens /proc/PID without blocking if it is in SANDBOX's cgroup. For statistics only: users can forge cgroup names. */
 must_use int process_open(pid_t pid, const char *sandbox);
 
 #endif

@@ -60,9 +60,10 @@ int threads_admit(const struct threads *t, const char *of, struct err *why) {
     size_t n = threads_waiting(t, of);
     if (n < (tenant_len(of) ? THREADS_WAITING_MAX : THREADS_OTHERS_WAITING_MAX)) return 0;
     if (!tenant_len(of))
-        return err_say(why, -EAGAIN, "%zu requests wait on this node already: ask again", n);
-    return err_say(why, -EAGAIN, "%zu requests of tenant %.*s wait on this node already: ask again",
-                   n, (int) tenant_len(of) - 1, of);
+        return err_say(why, -EAGAIN, "%zu requests are already queued on this node; retry", n);
+    return err_say(why, -EAGAIN,
+                   "%zu requests of tenant %.*s are already queued on this node; retry", n,
+                   (int) tenant_len(of) - 1, of);
 }
 
 void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,

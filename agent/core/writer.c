@@ -55,7 +55,7 @@ static void on_retry(uv_timer_t *t) {
 
 static void failed(struct writer *w) {
     if (!w->failing)
-        log_error("store.write", "err=\"%s\" next=\"again each second\"", w->write.err.text);
+        log_error("store.write", "err=\"%s\" next=\"retry every second\"", w->write.err.text);
     w->failing = true;
     struct list later;
     list_init(&later);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* At which gateways the nameserver listens: as the view says, and over a restart. listener.c answers there. */
+/* Keeps one listener (listener.c) per gateway in the view, across agent restarts. */
 #include "agent/dns/dns.h"
 
 #include <errno.h>
@@ -79,11 +79,10 @@ static int listen_error(uint32_t gateway, int r, struct err *err) {
     char ip[STR_IPV4_MAX];
     str_from_ipv4(gateway, ip);
     if (r == -EADDRINUSE)
-        return err_say(
-            err, r,
-            "tasks cannot resolve names: another DNS server holds port 53 of %s (perhaps of "
-            "all addresses); bind it to its own addresses only",
-            ip);
+        return err_say(err, r,
+                       "containers cannot resolve names: another DNS server holds port 53 of %s "
+                       "(perhaps of all addresses); bind it to its own addresses only",
+                       ip);
     return err_set(err, r, "listen on port 53 of %s", ip);
 }
 
@@ -156,7 +155,7 @@ int agent_dns_apply(struct agent_dns *d, Orlop__ViewNetwork *const *networks, si
                     Orlop__ViewService *const *services, size_t n_services, struct err *err) {
     struct dns_table *table = NULL;
     int r = dns_table_new(networks, n_networks, services, n_services, &table);
-    if (r < 0) return err_set(err, r, "make the table of names");
+    if (r < 0) return err_set(err, r, "build the DNS table");
     dns_table_free(d->table);
     d->table = table;
     list_each_safe (it, &d->listeners) {

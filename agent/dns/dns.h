@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/dns/dns.h - the nameserver of the tasks: UDP and TCP port 53 of each network's gateway address.
- *
- * Role     answers names of services and tasks from the view (table.h says which), sends other
- *          names to the host's nameservers or the task's own (upstream.h) unless the asker
- *          has internal networks only. Sockets are bound with IP_FREEBIND: gateway devices may come
- *          later, go and come again. They live on with the keeper while there is no agent: what is
- *          asked meanwhile waits, and the next agent answers it.
- * Thread   [loop]
- * Limits   DNS_CLIENTS_MAX TCP connections, DNS_CLIENTS_PER_NETWORK_MAX of one network: above that one of
- *          the asker or tenant with the most is closed, the one that was quiet for longest; answers live 5 s.
- *          A tenant's networks together get an eighth of the loop's time, DNS_TENANT_WORK_MS at once: the rest waits.
- * See      tests/unit/net/test_dns.c, test_dns_shares.c
- */
+/* The containers' DNS server, on UDP and TCP port 53 of each network's gateway. Event loop only.
+ * It resolves service and container names (table.h) with a TTL of 5 s, and forwards other names (upstream.h) unless
+ * the client has only internal networks. Sockets use IP_FREEBIND, because gateway devices come and go. The keeper
+ * holds them during an agent restart, so queries wait instead of failing.
+ * Above a TCP connection limit, the longest-idle connection of the client or tenant with the most is closed. Each
+ * tenant gets an eighth of the loop's time, in bursts of DNS_TENANT_WORK_MS. */
 #ifndef ORLOP_AGENT_DNS_DNS_H
 #define ORLOP_AGENT_DNS_DNS_H
 
@@ -24,31 +17,30 @@ enum { DNS_CLIENTS_MAX = 256, DNS_CLIENTS_PER_NETWORK_MAX = 32, DNS_TENANT_WORK_
 
 struct agent_dns;
 
-/* RESOLV_CONF: path of the host's (usually /etc/resolv.conf); KEEPER: of RUN/names.sock; both copied.
- * Waits for a keeper that is being replaced, 2 s at most. */
+/* RESOLV_CONF and KEEPER (RUN/names.sock) are paths, and are copied. Blocks up to 2 s if the keeper is being
+ * replaced. */
 must_use int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char *keeper,
                            struct agent_dns **ret, struct err *err);
 
 /* The task at an address, borrowed until the next event. */
 struct agent_dns_task {
     const char *app;      /* "<tenant>@<app>" */
-    char *const *servers; /* that it wants; none: the host's */
+    char *const *servers; /* its `dns:` servers; empty: the host's */
     size_t n_servers;
 };
-/* *RET is empty, and stays so when nobody is there. */
+/* *RET starts zeroed; leave it so if no task has ADDRESS. */
 typedef void (*agent_dns_task_cb)(void *arg, uint32_t address, struct agent_dns_task *ret);
 void agent_dns_set_tasks(struct agent_dns *d, agent_dns_task_cb cb, void *arg);
 
-/* Answer from this view from now on; borrowed, copied before return. All endpoints should be in it,
- * not only the serving ones: they tell which task asks. When a gateway's port 53 is taken
- * (-EADDRINUSE) the others work nevertheless, and the next apply tries again: soon, as it may be the
- * keeper that has not let go yet of a network that was gone. */
+/* Replaces the records with a copy of this view. Include non-serving endpoints, which identify clients. -EADDRINUSE:
+ * port 53 of one gateway is taken, and the others work. Retry soon: the keeper may still hold the socket of a
+ * removed network. */
 must_use int agent_dns_apply(struct agent_dns *d, Orlop__ViewNetwork *const *networks,
                              size_t n_networks, Orlop__ViewService *const *services,
                              size_t n_services, struct err *err);
 
-/* The same for a view in which only these services are new or different, and these ids gone.
- * -EAGAIN: nothing was applied before; -ENOMEM: nothing has changed. */
+/* Incremental update: SERVICES are new or changed, GONE are removed IDs. -EAGAIN: no view was applied yet; -ENOMEM:
+ * nothing changed. */
 must_use int agent_dns_change(struct agent_dns *d, Orlop__ViewService *const *services,
                               size_t n_services, const uint64_t *gone, size_t n_gone);
 

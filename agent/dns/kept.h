@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/dns/kept.h - the nameserver's sockets outlive the agent: copies of them lie in a connection that the
- * keeper holds, and gives to the next agent (runtime/keeper/hold.h).
- *
- * Thread   [loop]
- */
+/* Preserves the DNS sockets across agent restarts. Duplicates are queued on a connection that the keeper holds and
+ * passes to the next agent (runtime/keeper/hold.h). Event loop only. */
 #ifndef ORLOP_AGENT_DNS_KEPT_H
 #define ORLOP_AGENT_DNS_KEPT_H
 
@@ -13,20 +10,19 @@
 #include "runtime/base/err.h"
 
 struct dns_kept {
-    char *keeper;   /* its socket */
-    int connection; /* with the copies; -1 = none */
-    bool empty;     /* it has none yet */
-    bool changed;   /* the sockets are others now */
+    char *keeper;   /* socket path */
+    int connection; /* holds the duplicates; -1: none */
+    bool empty;     /* no duplicates are queued yet */
+    bool changed;   /* the set of sockets has changed */
 };
 
 must_use int dns_kept_open(struct dns_kept *k, const char *keeper);
 void dns_kept_close(struct dns_kept *k);
 
-/* What the agent before has left: EACH takes those that it sets to -1. Waits for a keeper that is becoming
- * another one, 2 s at most. True: dns_kept_leave() has to follow at once. */
+/* Passes the previous agent's sockets to EACH, which takes one by setting it to -1. Blocks up to 2 s if the keeper
+ * is being replaced. If it returns true, call dns_kept_leave() immediately. */
 bool dns_kept_take(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg);
-/* FDS, pairs of UDP and TCP, are what the next agent gets. A keeper that cannot be told now is told the next
- * time. */
+/* Saves FDS (UDP and TCP pairs) for the next agent. If the keeper is unreachable, the next call retries. */
 void dns_kept_leave(struct dns_kept *k, const int *fds, size_t n);
 
 #endif

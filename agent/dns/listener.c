@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A question:  parse -> table: answer at once | ask upstream, a *job* waits -> answer | drop.
- * A job belongs to the listener (UDP) or the client (TCP) that it answers, and goes with it. */
+/* A query is answered from the table, dropped, or forwarded upstream as a job. A job is freed with the listener
+ * (UDP) or client (TCP) that owns it. */
 #include "agent/dns/listener.h"
 
 #include <errno.h>

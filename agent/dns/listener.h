@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/dns/listener.h - the two sockets of one gateway, and what all gateways share. For dns.c. [loop] */
+/* The UDP and TCP DNS listener of one gateway, and the server state that listeners share. Event loop only. */
 #ifndef ORLOP_AGENT_DNS_LISTENER_H
 #define ORLOP_AGENT_DNS_LISTENER_H
 
@@ -18,9 +18,9 @@ struct agent_dns {
     struct list listeners;
     struct dns_kept kept; /* their sockets */
     uint64_t asked;
-    int64_t paid_ns[TENANT_PLACES]; /* a tenant's work has used up the time until then */
+    int64_t paid_ns[TENANT_PLACES]; /* per-tenant rate limit: time is used up until then */
     unsigned open_handles;          /* listeners' and clients' */
-    void (*handle_closed)(struct agent_dns *d); /* one of those is; may free D */
+    void (*handle_closed)(struct agent_dns *d); /* called as each one closes; may free D */
     bool closing;
     agent_dns_task_cb task_at; /* NULL: the host's servers for all */
     void *tasks_arg;
@@ -35,22 +35,22 @@ struct dns_listener {
     uint32_t network, gateway;
     uv_udp_t udp;
     uv_tcp_t tcp;
-    uv_timer_t again;      /* somebody has connected, and is not accepted yet */
-    uv_timer_t rest;       /* datagrams are read again */
-    int64_t *paid_ns;      /* NULL: of no tenant */
+    uv_timer_t again;      /* retries a pending accept */
+    uv_timer_t rest;       /* resumes reading datagrams */
+    int64_t *paid_ns;      /* NULL: not a tenant's network */
     unsigned open_handles; /* 4 to 0 = freed */
     bool started, closing;
-    struct list jobs; /* of UDP askers */
+    struct list jobs; /* forwarded UDP queries */
     struct list clients;
     unsigned n_clients;
 };
 
-/* Takes those of the sockets that it sets to -1, and *ret is there only after success. */
+/* Takes ownership of the sockets that it sets to -1. Sets *ret only on success. */
 int dns_listener_new(struct agent_dns *d, uint32_t gateway, int *udp, int *tcp,
                      struct dns_listener **ret);
-/* From the first view on; what has been asked before waits in the sockets. */
+/* Call once a view is applied; earlier queries wait in the sockets. */
 must_use int dns_listener_start(struct dns_listener *l);
-/* It leaves the list at once, and is freed in a later turn of the loop. */
+/* Unlinks L immediately and frees it asynchronously. */
 void dns_listener_close(struct dns_listener *l);
 
 #endif

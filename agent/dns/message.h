@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/dns/message.h - DNS messages: strict parsing of queries, bounded building of answers.
- *
- * Role     pure: bytes in, bytes out. The question is echoed as it came (its case too); for looking
- *          up it is lower-case text without the last dot.
- * Thread   [any]
- * Limits   a query is at most DNS_QUERY_MAX bytes; names as RFC 1035 (labels 63, 255 in all). Any
- *          bytes may be given to the parsers (tests/fuzz/fuzz_dns.c).
- */
+/* DNS wire format: a strict query parser and a bounded response builder. Any thread; no I/O.
+ * Responses echo the question unchanged; lookups use it in lower case without the final dot. The parsers accept
+ * untrusted input, up to DNS_QUERY_MAX bytes and the name limits of RFC 1035. */
 #ifndef ORLOP_AGENT_DNS_MESSAGE_H
 #define ORLOP_AGENT_DNS_MESSAGE_H
 
@@ -33,7 +28,7 @@ enum dns_rcode {
     DNS_NXDOMAIN = 3,
     DNS_NOTIMP = 4,
     DNS_REFUSED = 5,
-    DNS_BADVERS = 16, /* its upper part stands in OPT */
+    DNS_BADVERS = 16, /* the upper bits go in OPT */
 };
 
 struct dns_query {
@@ -42,24 +37,23 @@ struct dns_query {
     size_t question_len;
     char name[DNS_NAME_MAX]; /* lower case; "" = the root */
     unsigned labels;
-    bool plain; /* only letters, digits, '-' and '_': otherwise the name is none of ours */
+    bool plain; /* only letters, digits, '-' and '_', as in all local names */
     bool edns;
     bool dnssec_ok;
-    uint16_t udp_size; /* what the asker can take by UDP */
+    uint16_t udp_size; /* the client's maximum UDP payload */
 };
 
-/* 0: *ret is filled. -EBADMSG: no query, say nothing. Positive: a dns_rcode to answer with; *ret
- * has the id, and the question when question_len > 0. */
+/* Returns 0, -EBADMSG (not a query: do not respond), or a positive dns_rcode to respond with. In that case *ret has
+ * the ID, and the question if question_len > 0. */
 must_use int dns_parse_query(const uint8_t *data, size_t n, struct dns_query *ret);
 
-/* Is MESSAGE an answer to QUERY, asked under ID? Only header and question are looked at. */
+/* True if MESSAGE's header and question match QUERY, sent with ID. */
 bool dns_answers(const uint8_t *message, size_t n, const struct dns_query *query, uint16_t id);
 
-/* Does MESSAGE, an answer, only say that this server cannot or will not answer? */
+/* True if the response MESSAGE reports a server failure or refusal. */
 bool dns_declines(const uint8_t *message);
 
-/* QUERY once more, under ID, without anything that the asker had added: into BUF (DNS_QUERY_MAX).
- */
+/* Encodes QUERY with ID into BUF (DNS_QUERY_MAX bytes), without the client's additions. */
 size_t dns_build_query(const struct dns_query *query, uint16_t id, uint8_t *buf);
 
 struct dns_reply {
@@ -74,12 +68,12 @@ struct dns_reply {
 /* An empty answer to QUERY with RCODE in BUF of CAP (at least DNS_UDP_MIN) bytes. */
 void dns_reply_begin(struct dns_reply *r, const struct dns_query *query, enum dns_rcode rcode,
                      uint8_t *buf, size_t cap);
-/* False: it did not fit, and the answer says so (TC). */
+/* These return false and set the TC flag if the record does not fit. */
 bool dns_reply_a(struct dns_reply *r, uint32_t ttl, uint32_t address);
 bool dns_reply_ptr(struct dns_reply *r, uint32_t ttl, const char *name);
 size_t dns_reply_end(struct dns_reply *r);
 
-/* Make a relayed answer fit LIMIT: cut to header, question and OPT, with TC. The new length. */
+/* Truncates a forwarded response above LIMIT to header, question and OPT, and sets TC. Returns the length. */
 size_t dns_truncate(uint8_t *message, size_t n, const struct dns_query *query, size_t limit);
 
 /* "4.3.2.1.in-addr.arpa" -> 1.2.3.4 */

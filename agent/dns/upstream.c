@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* ask:   try 1 (UDP, or TCP when asked by TCP) --answer--> cb
- *          | silence (timer), refusal, broken connection, an answer that declines
- *        try 2 with the next server ... the last one --> cb(NULL)
- * A try is freed by its handle's close callback, an ask by its timer's. */
+/* A query tries each server in turn, over the client's transport. A timeout, connection error or refusal moves on to
+ * the next; after the last, the callback gets NULL. Tries and queries are freed by close callbacks. */
 #include "agent/dns/upstream.h"
 
 #include <errno.h>

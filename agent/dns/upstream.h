@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/dns/upstream.h - ask the host's own nameservers what we do not know.
- *
- * Role     one *ask* per question: each try has a socket of its own (so a port and an id of its own
- *          that nobody can guess), connected to the one server that may answer; silence, refusal
- *          or an answer like SERVFAIL leads to the next server, and at the end to "failed". resolv.conf is read again when
- *          some seconds old.
- * Thread   [loop]
- * Limits   ASKS_MAX in flight, and as many of tenants, of which one has ASKS_PER_TENANT_MAX; ASKS_PER_ASKER_MAX of one
- *          address; DNS_SERVERS_MAX servers. A tenant has 1,000 tries a second and DNS_TENANT_TRIES at once; one by TCP
- *          counts for DNS_TCP_TRIES.
- * Note     never calls back from within dns_upstream_ask().
- */
+/* Forwards DNS queries to upstream servers. Event loop only; callbacks are never synchronous.
+ * Against spoofing, each try has its own connected socket, with an unpredictable port and ID. A timeout, refusal or
+ * SERVFAIL moves on to the next server. resolv.conf is reloaded every few seconds.
+ * In flight: ASKS_MAX each for tenants and non-tenants, ASKS_PER_TENANT_MAX per tenant, ASKS_PER_ASKER_MAX per
+ * address. A tenant gets 1,000 tries a second with a burst of DNS_TENANT_TRIES; TCP costs DNS_TCP_TRIES. */
 #ifndef ORLOP_AGENT_DNS_UPSTREAM_H
 #define ORLOP_AGENT_DNS_UPSTREAM_H
 
@@ -25,7 +18,7 @@ enum { DNS_TENANT_TRIES = 1000, DNS_TCP_TRIES = 10 };
 struct dns_upstream;
 struct dns_ask;
 
-/* Is ADDRESS our own (asking it would be asking ourselves)? */
+/* True if this server listens on ADDRESS, so that forwarding there would loop. */
 typedef bool (*dns_own_cb)(void *arg, uint32_t address);
 must_use int dns_upstream_new(uv_loop_t *loop, const char *resolv_conf, dns_own_cb own, void *arg,
                               struct dns_upstream **ret);
@@ -34,8 +27,7 @@ must_use int dns_upstream_new(uv_loop_t *loop, const char *resolv_conf, dns_own_
  * answered. */
 typedef void (*dns_answer_cb)(void *arg, uint8_t *message, size_t n);
 
-/* Who asks; SERVERS are asked instead of the host's when there are any. Loopback means the
- * asker's own: ours would be the node's. */
+/* The client. SERVERS, if any, replace the host's. A loopback server means the client's address, not the node's. */
 struct dns_asker {
     uint32_t address;
     const char *app; /* "<tenant>@<app>"; "": not known */
@@ -44,16 +36,16 @@ struct dns_asker {
     size_t n_servers;
 };
 
-/* -ENOENT: the host has no nameserver; -EBUSY: too many questions; -ENOMEM. */
+/* -ENOENT: the host has no nameserver; -EBUSY: too many queries; -ENOMEM. */
 must_use int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
                               const struct dns_asker *asker, dns_answer_cb cb, void *arg,
                               struct dns_ask **ret);
-void dns_upstream_cancel(struct dns_ask *a); /* no answer wanted any more; NULL allowed */
+void dns_upstream_cancel(struct dns_ask *a); /* suppresses the callback; A may be NULL */
 
-/* Cancels all; CB when nothing is left. */
+/* Cancels all queries, and calls CB once they are freed. */
 void dns_upstream_close(struct dns_upstream *u, void (*cb)(void *arg), void *arg);
 
-/* The nameservers in TEXT (of a resolv.conf), port 53. How many. */
+/* Parses the nameservers in resolv.conf TEXT and returns their count. */
 size_t dns_upstream_servers(const char *text, struct sockaddr_storage ret[static DNS_SERVERS_MAX],
                             dns_own_cb own, void *arg);
 

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A client at a task's own process. What that prints comes through pipes which the keeper fills beside
- * the log; what the client types goes to its terminal, or into the pipe that it reads. The end of
- * both pipes is the end of the stream, and how the process ended is the task's to say.
- *
- * A container of `orlop run` starts when its client is here (attach_take): the pipes go along with
- * its START.
- */
+/* Attaches a client to a container's main process. The keeper copies output into pipes; input goes to the terminal
+ * or stdin pipe. The stream ends when both pipes close, and the exit code comes from the task's status.
+ * An `orlop run` container starts only once its client is attached (attach_take); the pipes are sent with START. */
 #include <errno.h>
 #include <unistd.h>
 
@@ -34,7 +30,7 @@ static void on_attached(void *ctx, int32_t pid, int input) {
         c->fd = input;
         if (isatty(input)) x->master = input;
         if (channel__watch(c) < 0) {
-            session__fail(x, -ENOMEM, "watch its input");
+            session__fail(x, -ENOMEM, "cannot poll the container's stdin");
             return;
         }
     }
@@ -64,7 +60,7 @@ static int ask_keeper(struct session *x, const struct pipes *p, const struct kli
 static void end(struct session *x, bool whole) {
     x->id = 0;
     if (!whole) {
-        session__fail(x, -ECONNRESET, "the keeper is gone");
+        session__fail(x, -ECONNRESET, "lost the connection to the container monitor");
         return;
     }
     bus_end(x->stream);
@@ -107,13 +103,13 @@ int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[stat
     struct pipes p = {{-1, -1, -1}};
     if (!x) return -EAGAIN;
     if (x->handles) { /* its pipes went with a START that came to nothing */
-        session__fail(x, -ECHILD, "its container did not start");
+        session__fail(x, -ECHILD, "the container did not start");
         return -EAGAIN;
     }
     int r = pipes__make(x, with_stdin, &p);
     if (r < 0) {
         pipes__close(&p);
-        session__fail(x, r, "make pipes");
+        session__fail(x, r, "cannot create pipes");
         return -EAGAIN;
     }
     if (!with_stdin) fd_close(&p.fds[IN]);
@@ -127,7 +123,7 @@ void attach_started(struct execs *e, const char *task, bool tty) {
     x->losses = klink_losses(x->execs->klink);
     int r = tty ? ask_keeper(x, NULL, &klink_ops) : 0; /* answered after the start */
     if (r < 0)
-        session__fail(x, r, "reach its terminal");
+        session__fail(x, r, "cannot attach to the container's terminal");
     else if (!tty)
         session__started(x);
 }
@@ -161,7 +157,7 @@ void attach_open(struct execs *e, struct bus_stream *s, const uint8_t *body, siz
         arena_unpack(&arena, &orlop__attach_request__descriptor, body, len);
     struct session *x = NULL;
     if (!req)
-        bus_fail(s, -EINVAL, "the request to attach is malformed");
+        bus_fail(s, -EINVAL, "malformed attach request");
     else
         x = session__new(e, s, req->task, false);
     struct err err = {0};

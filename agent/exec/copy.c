@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Files of a container as a tar, and a tar as files of it. A thread of its own walks them, since a file
- * system may keep it waiting for as long as it likes; its streams are those of a session, as if it
- * were a process:
- *
- *     session -> pipe -> thread -> files        files -> thread -> pipe -> session
- *
- * A client that goes away closes its end of the pipe, and the thread ends by that.
- */
+/* Copies files to or from a container as a tar stream. File systems can block indefinitely, so each copy has its own
+ * thread, connected to an exec session by a pipe. A client disconnect closes the pipe, which ends the thread. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -115,7 +109,7 @@ static void begin(struct copy *c) {
         return;
     }
     close_files(c);
-    c->status = err_set(&c->err, r, "a thread for the copy");
+    c->status = err_set(&c->err, r, "start the copy thread");
     end(c);
 }
 
@@ -164,13 +158,12 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
     if (c) arena_init(&c->arena, COPY_BUDGET);
     if (c) c->request = arena_unpack(&c->arena, &orlop__copy_request__descriptor, body, len);
     if (c && (!c->request || !*c->request->path))
-        bus_fail(s, -EINVAL, "the request to copy is malformed");
+        bus_fail(s, -EINVAL, "malformed copy request");
     else if (!c)
-        bus_fail(s, -ENOMEM, "no memory");
+        bus_fail(s, -ENOMEM, "out of memory");
     else if (!share_is_free(&e->copies, e->ops->app(e->ctx, c->request->task), COPIES_MAX,
                             COPIES_TENANT_MAX))
-        bus_fail(s, -EBUSY,
-                 "too many copies are under way on its node: try again when one has ended");
+        bus_fail(s, -EBUSY, "too many copies in progress on the container's node; retry later");
     else
         x = session__new(e, s, c->request->task, false);
     if (x) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A session's life:
+/* Session states:
  *
  *     STARTING --started--> RUNNING --exit--> DRAINING --all read and sent--> OVER (exit, END)
- *        |\--no such program--> DRAINING (the sentence as its stderr; exit 126, 127)
+ *        |\--no such program--> DRAINING (the error goes to stderr; exit 126, 127)
  *        \--failed--> OVER (ERROR)
  *     any --the client goes away--> OVER (the process is killed)
  */
@@ -37,7 +37,7 @@ static void on_started(void *ctx, int32_t pid, int master) {
         x->channels[OUT].fd = master;
         x->master = master;
         if (channel__watch(&x->channels[OUT]) < 0) {
-            session__fail(x, -ENOMEM, "watch the terminal");
+            session__fail(x, -ENOMEM, "cannot poll the terminal");
             return;
         }
     }
@@ -57,7 +57,7 @@ void session__started(struct session *x) {
     m.pid = x->pid;
     int r = session__send(x, &m);
     if (r < 0) {
-        session__fail(x, r, "send the start");
+        session__fail(x, r, "cannot report that the process started");
         return;
     }
     session__write(x);
@@ -90,7 +90,7 @@ static void on_no_program(void *ctx, int status, const struct err *err) {
     m.err = (ProtobufCBinaryData){.len = strlen(line), .data = (uint8_t *) line};
     int r = session__send(x, &m);
     if (r < 0) {
-        session__fail(x, r, "send the output");
+        session__fail(x, r, "cannot send the output");
         return;
     }
     x->wait_status = W_EXITCODE(status == -ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE, 0);
@@ -191,12 +191,12 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
 struct session *session__new(struct execs *e, struct bus_stream *s, const char *task, bool tty) {
     const char *app = e->ops->app(e->ctx, task);
     if (e->closing || !share_is_free(&e->sessions, app, EXECS_MAX, EXECS_TENANT_MAX)) {
-        bus_fail(s, -EBUSY, "too many clients run processes or are attached here already");
+        bus_fail(s, -EBUSY, "too many exec and attach sessions on this node; retry later");
         return NULL;
     }
     struct session *x = mem_zalloc(sizeof *x);
     if (!x) {
-        bus_fail(s, -ENOMEM, "no memory");
+        bus_fail(s, -ENOMEM, "out of memory");
         return NULL;
     }
     x->execs = e;
@@ -220,9 +220,9 @@ void execs_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size
         arena_unpack(&arena, &orlop__exec_request__descriptor, body, len);
     struct session *x = NULL;
     if (!req)
-        bus_fail(s, -EINVAL, "the request to run a process is malformed");
+        bus_fail(s, -EINVAL, "malformed exec request");
     else if (req->n_argv == 0 || !*req->argv[0])
-        bus_fail(s, -EINVAL, "there is no command to run");
+        bus_fail(s, -EINVAL, "no command specified");
     else if (*req->cwd && req->cwd[0] != '/')
         bus_fail(s, -EINVAL, "working directory \"%.200s\" is not absolute", req->cwd);
     else
@@ -252,7 +252,7 @@ void execs_close(struct execs *e) {
     e->closing = true;
     list_each (it, &e->sessions) {
         struct session *x = list_entry(it, struct session, place.node);
-        if (x->state != EXEC_OVER) session__fail(x, -ESHUTDOWN, "the agent ends");
+        if (x->state != EXEC_OVER) session__fail(x, -ESHUTDOWN, "the agent is shutting down");
     }
     if (list_empty(&e->sessions)) mem_free(e);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/exec/internal.h - the streams of a process and a client: what exec.c and attach.c share. */
+/* Session state shared by exec, attach and copy. */
 #ifndef ORLOP_AGENT_EXEC_INTERNAL_H
 #define ORLOP_AGENT_EXEC_INTERNAL_H
 
@@ -16,7 +16,7 @@ enum {
 
 enum session_state { EXEC_STARTING, EXEC_RUNNING, EXEC_DRAINING, EXEC_OVER };
 
-struct channel { /* one descriptor of ours */
+struct channel { /* the agent's end of one stdio stream */
     struct session *session;
     int fd; /* -1: closed, or never there */
     uv_poll_t poll;
@@ -34,16 +34,16 @@ struct session {
     bool tty;
     bool detached; /* the session ends when the process has started */
     int32_t pid;
-    char *attached;   /* attach.c: to this task's own process; NULL: to one of its own */
-    bool takes_input; /* attached: the client sends some */
-    uint64_t losses;  /* attached: klink_losses() when the keeper got its pipes */
-    uint64_t id;      /* at the klink; 0: it has none (any more) */
+    char *attached;                    /* task ID for an attach; NULL for an exec */
+    bool takes_input;                  /* attach: the client sends stdin */
+    uint64_t losses;                   /* attached: klink_losses() when the keeper got its pipes */
+    uint64_t id;                       /* keeper request ID; 0: none */
     struct channel channels[CHANNELS]; /* tty: OUT is the master, for both directions */
     int master;                        /* a terminal: a borrowed fd of a channel */
-    struct buf input;                  /* what the process has not taken yet */
-    size_t owed;                       /* credit to give back when it has */
+    struct buf input;                  /* not yet written to the process */
+    size_t owed;                       /* flow-control credit to return once it is */
     bool eof;                          /* the client sends no more input */
-    uint8_t *packed;                   /* output that found no credit */
+    uint8_t *packed;                   /* output waiting for credit */
     size_t packed_len;
     int32_t wait_status;
     bool exit_told;
@@ -64,26 +64,26 @@ struct execs {
 /* io.c */
 extern const struct bus_stream_ops session__stream_ops;
 must_use int channel__watch(struct channel *c);
-/* Wait for what there is to wait for now. */
+/* Updates the polled events to match the session's state. */
 void session__want(struct session *x);
-/* It has ended, one way or another. The stream's last word was said before. */
+/* Closes the session. The stream must already be ended or failed. */
 void session__over(struct session *x);
 void session__fail(struct session *x, int code, const char *text);
 must_use int session__send(struct session *x, const Orlop__ExecOutput *m);
 void session__write(struct session *x);
-/* Send what is left, and then how it ended. */
+/* Sends the remaining output, then the exit code. */
 void session__drain(struct session *x);
 /* One of x->handles is gone. */
 void session__released(struct session *x);
 
 /* exec.c */
-/* For TASK. NULL: no memory, or there is no place, which the client was told. */
+/* Fails S and returns NULL when out of memory or at the session limit. */
 struct session *session__new(struct execs *e, struct bus_stream *s, const char *task, bool tty);
-/* The client hears that it runs; what it has sent so far goes there. */
+/* Reports the start to the client and writes any buffered input. */
 void session__started(struct session *x);
 /* attach.c */
 void attach__signal(struct session *x, int signal);
-/* All that came through its pipes is sent. */
+/* Call once all output is sent. */
 void attach__end(struct session *x);
 
 struct pipes { /* the process's ends */
@@ -91,7 +91,7 @@ struct pipes { /* the process's ends */
 };
 void pipes__close(struct pipes *p);
 must_use int pipes__make(struct session *x, bool stdin_open, struct pipes *p);
-/* X is the session of that process from here on. SECCOMP: borrowed, or -1. */
+/* Starts the process E for session X. SECCOMP is borrowed, or -1. */
 must_use int exec__ask_keeper(struct session *x, Orlop__KeeperExec *e, const struct pipes *p,
                               int seccomp);
 

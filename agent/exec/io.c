@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Bytes between a client's stream and the descriptors of a process.
- *
- * Descriptors are ours and non-blocking: a uv_poll each, read(2) and write(2) here, so that pipes
- * and a terminal's master are one case. What the process has written before its exit is in the pipe
- * by then: DRAINING reads until nothing is there, and does not wait for children that it left
- * behind.
- */
+/* Copies bytes between a client's stream and a process. Non-blocking descriptors with uv_poll handle pipes and
+ * terminals alike. After the exit, DRAINING reads what is buffered and does not wait for orphaned children. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -127,7 +122,7 @@ static void send_exit(struct session *x) {
     int r = x->exit_told ? 0 : session__send(x, &m);
     x->exit_told = true;
     if (r < 0) {
-        session__fail(x, r, "send the exit code");
+        session__fail(x, r, "cannot send the exit code");
     } else if (!x->packed) {
         bus_end(x->stream);
         session__over(x);
@@ -153,7 +148,7 @@ static int read_some(struct channel *c) {
     ProtobufCBinaryData *data = err ? &m.err : &m.out;
     *data = (ProtobufCBinaryData){.len = (size_t) n, .data = x->execs->read};
     int r = session__send(x, &m);
-    if (r < 0) session__fail(x, r, "send the output");
+    if (r < 0) session__fail(x, r, "cannot send the output");
     return r < 0 ? 0 : 1;
 }
 
@@ -271,12 +266,12 @@ static void keep_bounded(struct execs *e) {
     while (kept_by(e, NULL) > INPUTS_MAX)
         session__fail(
             fullest(e), -EBUSY,
-            "the process reads too slowly, as others do: there is no room for more of its input");
+            "the process reads its input too slowly, and the node's input buffers are full");
 }
 
 static void add_input(struct session *x, const void *data, size_t len) {
     if (buf_add(&x->input, data, len) < 0) {
-        session__fail(x, -ENOBUFS, "too much input waits for the process");
+        session__fail(x, -ENOBUFS, "the input buffer of the process is full");
         return;
     }
     if (x->state == EXEC_RUNNING) session__write(x);
@@ -363,7 +358,7 @@ static void on_writable(void *ctx, struct bus_stream *s) {
     if (r == -EAGAIN) return;
     mem_free(steal_ptr(&x->packed));
     if (r < 0)
-        session__fail(x, r, "send the output");
+        session__fail(x, r, "cannot send the output");
     else if (x->state == EXEC_DRAINING)
         session__drain(x);
     if (x->state != EXEC_OVER) session__want(x);

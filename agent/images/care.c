@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_TAG, IMAGE_NAME, IMAGE_PRUNE, IMAGE_USAGE; and when garbage goes. */
+/* IMAGE_TAG, IMAGE_NAME, IMAGE_PRUNE, IMAGE_USAGE, and periodic garbage collection. */
 #include <errno.h>
 
 #include "agent/images/internal.h"
@@ -105,7 +105,7 @@ static void answer_usage(struct care *c) {
     auto_free Orlop__ImageUsage *infos = mem_array(c->n + 1, sizeof *infos);
     auto_free Orlop__ImageUsage **each = mem_array(c->n + 1, sizeof(Orlop__ImageUsage *));
     if (!infos || !each) {
-        bus_fail(c->call.stream, ENOMEM, "no memory for the list of images");
+        bus_fail(c->call.stream, ENOMEM, "out of memory");
         return;
     }
     agent_images__note_use(&c->call, c->call.owner);
@@ -165,7 +165,7 @@ bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t m
     if (!desc) return false;
     struct care *c = mem_zalloc(sizeof *c);
     if (!c) {
-        bus_fail(s, ENOMEM, "no memory for the request");
+        bus_fail(s, ENOMEM, "out of memory");
         return true;
     }
     c->method = method;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images that a task wants and this node lacks: brought once, however many tasks wait.
- *
- *   another machine has it -----> from there
- *   none has, or there is none -> from its registry
- *   nor there ------------------> why, told once; the next who wants it has it tried anew */
+/* Fetches a missing image once for all tasks that need it: from another node if possible, otherwise from its
+ * registry. A failure is reported once, and the next request retries. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -117,12 +114,12 @@ static void say_progress(const struct fetch *f, struct err *why) {
     if (f->pull) pull_progress(f->pull, &bytes, &total);
     if (total >= 100) percent = bytes / (total / 100) / STEP * STEP;
     if (!f->from_registry)
-        err_say(why, -EAGAIN, "its image is on its way from another machine");
+        err_say(why, -EAGAIN, "fetching the image from another node");
     else if (total < 100)
-        err_say(why, -EAGAIN, "its image is looked for in its registry");
+        err_say(why, -EAGAIN, "looking up the image in its registry");
     else
-        err_say(why, -EAGAIN, "its image is pulled: %llu %% of %llu MB",
-                (unsigned long long) percent, (unsigned long long) total / 1000000 + 1);
+        err_say(why, -EAGAIN, "pulling the image: %llu%% of %llu MB", (unsigned long long) percent,
+                (unsigned long long) total / 1000000 + 1);
 }
 
 /* F has failed. True: something else may bring the image. */
@@ -161,7 +158,7 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
     struct fetch *f = map_get(&a->fetches, key);
     if (f && f->over) return go_on(f, w, why);
     if (!f && w->machines && !c) {
-        err_say(why, -EAGAIN, "it waits for a scheduler, to get its image from another machine");
+        err_say(why, -EAGAIN, "waiting for a scheduler to locate the image on another node");
         return true;
     }
     if (!f && begin(a, c, w, key, why) < 0) return true; /* and again with the next question */

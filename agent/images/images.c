@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Requests, to who serves them; the simple ones are served here. */
+/* Dispatches image requests and serves the simple ones. */
 #include "agent/images/images.h"
 
 #include <errno.h>
@@ -123,7 +123,7 @@ static void answer_list(struct job *j) {
     auto_free Orlop__ImageInfo *infos = mem_array(j->n + 1, sizeof *infos);
     auto_free Orlop__ImageInfo **each = mem_array(j->n + 1, sizeof(Orlop__ImageInfo *));
     if (!infos || !each) {
-        bus_fail(j->call.stream, ENOMEM, "no memory for the list of images");
+        bus_fail(j->call.stream, ENOMEM, "out of memory");
         return;
     }
     strv_sort(&j->call.in_use);
@@ -204,7 +204,7 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     struct job *j = mem_zalloc(sizeof *j);
     if (!j || !(j->name = mem_strdup(ref ? ref->name : ""))) {
         mem_free(j);
-        bus_fail(s, ENOMEM, "no memory for the request");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     j->method = method;

@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/images/images.h - the IMAGE_* requests of the bus on this node's image store.
- *
- * Role     list, inspect, remove, resolve run in libuv's pool; an import has a thread of its own,
- *          because it waits for its sender as long as that takes, and so has what asks a registry.
- * Thread   [loop] for everything here; IN_USE is called on the loop, before the work begins.
- * Limits   AGENT_IMAGES_IMPORTS_MAX imports at a time, fetched ones too, but for tenants', which are shared out as their
- *          pulls are; AGENT_IMAGES_SENDINGS_MAX
- *          that others fetch, and as many first ones of who has none;
- *          AGENT_IMAGES_PULLS_MAX that ask registries, and as many for tenants, of which one has
- *          AGENT_IMAGES_TENANT_PULLS_MAX, and the first of them whatever others do: AGENT_IMAGES_TENANTS_MAX tenants,
- *          then who has pulled for AGENT_IMAGES_TURN_MS gives way; bytes under way to an import: a socket's buffer and
- *          the stream's window (credit is given as the import takes them).
- * See      runtime/image/image.h, proto/api.proto, tests/unit/image/test_agent_images.c
- */
+/* Serves the IMAGE_* requests from this node's image store (runtime/image/image.h).
+ * Call on the event loop. Short operations run in the pool; each import and registry request has its own thread.
+ * Imports are flow-controlled. Concurrency limits (AGENT_IMAGES_...):
+ * - IMPORTS_MAX imports and fetches from nodes; tenants' fetches are limited like their pulls.
+ * - SENDINGS_MAX transfers to nodes, plus as many for nodes that have none in progress.
+ * - PULLS_MAX registry requests each for tenants and non-tenants, TENANT_PULLS_MAX per tenant. Up to TENANTS_MAX
+ * tenants are guaranteed one; beyond that, a pull older than TURN_MS is preempted. */
 #ifndef ORLOP_AGENT_IMAGES_IMAGES_H
 #define ORLOP_AGENT_IMAGES_IMAGES_H
 
@@ -40,8 +33,8 @@ enum {
 
 struct agent_images;
 
-/* Adds the manifest digests of tasks that run, stop, wait or are prepared. WHOSE is NULL: of all; "<tenant>@"; or
- * AGENT_IMAGES_STARTED: of all but those that are yet to be let in by a tenant's share (image_share_take). */
+/* Adds the manifest digests that tasks use to RET. WHOSE selects the tasks: NULL for all, "<tenant>@", or
+ * AGENT_IMAGES_STARTED for all except those awaiting the quota check (image_share_take). */
 typedef void agent_images_in_use(void *ctx, const char *whose, struct strv *ret);
 #define AGENT_IMAGES_STARTED "(started)"
 
@@ -52,61 +45,60 @@ must_use int agent_images_new(uv_loop_t *loop, struct image_store *store,
 /* Usage and garbage collection then cover the rest of the state directory. P is borrowed. */
 void agent_images_set_paths(struct agent_images *a, const struct paths *p);
 
-/* There are other machines: images come from them and go to them directly. All is borrowed. */
+/* Enables direct image transfers between nodes. All fields are borrowed. */
 struct agent_images_self {
-    struct bus *bus;               /* it has our certificate */
+    struct bus *bus;               /* holds this node's certificate */
     const char *node;              /* our name */
-    const struct host_ip *address; /* by which others reach us; it may change */
-    uint16_t port;                 /* on which we listen, once somebody is to come; 0: any */
+    const struct host_ip *address; /* advertised address; may change */
+    uint16_t port;                 /* opened on the first offer; 0: any */
 };
 void agent_images_meet(struct agent_images *a, const struct agent_images_self *self);
 
-struct bus *agent_images_bus(const struct agent_images *a); /* NULL: there are no other machines */
+struct bus *agent_images_bus(const struct agent_images *a); /* NULL on a standalone node */
 
-/* A node that the scheduler has announced for our port, for an image or for something else. */
+/* A peer that the scheduler has authorized to connect, for an image or snapshot transfer. */
 enum { AGENT_IMAGES_TICKET_LEN = 16 };
 struct agent_images_guest {
     struct list link;
     char node[CERT_NAME_MAX + 1];
     uint8_t ticket[AGENT_IMAGES_TICKET_LEN];
-    /* It has come with its ticket. Accept S, or fail it. */
+    /* Called when the peer presents its ticket. Must accept or fail S. */
     void (*takes)(struct agent_images_guest *g, struct bus_stream *s, uint64_t from);
 };
-/* G has its `takes`, and a link that is in no list. -EOPNOTSUPP: we have no port. */
+/* G must have `takes` set and be unlinked. -EOPNOTSUPP: this node cannot listen. */
 must_use int agent_images_expect(struct agent_images *a, struct agent_images_guest *g,
                                  const char *node, const ProtobufCBinaryData *ticket,
                                  uint32_t *ret_port, struct err *err);
-void agent_images_expect_no_more(struct agent_images_guest *g); /* also if it never was */
+void agent_images_expect_no_more(struct agent_images_guest *g); /* safe if G was never registered */
 
-/* A stream that was just opened. false: METHOD is none of these, nothing was done. */
+/* Serves a new stream. Returns false if METHOD is not an image method. */
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,
                           const uint8_t *body, size_t len);
 
 struct agent_images_wanted {
     const char *digest;
-    const char *app;  /* whose task it is: "<tenant>@<app>" */
-    const char *name; /* as the app writes it: where its registry is */
+    const char *app;  /* "<tenant>@<app>" */
+    const char *name; /* image reference, which names the registry */
     Orlop__RegistryLogin *const *logins;
     size_t n_logins;
     uint64_t image_bytes; /* TaskSpec's */
-    bool machines;        /* there are others, which are asked first */
+    bool machines;        /* try other nodes first */
 };
 
-/* A task wants an image that is not here: have it brought from another machine, over C (NULL: no scheduler is
- * there), or from its registry. True: it may come, ask again; false: it cannot be had. WHY is a sentence in any
- * case. */
+/* Starts or polls the fetch of a missing image, from a node (through scheduler connection C, which may be NULL) or
+ * its registry. Returns true to retry later, false on failure. Always sets WHY. */
 bool agent_images_want(struct agent_images *a, struct bus_conn *c,
                        const struct agent_images_wanted *w, struct err *why);
 
-/* A task of APP was refused for a quota: what its tenant no longer uses makes room, soon. IMAGE_BYTES is TaskSpec's. */
+/* Schedules eviction of the tenant's unused images after a task of APP hit its quota, IMAGE_BYTES. */
 void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes);
 
-/* What tenants' images take here, as last measured: good until the loop goes on. NULL: nothing is known yet. Asking has
- * it measured anew where the store has changed; *RET_SERIAL, from 1, rises with each result. */
+/* Returns the cached per-tenant image usage, or NULL; valid until control returns to the loop. Starts a refresh if
+ * the store changed. *RET_SERIAL counts results from 1. */
 Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial);
 
-/* No more requests. Those under way end by themselves and keep the loop alive until then (an import
- * when its stream is closed): free the store only after the loop has run out. NULL allowed. */
+/* Requests in progress keep the loop alive (an import until its stream closes), so free the store only after the
+ * loop exits. A may be NULL. */
 void agent_images_free(struct agent_images *a);
 
 #endif

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An import: bytes of the stream go through a socket to a thread that runs image_import_if. Of an image that we fetch
- * source.c opens the stream, and another one when that breaks.
- *
- * Happy    DATA -> socket -> store; END closes the socket as "whole"; the thread posts its result;
- *          the answer goes out; closed() and the handles' close callbacks free it.
- * Slow     the socket is full: what came stays in `pending`, at most the stream's window, and no
- *          credit goes back until the thread has taken it. Nobody else waits for this.
- * Gone     the stream closes before END: the socket is closed, not "whole"; the store throws away
- *          what it has.
- * Refused  the thread ends early and closes its end: what still comes is dropped, the answer is the
- *          error.
- */
+/* Image import: stream data passes through a socket to a thread that runs image_import_if. For a fetch, source.c
+ * opens the stream and replaces it if it breaks.
+ * If the socket is full, at most one window waits in `pending`, and no credit is returned until the thread reads it.
+ * If the stream closes before END, the store discards the partial image. If the thread fails early, further data is
+ * dropped and the response is its error. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -179,7 +172,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     }
     bus_stream_hold(s);
     if (buf_add(&m->pending, body, len) < 0) {
-        bus_fail(s, -buf_error(&m->pending), "no memory for the archive");
+        bus_fail(s, -buf_error(&m->pending), "out of memory");
         return;
     }
     if (m->arrival) m->arrival->bytes += len;
@@ -286,13 +279,13 @@ static bool has_place(const struct agent_images *a, const char *app) {
 
 void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name) {
     if (!has_place(a, "")) {
-        bus_fail(s, EBUSY, "%d imports are under way on this node: try again later",
+        bus_fail(s, EBUSY, "%d imports are in progress on this node: try again later",
                  AGENT_IMAGES_IMPORTS_MAX);
         return;
     }
     struct import *m = import_new(a, name, "");
     if (!m) {
-        bus_fail(s, ENOMEM, "no memory for the import");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     int r = start(m);
@@ -318,8 +311,7 @@ static void on_refused(void *ctx, const struct err *err) {
 
 static void on_stalled(void *ctx) {
     struct import *m = ctx;
-    if (m->stream && !m->ended)
-        bus_fail(m->stream, ETIMEDOUT, "nothing more of the image has come");
+    if (m->stream && !m->ended) bus_fail(m->stream, ETIMEDOUT, "the image transfer stalled");
 }
 
 static const struct source_ops source_ops = {&import_ops, on_opened, on_refused, on_stalled};
@@ -342,7 +334,7 @@ int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *
                         struct err *err) {
     const char *app = w->app ? w->app : "";
     if (!has_place(a, app))
-        return err_say(err, -EAGAIN, "its image waits for others that are fetched");
+        return err_say(err, -EAGAIN, "waiting for other image transfers to finish");
     struct import *m = fetched_new(a, digest, app);
     if (!m) return err_set(err, -ENOMEM, "fetch an image");
     if (w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/images/internal.h - shared by the files of this folder. [loop] */
+/* Internal interfaces of the agent's image service. Event loop only. */
 #ifndef ORLOP_AGENT_IMAGES_INTERNAL_H
 #define ORLOP_AGENT_IMAGES_INTERNAL_H
 
@@ -15,32 +15,32 @@
 #include "runtime/base/map.h"
 
 enum { AGENT_IMAGES_ANSWER_MAX = BUS_FRAME_MAX, AGENT_IMAGES_REQUEST_MAX = 64 << 10 };
-enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* a failed fetch is kept for who wanted it */
+enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* how long a failed fetch is remembered */
 
 struct agent_images {
     uv_loop_t *loop;
     struct threads threads; /* of the pool */
-    /* The same, for what viewers and tenants ask as often as they like. */
+    /* Separate queues for read-only requests, which viewers and tenants can flood. */
     struct threads looks, walks;
     struct image_store *store;
     const struct paths *paths; /* NULL: the store is in no state directory */
     agent_images_in_use *in_use;
     void *ctx;
-    unsigned refs;          /* the user's, and one for every request under way */
+    unsigned refs;          /* the owner's, plus one per request */
     struct list imports;    /* import.c: struct share */
     struct list sendings;   /* send.c */
     struct list pulls;      /* pull.c; the oldest is first */
-    int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */
-    int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, but for tests */
+    int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, except in tests */
+    int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, except in tests */
     int64_t collected_ms;   /* 0: never */
-    struct map fetches;     /* struct fetch: fetch.c says by what */
+    struct map fetches;     /* struct fetch */
     struct list sheds;      /* shed.c */
     struct list arrivals;   /* struct arrival */
-    struct images_use *use; /* use.c; NULL: nobody has asked yet */
+    struct images_use *use; /* NULL until first requested */
 
-    /* From node to node. */
-    struct agent_images_self self; /* without a bus there are no others */
-    struct bus_listener *listener; /* NULL: nobody was to come yet */
+    /* Transfers between nodes. */
+    struct agent_images_self self; /* no bus: standalone node */
+    struct bus_listener *listener; /* NULL until the first offer */
     struct list offers;            /* offer.c */
     unsigned guests;               /* connections that other nodes have made */
     struct map guests_of;          /* node -> how many of them */
@@ -48,7 +48,7 @@ struct agent_images {
 
 void agent_images__unref(struct agent_images *a);
 
-/* shed.c: for whom an image comes, with all that this refers to. It is not moved; IN_USE is its owner's to free. */
+/* The quota of the tenant that receives an image. Self-referential, so do not move it. The owner frees IN_USE. */
 struct images_share {
     struct image_share of;
     char tenant[TENANT_NAME_MAX + 1];
@@ -57,16 +57,16 @@ struct images_share {
 /* APP: a full name (proto/tenant.h), or "". */
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes);
-/* An image has come for SHARE, or waits for room: what is beyond it goes, soon. */
+/* Schedules eviction of the images that exceed SHARE. */
 void agent_images__shed(struct agent_images *a, const struct image_share *share);
 
 void agent_images__forget_use(struct agent_images *a);
 
-/* call.c: one request in the pool; the first member of what is known of it. */
+/* A unary request that runs in the pool. Embed it as the first member of the request's struct. */
 struct images_call;
 struct images_call_ops {
     int (*run)(struct images_call *c);     /* [pool] */
-    void (*answer)(struct images_call *c); /* what RUN has found; a failure is answered already */
+    void (*answer)(struct images_call *c); /* sends the response; called only on success */
     void (*free)(struct images_call *c);
 };
 struct images_call {
@@ -76,31 +76,31 @@ struct images_call {
     struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
     bool working;
-    atomic_bool needless; /* it only reads, and its asker has gone */
+    atomic_bool needless; /* read-only, and the client has disconnected */
     struct strv in_use;
-    uint64_t takes; /* of the same moment */
+    uint64_t takes; /* sampled together with in_use */
     int result;
     struct err err;
 };
-/* Sets IN_USE and TAKES, once. Tenants make that list long: so only a removal has it while it waits. Who tells of it does
- * this when it answers, which few do in one turn of the loop. */
+/* Sets IN_USE and TAKES, once. The list can be long, so only removals hold it while queued; other requests build it
+ * when they respond. */
 void agent_images__note_use(struct images_call *c, const struct agent_images *a);
-/* For who asks IN_USE about many images: it is sorted first. */
+/* Looks up DIGEST in a sorted IN_USE list. */
 bool agent_images__is_among(const struct strv *sorted, const char *digest);
-/* TAKES C. */
+/* Takes ownership of C. */
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s);
-/* The same for one that only reads: on T, as OF (threads_queue). It is not begun once its asker has gone. */
+/* The same for a read-only call, queued on T for OF (threads_queue). Skipped if the client has disconnected. */
 void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s, struct threads *t,
                         const char *of);
-/* The result is known. Who sets WORKING in `answer` calls it once more. */
+/* Completes C. An `answer` callback that sets WORKING must call this again later. */
 void agent_images__called(struct images_call *c);
-/* For a stream whose request is all that its sender has to say. */
+/* Data callback that fails streams which accept no data. */
 void agent_images__no_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len);
 void agent_images__answer_removed(struct bus_stream *s, const struct image_removed *removed);
 
-/* Answer S with INFO, or with the failure R and its sentence. S is NULL when its sender is gone. */
+/* Responds with INFO, or with error R and ERR. S is NULL if the client has disconnected. */
 void agent_images__answer_info(struct bus_stream *s, int r, const struct err *err,
                                const struct image_info *info, const struct strv *in_use);
 
@@ -117,9 +117,9 @@ void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlo
 /* offer.c: IMAGE_OFFER. */
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
 
-/* Is there a place for one more sending to the node TO? */
+/* True if the limits allow another transfer to node TO. */
 bool agent_images__may_send(const struct agent_images *a, const char *to);
-/* All of DIGEST but its first FROM bytes. TO: who takes it, a node or AGENT_IMAGES_BY_SCHEDULER. */
+/* Sends DIGEST from byte offset FROM. TO is a node name or AGENT_IMAGES_BY_SCHEDULER. */
 #define AGENT_IMAGES_BY_SCHEDULER "(scheduler)"
 void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *to,
                         const char *digest, uint64_t from);
@@ -130,22 +130,23 @@ void agent_images__push(struct agent_images *a, struct bus_stream *s,
 void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
                              const Orlop__RegistryLogin *m);
 
-/* An image comes, by C: what nobody needs any more goes, now and then. */
+/* Call when an image arrives over C: runs garbage collection if it is due. */
 void agent_images__collect(struct agent_images *a, struct bus_conn *c);
 
 /* IMAGE_TAG, _PRUNE, _USAGE, _SAVE. False: METHOD is none of these. */
 bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
                         const uint8_t *body, size_t len);
 
-/* Ask C for DIGEST, and import it. OVER comes once, later, unless this fails. Of W only app and image_bytes count. */
+/* Fetches DIGEST through scheduler connection C. If this returns 0, OVER is called once, asynchronously. Uses only
+ * W's app and image_bytes. */
 typedef void (*agent_images_over)(void *ctx, int result, const struct err *err);
 must_use int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
                                  const struct agent_images_wanted *w, agent_images_over over,
                                  void *ctx, struct err *err);
-void agent_images__stop_fetches(struct agent_images *a);   /* soon */
-void agent_images__forget_fetches(struct agent_images *a); /* none is under way */
+void agent_images__stop_fetches(struct agent_images *a);   /* asynchronous */
+void agent_images__forget_fetches(struct agent_images *a); /* none may be in progress */
 
-/* False and a failed stream when there is no memory. */
+/* Fails S when out of memory. */
 void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name);
 
 #endif

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_KEEP: a copy for the day when the only machine is lost that has the image, or ahead of a move.
- *
- *   it is here -----------------------------------------> answered; it counts as used now
- *   it is not, nothing else is fetched, the disk has room --> fetched, then answered
- *   else -------------------------------------------------> refused: the scheduler asks again, or another node */
+/* IMAGE_KEEP: replicates an image to this node, for redundancy or before a move. An existing copy is marked as used.
+ * A missing one is fetched only if no other import is running and the disk has space; otherwise the scheduler
+ * retries or picks another node. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -28,8 +26,9 @@ static int run(struct images_call *call) {
     if (r == 0) image_use(s, found);
     if (!k->missing) return r;
     call->err = (struct err){0};
-    return image_disk_excess(s) ? err_say(&call->err, -ENOSPC, "its disk is too full for a copy")
-                                : 0;
+    return image_disk_excess(s)
+               ? err_say(&call->err, -ENOSPC, "the node's disk is too full for a copy of the image")
+               : 0;
 }
 
 static void on_fetched(void *ctx, int result, const struct err *err) {
@@ -51,7 +50,7 @@ static void answer(struct images_call *call) {
     k->missing = false;
     const struct agent_images_wanted w = {.app = k->owner, .image_bytes = k->image_bytes};
     int r = !list_empty(&a->imports)
-                ? err_say(&err, -EBUSY, "images that are wanted at once come first")
+                ? err_say(&err, -EBUSY, "the node is busy with more urgent image transfers")
                 : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, &w, on_fetched,
                                       k, &err);
     call->working = r == 0;
@@ -69,7 +68,7 @@ void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlo
     int r = image_digest_parse(m->name, hex, &err);
     struct keep *k = r < 0 ? NULL : mem_zalloc(sizeof *k);
     if (!k) {
-        bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "no memory for the request");
+        bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "out of memory");
         return;
     }
     snprintf(k->digest, sizeof k->digest, "%s", m->name);

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images for other nodes, which come for them by mutual TLS:
- *
- *   IMAGE_OFFER of the scheduler ──► it is here, or on its way here ──► who comes with the ticket may take it
- *                                                                       until the scheduler ends its stream
- * Nobody else finds anybody at home: whoever is not expected is hung up on. What is under way goes on, also when the
- * scheduler is lost. */
+/* Serves images to other nodes over mutual TLS. IMAGE_OFFER authorizes one ticket holder to fetch a stored or
+ * incoming image until the scheduler closes that stream. Connections without a pending offer are closed. A running
+ * transfer survives the loss of the scheduler. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -85,20 +82,20 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     if (o)
         o->takes(o, s, m->from);
     else
-        bus_fail(s, EPERM, "the scheduler has not said that you come for this");
+        bus_fail(s, EPERM, "the scheduler has not authorized this transfer");
     arena_fini(&arena);
 }
 
 static int open_port(struct agent_images *a, struct err *err) {
     static const struct bus_conn_ops ops = {.up = on_up, .down = on_down, .request = on_request};
     char url[32];
-    if (!a->self.bus) return err_say(err, -EOPNOTSUPP, "this machine is in no cluster");
+    if (!a->self.bus) return err_say(err, -EOPNOTSUPP, "this node is not in a cluster");
     if (a->listener) return 0;
     snprintf(url, sizeof url, "tls://%s:%u", host_is_v6(a->self.address) ? "[::]" : "0.0.0.0",
              (unsigned) a->self.port);
     int r = bus_listen(a->self.bus, url, &ops, a, &a->listener, err);
-    if (r < 0) log_warn("image.port", "err=\"%s\" next=\"by the scheduler\"", err->text);
-    return r < 0 ? err_wrap(err, -EOPNOTSUPP, "give images to other nodes") : 0;
+    if (r < 0) log_warn("image.port", "err=\"%s\" next=\"relay through the scheduler\"", err->text);
+    return r < 0 ? err_wrap(err, -EOPNOTSUPP, "serve images to other nodes") : 0;
 }
 
 /* ---- the scheduler's word ---- */
@@ -149,14 +146,13 @@ static void answer(struct images_call *call) {
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
     m.port = (uint32_t) bus_listener_port(a->listener);
     if (o->missing && !arrival_find(&a->arrivals, o->digest)) {
-        bus_fail(call->stream, ENOENT, "there is no image %s", o->digest);
+        bus_fail(call->stream, ENOENT, "no such image: %s", o->digest);
     } else if (!agent_images__may_send(a, o->guest.node)) {
-        bus_fail(call->stream, EBUSY, "this node sends %d images already",
+        bus_fail(call->stream, EBUSY, "this node is already sending %d images",
                  AGENT_IMAGES_SENDINGS_MAX);
     } else {
         list_add_tail(&a->offers, &o->guest.link);
-        if (bus_send_pb(call->stream, &m.base) < 0)
-            bus_fail(call->stream, ENOMEM, "no memory for the answer");
+        if (bus_send_pb(call->stream, &m.base) < 0) bus_fail(call->stream, ENOMEM, "out of memory");
     }
 }
 
@@ -176,7 +172,7 @@ void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orl
         r = err_say(&err, -EBADMSG, "the offer is malformed");
     struct offer *o = r < 0 ? NULL : mem_zalloc(sizeof *o);
     if (!o) {
-        bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "no memory for the offer");
+        bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "out of memory");
         return;
     }
     snprintf(o->digest, sizeof o->digest, "%s", m->digest);

@@ -165,9 +165,9 @@ static void on_wake(uv_async_t *h) {
     if (!finished) return;
     uv_thread_join(&p->thread); /* it has nothing left to do */
     if (p->gives_way && p->result == -ECANCELED)
-        p->result = err_say(&p->err, -EAGAIN,
-                            "it has taken long, and other tenants wait for their images: the next "
-                            "pull goes on with what has come");
+        p->result = err_say(
+            &p->err, -EAGAIN,
+            "the pull took too long while other tenants were waiting; pull again to resume it");
     if ((p->result >= 0 || p->result == -EAGAIN) && !p->ask && !p->try_login)
         agent_images__shed(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
@@ -224,10 +224,10 @@ static int check_share(const struct agent_images *a, const char *owner, struct e
     if (first && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
     if (first) end_a_turn(a);
     if (tenant_len(owner) && n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
-        return err_say(err, -EBUSY, "%zu images of tenant %.*s are pulled on this node already",
+        return err_say(err, -EBUSY, "this node is already pulling %zu images for tenant %.*s",
                        n.tenant, (int) tenant_len(owner) - 1, owner);
     if (n.group >= AGENT_IMAGES_PULLS_MAX)
-        return err_say(err, -EBUSY, "%zu images are pulled on this node already", n.group);
+        return err_say(err, -EBUSY, "this node is already pulling %zu images", n.group);
     return 0;
 }
 

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_PULL, IMAGE_PUSH, REGISTRY_LOGIN, and IMAGE_RESOLVE that may ask a registry.
- *
- * Happy    news of the pull go out as they come, then the image: END.
- * Slow     the client takes no more: only the newest of each layer waits for it.
- * Gone     the pull is broken off; the next one goes on with what there is. */
+/* IMAGE_PULL, IMAGE_PUSH, REGISTRY_LOGIN, and IMAGE_RESOLVE when it contacts a registry.
+ * A slow client gets only the latest progress of each layer. A disconnect cancels the pull, and the next pull
+ * resumes it. */
 #include <errno.h>
 
 #include "agent/images/pull.h"
@@ -140,5 +138,5 @@ void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
                                    .try_login = true,
                                    .owner = tenant_full(m->tenant, "", owner)});
     else
-        bus_fail(s, ENOMEM, "no memory for the request");
+        bus_fail(s, ENOMEM, "out of memory");
 }

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE at the node that has the images: their bytes, a piece at a time.
- *
- * Happy    the pool reads a piece -> bus_send -> the next one, until there is none: END.
- * Ahead    of an image that is still on its way here there is no more yet: looked for again AHEAD_MS later.
- * Slow     the piece waits for writable(); nothing more is read. Another node that reads nothing for STALL_MS is
- *          ended: others want its place.
- * Gone     closed(): freed, once the pool has given the piece back. */
+/* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The pool reads one chunk at a time, and the next only
+ * after it is sent. An image that is still downloading is polled every AHEAD_MS. A node that reads nothing for
+ * STALL_MS is disconnected to free its slot. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -79,7 +75,7 @@ static ssize_t read_image(struct sending *s) {
 
 static ssize_t read_spool(struct sending *s) {
     ssize_t n = pread(s->spool, s->piece, PIECE, (off_t) s->at);
-    return n < 0 ? err_set(&s->err, -errno, "read what has come of the image") : n;
+    return n < 0 ? err_set(&s->err, -errno, "read the partially received image") : n;
 }
 
 static void run(uv_work_t *w) {
@@ -95,7 +91,7 @@ static void on_ahead(uv_timer_t *t) {
 
 static void on_stall(uv_timer_t *t) {
     struct sending *s = container_of(t, struct sending, timer);
-    bus_fail(s->stream, ETIMEDOUT, "nothing of the image was read for %d s", STALL_MS / 1000);
+    bus_fail(s->stream, ETIMEDOUT, "the receiver read no image data for %d s", STALL_MS / 1000);
 }
 
 static void pause_for(struct sending *s, uv_timer_cb then, uint64_t ms) {
@@ -113,7 +109,7 @@ static void send_piece(struct sending *s) {
     s->n = 0;
     s->ahead_ms = 0;
     if (r < 0)
-        bus_fail(s->stream, r, "a piece of the image cannot be sent");
+        bus_fail(s->stream, r, "cannot send image data");
     else
         next(s);
 }
@@ -122,7 +118,7 @@ static void look_again(struct sending *s) {
     int64_t now = clock_mono_ms();
     if (!s->ahead_ms) s->ahead_ms = now;
     if (now - s->ahead_ms > STALL_MS)
-        bus_fail(s->stream, EPIPE, "nothing more of the image arrives there");
+        bus_fail(s->stream, EPIPE, "the source node's own download of the image stalled");
     else
         pause_for(s, on_ahead, AHEAD_MS);
 }
@@ -130,7 +126,7 @@ static void look_again(struct sending *s) {
 static void no_more(struct sending *s) {
     int r = s->arrival ? arrival_reached(s->arrival, s->at) : 1;
     if (r < 0)
-        bus_fail(s->stream, r, "the image did not arrive there either");
+        bus_fail(s->stream, r, "the source node's own download of the image failed");
     else if (r == 0)
         look_again(s);
     else
@@ -156,7 +152,7 @@ static void next(struct sending *s) {
     if (fd == -EAGAIN) {
         look_again(s);
     } else if (s->arrival && fd < 0) {
-        bus_fail(s->stream, fd, "the image did not arrive there either");
+        bus_fail(s->stream, fd, "the source node's own download of the image failed");
     } else {
         s->spool = fd;
         s->working = true;
@@ -196,7 +192,8 @@ static struct sending *sending_new(struct agent_images *a, struct bus_stream *st
                                    const char *to) {
     struct sending *s = agent_images__may_send(a, to) ? mem_zalloc(sizeof *s) : NULL;
     if (!s) {
-        bus_fail(stream, EBUSY, "this node sends %d images already", AGENT_IMAGES_SENDINGS_MAX);
+        bus_fail(stream, EBUSY, "this node is already sending %d images",
+                 AGENT_IMAGES_SENDINGS_MAX);
         return NULL;
     }
     s->owner = a;
@@ -228,7 +225,7 @@ void agent_images__save(struct agent_images *a, struct bus_stream *stream, char 
     if (!s) return;
     for (size_t i = 0; r == 0 && i < n; i++) r = strv_add(&s->names, names[i]);
     if (r < 0)
-        bus_fail(stream, -r, "no memory for the names");
+        bus_fail(stream, -r, "out of memory");
     else
         next(s);
 }

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An image has come for a tenant: it gives up those that are beyond its share, and those of others that it no longer
- * uses. What then counts for no tenant goes.
- *
- *   pool: which ones, by measuring them --> loop: what is in use by now --> pool: they are given up, and removed
- *
- * Measuring takes long enough for a task to come that uses one of them: hence the second look. A tenant has one
- * at a time, and another behind it if images came meanwhile: else its pulls would put off the removal as long as it likes. */
+/* Image eviction: a tenant releases images beyond its quota, and other owners' images that it no longer uses. Those
+ * no longer charged to any tenant are removed.
+ * Measuring is slow, so use is checked again on the loop before removal. Each tenant has one eviction running and
+ * one queued, so that continuous pulls cannot postpone removal. */
 #include "agent/images/internal.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -57,7 +54,7 @@ static void remove_excess(uv_work_t *w) {
     struct strv left = {0};
     const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
     int r = image_share_give_up(s, &h->share.of, h->takes, &h->excess, &h->started, &left);
-    if (r < 0) (void) err_set(&h->err, r, "give up the tenant's images");
+    if (r < 0) (void) err_set(&h->err, r, "release the tenant's images");
     if (r == 0 && left.n) (void) !image_prune(s, &p, &h->removed, &h->err);
     strv_fini(&left);
 }

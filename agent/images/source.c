@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   ask ──► told ──► dial ──► up: IMAGE_TAKE ──► the stream
- *    │        │        └── not within DIAL_MS, or it is somebody else ─┐
- *    │        └── without an address ──────────────────────────────────┼─► IMAGE_FETCH ──► the stream
- *    ├── the scheduler is older ────────────────────────────────────────┘
- *    └── nobody has it ──► failed
- *
- * A stream that breaks, or brings nothing for SOURCE_STALL_MS, is followed by another question: the next node goes on
- * from there.
- *
- * The question stays open until the end: by it the scheduler knows that this machine gets the image, and that others
- * may have it from here. */
+/* The scheduler names a source node, which is dialed for IMAGE_TAKE. IMAGE_FETCH through the scheduler is the
+ * fallback if the node has no address, is not reached within DIAL_MS or has the wrong identity, or if the scheduler
+ * is older. A stream that breaks or stalls for SOURCE_STALL_MS resumes from another node.
+ * The scheduler request stays open throughout, so that the scheduler can offer this node as a source. */
 #include "agent/images/source.h"
 
 #include <errno.h>
@@ -103,7 +96,7 @@ static void fetch(struct source *s) {
         r = bus_request_pb(s->scheduler, ORLOP__METHOD__IMAGE_FETCH, &ref.base, s->ops->stream,
                            s->ctx, &stream);
     if (r < 0) {
-        fail(s, r, "no machine is in reach that has the rest of the image");
+        fail(s, r, "no reachable node has the rest of the image");
         return;
     }
     opened(s, stream);
@@ -131,7 +124,7 @@ static bool ask_again(struct source *s);
 /* The scheduler gives no rest of an image. */
 static void not_reached(struct source *s, const char *why) {
     log_info("image.source", "image=%s node=%s err=\"%s\" next=\"%s\"", s->digest, s->name, why,
-             s->from ? "another one" : "by the scheduler");
+             s->from ? "try another node" : "relay through the scheduler");
     if (!s->from || !ask_again(s)) fetch(s);
 }
 
@@ -141,7 +134,7 @@ static void on_up(void *ctx, struct bus_conn *c) {
     if (str_eq(bus_conn_peer(c).name, s->name))
         take(s);
     else
-        not_reached(s, "another one answers there");
+        not_reached(s, "a different node responded at that address");
 }
 
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
@@ -160,7 +153,7 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
 }
 
 static void on_late(uv_timer_t *t) {
-    not_reached(container_of(t, struct source, timer), "no answer");
+    not_reached(container_of(t, struct source, timer), "no response");
 }
 
 static void dial(struct source *s, const char *address) {
@@ -186,7 +179,7 @@ static void on_told(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     arena_init(&a, ANSWER_BUDGET);
     const Orlop__ImageSource *m = arena_unpack(&a, &orlop__image_source__descriptor, body, len);
     if (!m || s->told || m->ticket.len > sizeof s->ticket) {
-        bus_fail(stream, EBADMSG, "the answer is malformed");
+        bus_fail(stream, EBADMSG, "malformed response");
     } else {
         s->told = true;
         snprintf(s->name, sizeof s->name, "%s", m->node);
@@ -228,7 +221,7 @@ static void ask(struct source *s) {
                            &s->asked);
     if (r == 0) return;
     s->asked = NULL;
-    fail(s, r, "the scheduler cannot be asked who has the image");
+    fail(s, r, "cannot ask the scheduler which node has the image");
 }
 
 /* Its end is nothing to us any more. */
@@ -267,8 +260,8 @@ void source_moved(struct source *s) {
 
 bool source_again(struct source *s, uint64_t from) {
     if (!s->node && !from) return false; /* by the scheduler, who has nothing of it */
-    log_info("image.source", "image=%s node=%s bytes=%llu next=\"another one\"", s->digest, s->name,
-             (unsigned long long) from);
+    log_info("image.source", "image=%s node=%s bytes=%llu next=\"try another node\"", s->digest,
+             s->name, (unsigned long long) from);
     s->from = from;
     return ask_again(s);
 }

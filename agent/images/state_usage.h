@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/images/state_usage.h - what the whole state directory occupies, for `system df`.
- *
- * Thread   [pool]: it visits every file.
- */
+/* Measures the state directory for `system df`. It visits every file, so run it in the thread pool. */
 #ifndef ORLOP_AGENT_IMAGES_STATE_USAGE_H
 #define ORLOP_AGENT_IMAGES_STATE_USAGE_H
 

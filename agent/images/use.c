@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What tenants' images take here, for `orlop tenant ls`: measured in the pool when somebody asks and the store has
- * changed, one measuring at a time. Until it is through, what was measured before is told. */
+/* Cached per-tenant image usage for `orlop tenant ls`. One pool job refreshes it on request if the store changed. */
 #include "agent/images/internal.h"
 #include "runtime/base/mem.h"
 

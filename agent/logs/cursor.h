@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/logs/cursor.h - a task's file `sent`: up to where its log has been sent on.
- *
- * Format   five 64-bit numbers: file and offset for each stream (struct log_place), and their hash.
- *          Written over in one write(2), not fsynced: after a power cut some lines may come twice.
- * Thread   [any]
- */
+/* The log forwarding cursor, stored in a task's file `sent`. Any thread.
+ * It holds five 64-bit numbers: file and offset per stream, and a hash. It is overwritten by one write(2) without
+ * fsync, so a power failure can duplicate lines. */
 #ifndef ORLOP_AGENT_LOGS_CURSOR_H
 #define ORLOP_AGENT_LOGS_CURSOR_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A task's way, again and again:
+/* States of a forwarder:
  *
  *     nothing to send -> a line -> connecting -> sending <-> server is full
  *            ^                         |            |
@@ -7,9 +7,8 @@
  *            |                       pause <---- broken: back to `settled`
  *            `------ all settled
  *
- * Two places in its log matter: `next`, the first line that is not sent, and `settled`, up to where
- * the server's kernel has it all. What is between them is under way. While there is no connection
- * there is no open reader, so that a dead server costs neither memory nor rotated files' space.
+ * `next` is the first unsent line, and `settled` the end of the acknowledged data. The reader is closed while
+ * disconnected, so a dead server pins neither memory nor rotated files.
  */
 #include "agent/logs/forward.h"
 
@@ -31,7 +30,7 @@
 enum { TURN_BYTES = 64 * 1024, TASK_TEXT_MAX = 64, LAST_PAUSE_MS = 500, FAILURES_TOLD = 2 };
 
 static const char missed_text[] =
-    "orlop: lines are missing here: the log was rotated before this server took them";
+    "orlop: lines are missing here: the log was rotated before they were sent";
 
 struct log_forward {
     struct list in_all, in_ready;
@@ -200,8 +199,9 @@ static void failed(struct log_forward *f, const struct err *why) {
     uv_timer_start(&f->timer, on_pause_over, pause, 0);
     if (++f->failures < FAILURES_TOLD) return; /* a server that was started again is no news */
     char text[ERR_TEXT_MAX];
-    snprintf(text, sizeof text, "its log does not reach %.100s: %.80s; it is kept, and sent later",
-             f->to_text, why->text);
+    snprintf(text, sizeof text,
+             "cannot send logs to %.100s: %.80s; they are kept and will be sent later", f->to_text,
+             why->text);
     if (f->failures == FAILURES_TOLD)
         log_warn("log.not_sent", "task=%s what=\"%s\"", f->task, text);
     f->all->ops->trouble(f->all->ctx, f->task, text); /* again: the task may have started anew */
@@ -259,7 +259,8 @@ static int next_line(struct log_forward *f, bool live, struct err *err) {
     f->has_line = r == 1;
     f->dry = r == 0;
     if (log_reader_missed(f->reader)) {
-        if (f->taken) return err_say(err, -ESTALE, "a line was rotated away half sent");
+        if (f->taken)
+            return err_say(err, -ESTALE, "the log was rotated while a line was partly sent");
         f->missed = true;
         f->at = 0;
     }
@@ -450,8 +451,8 @@ void log_forward_look(struct log_forwards *l, struct log_forward **member,
     if (*member)
         make_ready(*member);
     else
-        log_warn("log.not_sent", "task=%s err=\"%s\" next=\"again when its state changes\"",
-                 task->task, err.code ? err.text : "no memory");
+        log_warn("log.not_sent", "task=%s err=\"%s\" next=\"retry when its state changes\"",
+                 task->task, err.code ? err.text : "out of memory");
 }
 
 static void on_deadline(uv_timer_t *t) {

@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/logs/forward.h - logging drivers syslog and journald: lines of this node's tasks, sent on.
- *
- * Role     follows a task's log files, as `orlop logs -f` does, and sends each line to the server
- *          that its service names. Container and keeper know nothing of it, and never wait: what
- *          the server does not take lies in the files, and goes on to be read by `orlop logs`.
- * Lasts    STATE/tasks/ID/sent says where the next agent goes on. It moves when the server's kernel
- *          has the bytes; after a broken connection, or a killed agent, they are sent again from
- *          there. So each line arrives at least once, as far as the transport tells (UDP does not).
- * Thread   [loop]: bounded reads and sends, one task a turn.
- * Owns     its connections, readers and handles.
- * Limits   one connection a task, made when there is a line; FORWARD_HELD_BYTES of lines a task
- *          while it waits. What was rotated away unsent is said, in the agent's log and to the
- *          server.
- */
+/* The syslog and journald log drivers. They follow a task's log files, so a slow server never blocks the container
+ * or the keeper.
+ * The cursor in STATE/tasks/ID/sent advances when the server's kernel acknowledges the data, and sending resumes
+ * there after a failure. Delivery is at least once, except over UDP. Lines lost to rotation are reported to the
+ * server and in the agent's log.
+ * Runs on the event loop, one task per iteration. Each task connects on demand and buffers FORWARD_HELD_BYTES while
+ * it waits. */
 #ifndef ORLOP_AGENT_LOGS_FORWARD_H
 #define ORLOP_AGENT_LOGS_FORWARD_H
 
@@ -23,18 +16,18 @@
 #include "runtime/base/err.h"
 
 enum {
-    FORWARD_PAUSE_MIN_MS = 250, /* before the next connection, doubling */
+    FORWARD_PAUSE_MIN_MS = 250, /* reconnect back-off, doubling */
     FORWARD_PAUSE_MAX_MS = 15000,
     FORWARD_SETTLE_MS = 200,
-    FORWARD_LAST_MS = 10000, /* a removed task's last lines have so long */
+    FORWARD_LAST_MS = 10000, /* time to flush a removed task's log */
     FORWARD_HELD_BYTES = 4096,
 };
 
 struct log_forward_ops {
-    bool (*may_write)(void *ctx, const char *task); /* it lives, or starts again */
-    /* WHY its lines do not arrive, told once; "" = they do again. */
+    bool (*may_write)(void *ctx, const char *task); /* it is running or will restart */
+    /* Reports a delivery failure once. WHY is "" on recovery. */
     void (*trouble)(void *ctx, const char *task, const char *why);
-    void (*last_sent)(void *ctx, const char *task); /* the answer to log_forward_last */
+    void (*last_sent)(void *ctx, const char *task); /* completes log_forward_last */
 };
 
 struct log_forward; /* of one task */
@@ -45,20 +38,19 @@ must_use int log_forwards_new(uv_loop_t *loop, const char *state_dir,
                               const struct log_forward_ops *ops, void *ctx,
                               struct log_forwards **ret);
 
-/* The task, which people know as NAME, is there, or its state is another one now. Harmless for
- * those whose log stays here. *MEMBER begins as NULL and is set while something may have to be sent; it is
- * kept until then. */
+/* Call when TASK (display name NAME) appears or changes state; a no-op for local log drivers. *MEMBER starts as
+ * NULL, is set while lines may need sending, and must stay valid for that long. */
 void log_forward_look(struct log_forwards *l, struct log_forward **member,
                       const Orlop__TaskSpec *task, const char *name);
 
-/* The files of the task whose member is F, and which has ended, are about to be removed. False: nothing of them waits to be
- * sent. True: last_sent() comes when it is, or after FORWARD_LAST_MS. */
+/* Flushes an exited task's log before its removal. Returns false if nothing is pending; otherwise last_sent()
+ * follows within FORWARD_LAST_MS. */
 must_use bool log_forward_last(struct log_forward *f);
 
-/* Is something on its way to a server that is there? */
+/* True while data is being sent to a reachable server. */
 bool log_forwards_busy(const struct log_forwards *l);
 
-/* What is not sent yet is the next agent's. L frees itself in the loop turns that follow. */
+/* Frees L asynchronously. The next agent sends the remaining lines. */
 void log_forwards_close(struct log_forwards *l);
 
 #endif

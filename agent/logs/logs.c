@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A request's life:
+/* Request states:
  *
  *     OPENING (pool: readers, tails) -> READING -> ENDED
  *                                        |  ^ writable, log or task changed, a log has appeared
@@ -303,10 +303,10 @@ static void on_opened(uv_work_t *w, int status) {
 /* ---- reading ---- */
 
 static int too_long(struct request *q) {
-    return err_say(&q->err, -EBUSY,
-                   "the lines of so many tasks are too long to be put in order (%d MiB for all who "
-                   "read logs): ask for fewer tasks",
-                   LOGS_HELD_BYTES >> 20);
+    return err_say(
+        &q->err, -EBUSY,
+        "merging these logs exceeds the node's %d MiB log buffer; select fewer containers",
+        LOGS_HELD_BYTES >> 20);
 }
 
 /* Make S's next line its head, or find that it has ended. -EAGAIN: not within this turn. */
@@ -483,7 +483,7 @@ static void on_look(uv_timer_t *t) {
         struct request *q = list_entry(it, struct request, node);
         if (!q->stays || stays_of_tenant(l, q->job.share.app) <= LOGS_REMOVED_BYTES) continue;
         q->stays = 0;
-        finish(q, err_say(&q->err, -EBUSY, "the log was removed before it was read: ask again"));
+        finish(q, err_say(&q->err, -EBUSY, "the log was removed before it was read; retry"));
     }
     if (!any) uv_timer_stop(t);
 }
@@ -548,7 +548,7 @@ static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m) 
 static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest *m) {
     struct request *q = request_new(l, m);
     if (!q) {
-        bus_fail(s, ENOMEM, "no memory");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     q->stream = s;
@@ -580,17 +580,17 @@ static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
 static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, int *ret_code) {
     *ret_code = EINVAL;
     if (!m) return "the request for logs is malformed";
-    if (m->n_tasks > LOGS_TASKS_MAX) return "too many tasks in one request for logs";
+    if (m->n_tasks > LOGS_TASKS_MAX) return "too many containers in one logs request";
     *ret_code = EBUSY;
     size_t most = LOGS_READERS_MAX - (m->onlooker ? LOGS_READERS_MAX / 8 : 0);
     /* Each reader may be a request of its own: with fewer of these, the shares would mean nothing. */
     if (l->closing || l->n_requests >= LOGS_READERS_MAX || l->n_readers + m->n_tasks > most)
-        return "as many logs are read already as there may be";
-    if (exceeds_share(l, m)) return "as many logs are read already on this node as a tenant may";
+        return "too many log readers on this node; retry later";
+    if (exceeds_share(l, m)) return "the tenant has too many log readers on this node";
     *ret_code = ENOENT;
     for (size_t i = 0; i < m->n_tasks; i++)
         if (!task_ok(m->tasks[i]) || l->ops->task_state(l->ctx, m->tasks[i]) == LOGS_TASK_UNKNOWN)
-            return "a task is not known on this node";
+            return "container not found on this node";
     return NULL;
 }
 
@@ -656,7 +656,7 @@ void logs_close(struct logs *l) {
     l->closing = true;
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
-        if (q->stream && !q->finished) bus_fail(q->stream, ESHUTDOWN, "the agent ends");
+        if (q->stream && !q->finished) bus_fail(q->stream, ESHUTDOWN, "the agent is shutting down");
         q->finished = true;
     }
     uv_idle_stop(&l->idle);

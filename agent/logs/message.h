@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/logs/message.h - a container's line as syslog and the journal want it.
- *
- * Role     what Docker's drivers write, so that what reads them goes on as it is:
- *            ""             <30>Dec 18 16:43:14 TAG[PID]: TEXT
- *            rfc3164        <30>Dec 18 16:43:14 HOST TAG[PID]: TEXT
- *            rfc5424[micro] <30>1 2026-12-18T16:43:14Z HOST TAG PID TAG - TEXT
- *            journald       KEY=VALUE lines, MESSAGE first
- *          stderr has the priority 3, stdout 6. On a stream a newline ends a message, as there is
- *          none in a line (RFC 6587 3.4.2). The time is the line's own, whenever it is sent.
- * Thread   [any]. Pure, but for the time zone.
- * See      RFC 3164, RFC 5424, https://systemd.io/JOURNAL_NATIVE_PROTOCOL/
+/* Formats log lines for syslog and journald, exactly as Docker's drivers do:
+ *   ""             <30>Dec 18 16:43:14 TAG[PID]: TEXT
+ *   rfc3164        <30>Dec 18 16:43:14 HOST TAG[PID]: TEXT
+ *   rfc5424[micro] <30>1 2026-12-18T16:43:14Z HOST TAG PID TAG - TEXT
+ *   journald       KEY=VALUE lines, MESSAGE first
+ * stderr has priority 3, stdout 6. On streams a newline ends each message (RFC 6587 3.4.2).
+ * The timestamp is the line's, not the time of sending. Any thread; depends on the time zone.
+ * See RFC 3164, RFC 5424, https://systemd.io/JOURNAL_NATIVE_PROTOCOL/
  */
 #ifndef ORLOP_AGENT_LOGS_MESSAGE_H
 #define ORLOP_AGENT_LOGS_MESSAGE_H
@@ -26,7 +23,7 @@ enum {
 
 struct log_message_from { /* what all lines of a task have in common */
     bool journald;
-    bool stream; /* else datagrams, whose end is a message's end */
+    bool stream; /* otherwise one datagram per message */
     enum logging_format format;
     int facility;
     int pid;
@@ -39,13 +36,13 @@ struct log_message {
     int64_t time_unix_ns;
     const char *text;
     size_t len;
-    bool more; /* the line goes on in the next message */
+    bool more; /* the line continues in the next message */
 };
 
-/* How much of the LEN bytes of TEXT the next message takes: no UTF-8 character is cut. */
+/* Returns how many bytes of TEXT fit in one message without splitting a UTF-8 character. */
 size_t log_message_piece(const char *text, size_t len);
 
-/* The length. M's text has at most LOG_MESSAGE_TEXT_MAX bytes. */
+/* Returns the length of OUT. M's text must not exceed LOG_MESSAGE_TEXT_MAX bytes. */
 size_t log_message_make(const struct log_message_from *from, const struct log_message *m,
                         char out[static LOG_MESSAGE_MAX]);
 

@@ -3,7 +3,7 @@
  *                \             |            |
  *                 `------------+------------+--> broken() -> closed by its owner
  *
- * A socket of the node needs no name and is connected at once.
+ * A Unix socket skips resolution and connects immediately.
  */
 #include "agent/logs/socket.h"
 
@@ -110,7 +110,7 @@ static void on_address(uv_getaddrinfo_t *q, int status, struct addrinfo *list) {
     if (a && r == 0) r = start_polling(s);
     if (a && r == 0) return;
     struct err err = {0};
-    err_say(&err, a ? r : -EHOSTUNREACH, "%s", a ? err_text(r) : "its name leads to no address");
+    err_say(&err, a ? r : -EHOSTUNREACH, "%s", a ? err_text(r) : "cannot resolve the host name");
     s->ops->broken(s->ctx, &err);
 }
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/asker.h - which task asks for a name, and which nameservers the host may ask for it.
- *
- * Role     the host reaches what no tenant does, as the tasks of others: a tenant's own servers (`dns:`) that it
- *          would not reach by itself are left out.
- * Thread   [any]. Pure.
- */
+/* Maps a DNS client's address to its task and upstream servers. Queries are forwarded from the host, so a tenant's
+ * `dns:` servers are dropped if its container could not reach them. Any thread; no I/O. */
 #ifndef ORLOP_AGENT_NETWORK_ASKER_H
 #define ORLOP_AGENT_NETWORK_ASKER_H
 
@@ -13,11 +9,12 @@
 #include "proto/pools.h"
 #include "runtime/base/map.h"
 
-/* Of TASKS (struct astore_task) the one that has ADDRESS now; NULL: none. PLACES: begins as {0}, and is kept from
- * call to call; map_fini. */
+/* Returns the task in TASKS (struct astore_task) with ADDRESS, or NULL. PLACES is a zero-initialized cache; free it
+ * with map_fini. */
 const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, uint32_t address);
 
-/* NETWORKS: struct astore_object. *RET borrows from TASK. How many; 0: the host's are asked. */
+/* Returns the number of servers, or 0 to use the host's. NETWORKS holds struct astore_object. *RET borrows from
+ * TASK. */
 size_t asker_servers(const Orlop__TaskSpec *task, const struct map *networks,
                      const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]);
 

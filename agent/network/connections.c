@@ -135,8 +135,8 @@ static void walk(struct akernel_job *j, struct net *net) {
     struct err err = {0};
     int64_t began_ms = clock_mono_ms();
     if ((c->asked.counts ? net_connections : net_forget)(net, c->found, c->n_found, &err) < 0) {
-        log_warn("conntrack.look", "addresses=%zu err=\"%s\" next=\"taken as none\"", c->n_found,
-                 err.text);
+        log_warn("conntrack.look", "addresses=%zu err=\"%s\" next=\"assume no connections\"",
+                 c->n_found, err.text);
         for (size_t i = 0; i < c->n_found; i++) c->found[i].open = 0;
     }
     c->took_ms = clock_mono_ms() - began_ms;

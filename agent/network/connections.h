@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/connections.h - the kernel's connections to tasks that leave: wait for their end, forget.
- *
- * Role     one walk over the kernel's table does what is asked for meanwhile, for all tasks. After
- *          one that took long, because the table is long, the next waits CONNS_REST times as long and
- *          gathers: a walk for each of fifty that leave together would hold up the network for seconds.
- *          A walk that counts delays everybody's packets: tenants' drains wait longer for the next.
- * Thread   [loop]; the walk is the network's thread's
- */
+/* Counts and flushes the conntrack entries of stopping tasks.
+ * A table scan can stall the network, so requests are batched, and the next scan waits CONNS_REST times as long as
+ * the last one took. Tenants' drain checks wait longer. Call on the event loop; scans run on the network thread. */
 #ifndef ORLOP_AGENT_NETWORK_CONNECTIONS_H
 #define ORLOP_AGENT_NETWORK_CONNECTIONS_H
 
@@ -19,8 +14,8 @@ enum { CONNS_REST = 4, CONNS_TENANTS_REST = 100, CONNS_TENANTS_MAX_MS = 1000 };
 
 must_use int aconns_new(struct core *core, struct akernel *kernel, struct aconns **ret);
 void aconns_forget(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget what);
-/* REC_EV_DRAINED comes when TASK has no connection left to answer; otherwise nothing comes. An
- * error counts as none: the bound on draining is the reconciler's. */
+/* Raises REC_EV_DRAINED if TASK has no open inbound connections, or the scan fails. The reconciler enforces the
+ * drain timeout. */
 void aconns_drain_check(struct aconns *c, const Orlop__TaskSpec *task);
 void aconns_close(struct aconns *c);
 

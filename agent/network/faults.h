@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/faults.h - what of the view the kernel does not have, and why: its tasks do not start.
- *
- * Thread   found by the network's thread, kept and asked on the loop
- */
+/* Networks, services and addresses that could not be applied to the kernel; their tasks do not start. The network
+ * thread finds them, and the event loop stores and queries them. */
 #ifndef ORLOP_AGENT_NETWORK_FAULTS_H
 #define ORLOP_AGENT_NETWORK_FAULTS_H
 
@@ -13,7 +11,7 @@ enum fault_kind { FAULT_NETWORK, FAULT_SERVICE, FAULT_ADDRESS };
 struct fault {
     enum fault_kind kind;
     uint64_t id;            /* or the address */
-    char why[ERR_TEXT_MAX]; /* "": it has gone meanwhile; of an address always */
+    char why[ERR_TEXT_MAX]; /* "" if since resolved, and always for an address */
 };
 
 struct faults {
@@ -21,11 +19,11 @@ struct faults {
     size_t n, room;
 };
 
-/* [net] Those of W, which N has just applied. -ENOMEM */
+/* Collects the faults of W, which N has just applied. Network thread only. Fails with -ENOMEM. */
 must_use int faults_find(struct faults *ret, struct net *n, const struct wanted *w);
-/* What F knew of the things in W is replaced by FOUND, which is empty afterwards. */
+/* Replaces F's entries for the objects in W with FOUND, which is emptied. */
 must_use int faults_take(struct faults *f, struct faults *found, const struct wanted *w);
-/* NULL: there is none. */
+/* Returns NULL if the object has no fault. */
 const struct fault *faults_get(const struct faults *f, enum fault_kind kind, uint64_t id);
 void faults_fini(struct faults *f);
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* nftables tells of each change. iptables-legacy does not, but each of its runs takes a lock: when
- * its file is closed, the rules may be different. */
+/* nftables sends change notifications. iptables-legacy does not, so its lock file is watched instead. */
 #include "agent/network/firewall.h"
 
 #include <errno.h>
@@ -90,7 +89,7 @@ static void run_tool(struct command *c, enum firewall_tool tool, const char *tex
     for (size_t i = 0; i < n; i++) argv[i + 1] = arguments[i];
     c->err = (struct err){0};
     if (find_program(tools[tool].names, path) < 0) {
-        err_say(&c->err, -ENOENT, "there is no program %s", tools[tool].names[0]);
+        err_say(&c->err, -ENOENT, "program %s not found", tools[tool].names[0]);
         return;
     }
     int r = program_run(path, argv, text, PROGRAM_MS, output, sizeof output);
@@ -138,9 +137,9 @@ static void plan(const struct firewall_chain *c, enum firewall_wish wish,
 static void tell_closed(struct afirewall *f, bool closed) {
     if (closed && !f->told)
         log_warn("firewall.frames",
-                 "what=\"firewalld keeps out the frames of other machines: tasks "
-                 "there are out of reach\" do=\"firewall-cmd --permanent "
-                 "--add-port=%d/udp --add-port=%d/udp; firewall-cmd --reload\"",
+                 "what=\"firewalld blocks overlay traffic: containers on other nodes are "
+                 "unreachable\" do=\"firewall-cmd --permanent --add-port=%d/udp --add-port=%d/udp; "
+                 "firewall-cmd --reload\"",
                  DEFAULT_OVERLAY_PORT, DEFAULT_WIREGUARD_PORT);
     f->told = closed;
 }
@@ -152,8 +151,7 @@ static void look(struct afirewall *f, enum firewall_wish wish) {
     f->n = 0;
     f->cut_off = false;
     int r = firewall_look(&seen, &err);
-    if (r < 0)
-        log_warn("firewall.look", "err=\"%s\" next=\"again with its next change\"", err.text);
+    if (r < 0) log_warn("firewall.look", "err=\"%s\" next=\"retry on the next change\"", err.text);
     if (r == 0) note_closer(f, &seen);
     for (size_t i = 0; r == 0 && i < seen.n; i++) {
         struct firewall_chain *chain = &seen.chains[i];
@@ -178,7 +176,7 @@ static void report(struct afirewall *f) {
         if (!c->err.code)
             log_info("firewall.opened", "chain=\"%s\" for=\"our own networks\"", c->chain);
         else if (!f->failing)
-            log_warn("firewall.closed", "chain=\"%s\" err=\"%s\" next=\"again\"", c->chain,
+            log_warn("firewall.closed", "chain=\"%s\" err=\"%s\" next=\"retry\"", c->chain,
                      c->err.text);
     }
     f->failing = failed;

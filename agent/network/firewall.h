@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/firewall.h - keeps other programs' filters (Docker's, ufw's, firewalld's) open for our
- * own networks.
- *
- * Role     looks at the start, and whenever the kernel tells that another program changed its rules;
- *          runs what runtime/net/firewall.h finds missing. Where there are other machines it lets
- *          their frames in, too. All of it goes with the network.
- * Thread   [loop]; the programs run in the pool.
- * Owns     the rules in other programs' tables whose comment begins with "orlop:", and the interface
- *          "ol+" of firewalld's zone `trusted`.
- *          What failed is tried again with a growing pause: a firewall that starts does not answer yet.
- * Limits   one job at a time; AFIREWALL_MENDS in a row, then one each AFIREWALL_PAUSE_MS, whoever
- *          else wants to be first in a chain.
- */
+/* Allows Orlop's networks and overlay traffic through host firewalls (Docker, ufw, firewalld).
+ * At startup and after each external change, it adds the rules that runtime/net/firewall.h finds missing, and
+ * retries failures with back-off. It owns the rules whose comment starts with "orlop:", and the interface "ol+" in
+ * firewalld's zone `trusted`.
+ * Call on the event loop; one pool job runs the tools. Another program may compete for the head of a chain, so
+ * repairs are limited to a burst of AFIREWALL_MENDS, then one per AFIREWALL_PAUSE_MS. */
 #ifndef ORLOP_AGENT_NETWORK_FIREWALL_H
 #define ORLOP_AGENT_NETWORK_FIREWALL_H
 
@@ -21,15 +14,14 @@ struct afirewall;
 
 enum { AFIREWALL_MENDS = 8, AFIREWALL_PAUSE_MS = 10000 };
 
-/* The first look is over when this returns: no task starts before. NEWS: there is something new to
- * tell. */
+/* Completes the first check before it returns. NEWS is called when the status changes. */
 must_use int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx,
                            struct afirewall **ret);
 /* Another program has changed its rules. */
 void afirewall_changed(struct afirewall *f);
-/* A view was applied: other machines have come, or gone. */
+/* Call after applying a view, since nodes may have joined or left. */
 void afirewall_view(struct afirewall *f);
-/* Who closes published ports to other machines. RET borrows from F. */
+/* Reports which firewall blocks published ports. RET borrows from F. */
 void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret);
 void afirewall_remove(struct afirewall *f); /* our rules; blocks */
 void afirewall_close(struct afirewall *f);

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/kept_ports.h - ports that programs of this machine have, or had a moment ago.
- *
- * Role     pure. Who restarts a program finds its port again: no tenant gets it until nobody was seen there for
- *          KEPT_PORTS_MS. As text it outlives a reboot, after which Orlop may be faster than the program.
- * Thread   [any], one owner.
- * Limits   KEPT_PORTS_MAX; of more the one that was seen least lately is forgotten.
- */
+/* Reserves host processes' ports against tenants until they have been free for KEPT_PORTS_MS, so that a restarting
+ * process gets its port back. The list is saved as text, since Orlop may start first after a reboot.
+ * No I/O or locking. Above KEPT_PORTS_MAX, the least recently seen port is dropped. */
 #ifndef ORLOP_AGENT_NETWORK_KEPT_PORTS_H
 #define ORLOP_AGENT_NETWORK_KEPT_PORTS_H
 
@@ -24,7 +20,7 @@ enum {
 
 struct kept_port {
     uint32_t protocol, number;
-    char at[PORTS_AT_MAX]; /* the address that the program listens at, as /proc/net has it */
+    char at[PORTS_AT_MAX]; /* listen address, in /proc/net format */
     int64_t seen_mono_ms;
 };
 
@@ -33,20 +29,20 @@ struct kept_ports {
     size_t n;
 };
 
-/* A program listens there. */
+/* Records a host listener. */
 void kept_ports_note(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *at,
                      int64_t now_mono_ms);
-/* Programs listen at all of SEEN. What was free for long is forgotten: the text would bring it back. */
+/* Records all listeners in SEEN, and drops expired entries so that a reload cannot revive them. */
 void kept_ports_note_all(struct kept_ports *k, const struct portholders *seen, int64_t now_mono_ms);
-/* Was there a program a moment ago that leaves no place for one more at HOST_IP ("" = any)? */
+/* True if an unexpired reservation conflicts with binding HOST_IP ("" = any). */
 bool kept_ports_has(const struct kept_ports *k, uint32_t protocol, uint32_t number,
                     const char *host_ip, int64_t now_mono_ms);
-/* It is somebody else's now; nothing happens to what kept_ports_has(). */
+/* Drops expired reservations of a port that has a new owner. */
 void kept_ports_taken(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *host_ip,
                       int64_t now_mono_ms);
 
 void kept_ports_write(const struct kept_ports *k, char ret[static KEPT_PORTS_TEXT_MAX]);
-/* Each as if it had just been seen. What is no port is passed over. */
+/* Loads TEXT, treating each port as just seen. Skips invalid lines. */
 void kept_ports_read(struct kept_ports *k, char *text, int64_t now_mono_ms);
 
 #endif

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/kernel.h - the thread that speaks with the kernel about the network.
- *
- * Role     runs jobs on struct net, one after the other, and the network library's own events between them.
- *          nftables, netlink and BPF may keep it waiting for seconds; names, heartbeats and leases go on.
- * Thread   [loop], but where it says [net]
- * Owns     struct net from its first job to its end, and the polling of its descriptors.
- */
+/* The network thread. nftables, netlink and BPF calls can block for seconds, so it runs them in sequence, away from
+ * DNS, heartbeats and leases. It owns struct net from the first job on, and polls its descriptors.
+ * Call on the event loop; [net] marks code that runs on the network thread. */
 #ifndef ORLOP_AGENT_NETWORK_KERNEL_H
 #define ORLOP_AGENT_NETWORK_KERNEL_H
 
@@ -21,17 +17,17 @@ struct akernel_job {
 };
 
 enum akernel_news {
-    AKERNEL_LINKS = 1 << 0,  /* links of tasks have gone */
+    AKERNEL_LINKS = 1 << 0,  /* container interfaces were deleted */
     AKERNEL_OTHERS = 1 << 1, /* another program changed its own rules */
-    AKERNEL_ROUTES = 1 << 2, /* the host has other addresses or routes */
+    AKERNEL_ROUTES = 1 << 2, /* host addresses or IP routes changed */
 };
 
-/* HEARD: what net told since the last job; NULL allowed. */
+/* HEARD (optional) receives the events since the last job. */
 must_use int akernel_new(struct core *core, struct net *net,
                          void (*heard)(void *ctx, unsigned news), void *ctx, struct akernel **ret);
-/* Counted among the core's jobs: when there are none NET may be used on the loop. */
+/* Counts in core.jobs. While that is 0, the loop may use NET directly. */
 void akernel_do(struct akernel *k, struct akernel_job *j);
 void akernel_tell(struct akernel *k, enum akernel_news what); /* [net] */
-void akernel_close(struct akernel *k);                        /* it has no job; NULL allowed */
+void akernel_close(struct akernel *k);                        /* K must be idle, or NULL */
 
 #endif

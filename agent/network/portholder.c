@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* /proc/net/{tcp,udp}{,6} tells the inode of the socket that is bound to a port, /proc/PID/fd tells
- * whose it is. Best effort, for a sentence: the answer may be outdated when it is read. */
+/* /proc/net/{tcp,udp}{,6} maps a port to a socket inode, and /proc/PID/fd maps that to a process. Best effort: the
+ * result may be stale. */
 #include "agent/network/portholder.h"
 
 #include <arpa/inet.h>

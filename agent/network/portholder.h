@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/portholder.h - which program of this machine listens on a port. */
+/* Finds the host process that listens on a port. */
 #ifndef ORLOP_AGENT_NETWORK_PORTHOLDER_H
 #define ORLOP_AGENT_NETWORK_PORTHOLDER_H
 
@@ -22,25 +22,25 @@ struct portholder_table {
     size_t n;
 };
 
-/* Who listened when it was first asked; begin with {0}. A look takes as long as all containers have sockets, and a
- * tenant may have hundreds of ports asked for. */
+/* Zero-initialized cache of listeners, filled on first use. Reading them costs time for every socket on the node,
+ * and a tenant can publish hundreds of ports. */
 struct portholders {
     struct portholder_table tcp, udp;
 };
 void portholders_fini(struct portholders *all);
 void portholders_read(struct portholders *all); /* [pool] Both tables. */
-/* [any] Take those out of what was read that leave no place for another one at HOST_IP. */
+/* [any] Removes the cached listeners that conflict with HOST_IP and PORT. */
 void portholders_drop(struct portholders *all, uint32_t protocol, const char *host_ip,
                       uint32_t port);
 
-/* [pool] Does somebody listen on PROTOCOL PORT at HOST_IP ("" = any)? RET: who, "nginx (pid 123)"; "" = it is not known.
- * AT: the address, as /proc/net has it; "" = as RET. */
+/* [pool] True if a process listens on PORT at HOST_IP ("" = any). Sets RET, as in "nginx (pid 123)", and AT, the
+ * address in /proc/net format. Each is "" if unknown. */
 bool portholder_find(struct portholders *all, uint32_t protocol, const char *host_ip, uint32_t port,
                      char ret[static PORTS_HOLDER_MAX], char at[static PORTS_AT_MAX]);
-/* [any] Does who listens AT an address leave no place for another one at HOST_IP? */
+/* [any] True if a listener on address AT conflicts with binding HOST_IP. */
 bool portholder_meets(const char *at, const char *host_ip);
 
-/* Adds the sockets in STATE of FILE, a table of /proc/net. False: not all of them. */
+/* Adds the sockets in STATE from FILE, a table in /proc/net. Returns false if incomplete. */
 bool portholder__read(struct portholder_table *t, const char *file, unsigned state);
 
 #endif

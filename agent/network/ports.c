@@ -134,8 +134,7 @@ static void save_kept(struct ports *p) {
     p->unsaved = false;
     int r = fd_replace_file(AT_FDCWD, p->file, p->saved, strlen(p->saved), 0600);
     if (r < 0)
-        log_warn("port.kept", "err=\"%s\" next=\"after a reboot tenants may get them\"",
-                 err_text(r));
+        log_warn("port.kept", "err=\"%s\" next=\"reservations are lost on reboot\"", err_text(r));
 }
 
 /* An administrator who stops a program of the machine's and starts an app in its place waits for nothing. */
@@ -571,7 +570,7 @@ void ports_update(struct ports *p) {
     struct arena a;
     arena_init(&a, 32 << 20);
     Orlop__ProxyWant *w = build(p, &a);
-    if (!w) core_fatal("no memory for the published ports", -ENOMEM);
+    if (!w) core_fatal("cannot list the published ports", -ENOMEM);
     w->id = p->want ? p->want->id : 0;
     if (same(w, p->want) || (w->n_ports == 0 && !p->want)) {
         arena_fini(&a);
@@ -614,11 +613,12 @@ size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD
 static void say_refused(const struct port *x, size_t n, char text[static ERR_TEXT_MAX]) {
     char why[ERR_TEXT_MAX];
     if (x->left_out && !x->listens)
-        snprintf(why, sizeof why,
-                 "belonged to %s a moment ago: a tenant gets it when it was free for %d minutes",
-                 *x->holder ? x->holder : "a program of this machine", KEPT_PORTS_MINUTES);
+        snprintf(
+            why, sizeof why,
+            "was recently used by %s: tenants can publish it once it has been free for %d minutes",
+            *x->holder ? x->holder : "a host process", KEPT_PORTS_MINUTES);
     else if (x->error == ENOSPC)
-        snprintf(why, sizeof why, "cannot be published: this node has %zu others", n);
+        snprintf(why, sizeof why, "cannot be published: this node already publishes %zu ports", n);
     else if (x->error != EADDRINUSE)
         snprintf(why, sizeof why, "cannot be published: %s", err_text(x->error));
     else

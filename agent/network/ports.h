@@ -1,14 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/ports.h - published ports: the proxy's whole list, and what became of each.
- *
- * Role     sends the list at each change and after each connect; remembers which ports the proxy
- *          could not take, and finds out who has them: there the port is that program's, and
- *          nothing is forwarded. Asks again for refused ones each PORTS_RETRY_MS, for tenants not before
- *          the program has been gone for long (kept_ports.h).
- * Thread   [loop]; the search through /proc runs in the pool.
- * Owns     the connection to proxy.sock.
- * Limits   LIMIT_PORTS ports.
- */
+/* Published ports: sends the full list (at most LIMIT_PORTS) to the port proxy on each change and reconnect. A port
+ * that the proxy cannot bind is not forwarded, and is retried every PORTS_RETRY_MS; tenants also wait for its
+ * reservation to expire (kept_ports.h).
+ * Call on the event loop; the pool searches /proc for the port's owner. Owns the connection to proxy.sock. */
 #ifndef ORLOP_AGENT_NETWORK_PORTS_H
 #define ORLOP_AGENT_NETWORK_PORTS_H
 
@@ -22,28 +16,27 @@ enum { PORTS_RETRY_MS = 2000, PORTS_SURVEY_MS = 15000 };
 
 enum ports_answer { PORTS_HELD, PORTS_UNKNOWN, PORTS_REFUSED };
 
-/* ANSWERED: ports_ask() may say something else now. */
+/* ANSWERED is called when the result of ports_ask() may have changed. */
 must_use int ports_new(struct core *core, const char *socket, void (*answered)(void *ctx),
                        void *ctx, struct ports **ret);
 void ports_close(struct ports *p);
 
 /* The services of the view changed. */
 void ports_update(struct ports *p);
-/* Again and again while the cluster has tenants. Each PORTS_SURVEY_MS it notes what programs have, also where nobody
- * wants the port yet: one may ask for it while its program restarts. */
+/* Call periodically while the cluster has tenants. Records all host listeners every PORTS_SURVEY_MS, so that a
+ * tenant cannot take a port while its owner restarts. */
 void ports_survey(struct ports *p, int64_t now_mono_ms);
-/* Does this node send what comes for PORT to tasks? Not before the proxy holds it: until then it may be a
- * program's of this machine, which a forward would take it from. When that changes, the services that publish
- * it are among the store's changes, and ANSWERED is called. */
+/* True if traffic to PORT is forwarded to tasks. That requires the proxy to hold it, or forwarding could hijack a
+ * host process's port. A change marks the port's services as changed in the store and calls ANSWERED. */
 bool ports_forwards(const struct ports *p, const Orlop__Port *port);
-/* The proxy has the newest list: it connects to no task that has left it. */
+/* True if the proxy has the latest list, and so connects to no removed task. */
 bool ports_settled(const struct ports *p);
-/* It is there, and has not answered yet. */
+/* True if the proxy is connected and its response is pending. */
 bool ports_asking(const struct ports *p);
-/* Those that programs of this machine have: how many, at most PORTS_TOLD. */
+/* Lists up to PORTS_TOLD published ports that host processes hold, and returns their count. */
 enum { PORTS_TOLD = 32 };
 size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD]);
-/* Of all ports that lead to TASK. REFUSED: the sentence names the port, and to who is no tenant its holder. */
+/* Returns the combined status of TASK's ports. If refused, TEXT names the port and, except to tenants, its owner. */
 enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
                             char text[static ERR_TEXT_MAX]);
 

@@ -51,9 +51,10 @@ static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, bool w
     if (own < 0) return err_set(err, -errno, "open the network namespace of this thread");
     int r = attach_host_open(&host, err);
     if (r < 0) return r;
-    r = setns(netns, CLONE_NEWNET) < 0 ? err_set(err, -errno, "enter its network namespace")
-        : widen                        ? attach_widen(links, n, err)
-                                       : attach_links(&host, links, n, err);
+    r = setns(netns, CLONE_NEWNET) < 0
+            ? err_set(err, -errno, "enter the container's network namespace")
+        : widen ? attach_widen(links, n, err)
+                : attach_links(&host, links, n, err);
     /* A thread of the pool in a task's network would do anything there: better no agent. */
     ensure(setns(own, CLONE_NEWNET) == 0);
     attach_host_close(&host);
@@ -106,8 +107,7 @@ static void done(uv_work_t *w, int status) {
                   "task=%s err=\"%s\" next=\"it has no network until it is restarted\"", j->id,
                   j->err.text);
     if (j->status > 0)
-        log_warn("link.restored", "task=%s links=%d why=\"somebody deleted them\"", j->id,
-                 j->status);
+        log_warn("link.restored", "task=%s links=%d why=\"deleted externally\"", j->id, j->status);
     mem_free(j);
 }
 

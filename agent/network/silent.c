@@ -87,7 +87,7 @@ static void looked(uv_work_t *work, int status) {
     /* Who is not known to be silent gets requests, and takes its predecessor's place: so not for what passes. */
     bool passes = r == -ENOMEM || r == -EMFILE || r == -ENFILE || r == -ENOBUFS || r == -ETIMEDOUT;
     if (r < 0 && !passes) {
-        log_warn("task.ports", "task=%s err=\"%s\" next=\"not known who listens\"", t->id,
+        log_warn("task.ports", "task=%s err=\"%s\" next=\"skip the listening port check\"", t->id,
                  w->err.text);
         w->ports = (struct task_ports){0};
     }

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/silent.h - published ports on which nothing listens in the container.
- *
- * Role     from the start of an attempt looks who listens in its network namespace, until each TCP port
- *          that its service publishes or routes to has been listened on: -> REC_EV_PORTS. Whoever shares that
- *          namespace may be the one. Holds no policy.
- * Thread   [loop]. It looks in the pool: that takes as long as the containers of the node have listeners.
- * Limits   the pause between two looks doubles from SILENT_FIRST_MS to SILENT_PAUSE_MAX_MS.
- */
+/* Detects published or ingress TCP ports that have no listener in the container's network namespace. It polls until
+ * each has had one, and reports by REC_EV_PORTS. The interval doubles from SILENT_FIRST_MS to SILENT_PAUSE_MAX_MS.
+ * Call on the event loop. Polls run in the pool, as their cost grows with the node's listeners. */
 #ifndef ORLOP_AGENT_NETWORK_SILENT_H
 #define ORLOP_AGENT_NETWORK_SILENT_H
 
@@ -14,11 +9,11 @@
 
 enum { SILENT_FIRST_MS = 25, SILENT_PAUSE_MAX_MS = 60000 };
 
-/* T has become RUNNING; its row is kept until silent_unwatch, which is harmless when T is not watched. */
+/* Call when T becomes RUNNING. T must stay allocated until silent_unwatch, which is idempotent. */
 void silent_watch(struct core *core, struct task *t);
 void silent_unwatch(struct task *t);
 
-/* Pure: PORT was found. */
+/* Records a listener on PORT. */
 void silent__hear(struct task_ports *p, uint32_t port, bool loopback);
 
 #endif

@@ -77,11 +77,11 @@ static void apply_names(struct aview *v, struct wanted *l) {
     struct err err = {0};
     leave_out_refused(v, l);
     int r = agent_dns_apply(v->dns, l->networks, l->n_networks, l->services, l->n_services, &err);
-    if (r == -ENOMEM) core_fatal("no memory for the names", r);
+    if (r == -ENOMEM) core_fatal("cannot build the DNS table", r);
     uv_timer_stop(&v->names);
     v->names_failed = r < 0 ? v->names_failed + 1 : 0;
     if (v->names_failed == 2)
-        log_error("dns.apply", "err=\"%s\" next=\"again each %d ms\"", err.text, VIEW_RETRY_MS);
+        log_error("dns.apply", "err=\"%s\" next=\"retry every %d ms\"", err.text, VIEW_RETRY_MS);
     if (r < 0)
         uv_timer_start(&v->names, on_names, v->names_failed == 1 ? NAMES_SOON_MS : VIEW_RETRY_MS,
                        0);
@@ -92,7 +92,7 @@ static void on_names(uv_timer_t *t) {
     struct wanted w;
     if (v->failing) return; /* they come with the whole view */
     if (wanted_all(&w, v->core->store, v->ports) < 0)
-        core_fatal("no memory for the names", -ENOMEM);
+        core_fatal("cannot build the DNS table", -ENOMEM);
     apply_names(v, &w);
     wanted_fini(&w);
 }
@@ -109,10 +109,10 @@ static void tell_plain(struct aview *v, const struct wanted *l) {
         n += r > 0 ? (size_t) r : 0;
     }
     if (*names && !str_eq(names, v->plain))
-        log_warn("net.plain",
-                 "nodes=\"%s\" what=\"what containers here and there send each other is not "
-                 "encrypted\" why=\"%s\"",
-                 names, here ? "no WireGuard there" : "this kernel has no WireGuard");
+        log_warn(
+            "net.plain",
+            "nodes=\"%s\" what=\"container traffic to these nodes is not encrypted\" why=\"%s\"",
+            names, here ? "those nodes have no WireGuard" : "this kernel has no WireGuard");
     memcpy(v->plain, names, sizeof names);
 }
 
@@ -181,12 +181,12 @@ static void take_names(struct aview *v, struct wanted *w) {
     }
     int r =
         agent_dns_change(v->dns, w->services, w->n_services, w->services_gone, w->n_services_gone);
-    if (r == -ENOMEM) core_fatal("no memory for the names", r);
+    if (r == -ENOMEM) core_fatal("cannot build the DNS table", r);
 }
 
 static void failed(struct aview *v) {
     if (!v->failing)
-        log_error("view.apply", "idx=%" PRIu64 " err=\"%s\" next=\"again\"", v->wanted.idx,
+        log_error("view.apply", "idx=%" PRIu64 " err=\"%s\" next=\"retry\"", v->wanted.idx,
                   v->err.text);
     v->failing = true;
     faults_fini(&v->found);
@@ -197,7 +197,8 @@ static void failed(struct aview *v) {
 static void succeeded(struct aview *v) {
     struct wanted w = v->wanted; /* whoever hears of it may have the next one applied */
     v->wanted = (struct wanted){0};
-    if (faults_take(&v->faults, &v->found, &w) < 0) core_fatal("no memory for the view", -ENOMEM);
+    if (faults_take(&v->faults, &v->found, &w) < 0)
+        core_fatal("cannot build the network view", -ENOMEM);
     if (w.whole && v->look == LOOK_ASKED) v->look = LOOK_NEW;
     take_names(v, &w);
     uint64_t idx = w.idx;
@@ -243,7 +244,7 @@ static void take(struct aview *v) {
     bool whole = c->whole || v->failing;
     int r = whole ? wanted_all(&v->wanted, v->core->store, v->ports)
                   : wanted_changes(&v->wanted, v->core->store, v->ports, c);
-    if (r < 0) core_fatal("no memory for the view", r);
+    if (r < 0) core_fatal("cannot build the network view", r);
     if (whole) note_pools(v, &v->wanted.pools);
     store_changes_reset(c);
 }
@@ -365,7 +366,7 @@ static int check_service(const struct aview *v, const Orlop__TaskSpec *task, str
         if (!str_eq(s->service, task->service) || !str_eq(s->app, task->app)) continue;
         const struct fault *f = faults_get(&v->faults, FAULT_SERVICE, s->id);
         if (f)
-            return err_say(err, -EADDRINUSE, "nothing can lead to service %s: %s", s->service,
+            return err_say(err, -EADDRINUSE, "cannot forward traffic to service %s: %s", s->service,
                            f->why);
     }
     return 0;
@@ -388,15 +389,15 @@ int aview_check_networks(struct aview *v, const Orlop__TaskSpec *task, struct er
     int r = 0;
     if (stored && astore_task_has_no_room(stored))
         return err_say(err, -EADDRINUSE,
-                       "containers have an address in each of their networks: on this node a "
-                       "tenant may have %d, and all tenants %d",
+                       "too many container addresses on this node (one per container and network): "
+                       "the limit is %d per tenant and %d for all tenants",
                        ASTORE_TENANT_ADDRESSES, ASTORE_TENANTS_ADDRESSES);
     for (size_t i = 0; r == 0 && i < task->n_addresses; i++) {
         const Orlop__ViewNetwork *n = wanted_network(v->core->store, task->addresses[i]->network);
         if (!n) continue;
         if (faults_get(&v->faults, FAULT_ADDRESS, task->addresses[i]->address))
             return err_say(err, -EADDRINUSE,
-                           "this node has no room for more addresses of containers");
+                           "this node has reached its limit of container addresses");
         r = check_subnet(v, n, err);
     }
     return r < 0 ? r : check_service(v, task, err);

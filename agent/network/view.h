@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/view.h - the network view of the stored set, into the kernel, the names and the proxy.
- *
- * Role     after each change of the store's tables: net_apply, DNS, published ports; then the
- *          reconciler may start what was assigned with it, and the scheduler is told Applied. A
- *          view that cannot be applied is tried again each VIEW_RETRY_MS: nothing starts meanwhile,
- *          Applied lags, the scheduler sees it.
- * Thread   [loop]; the kernel is the network's thread's (kernel.h). What changes meanwhile is applied next.
- */
+/* Applies the network view (the networks, services and peers sent by the scheduler) to the kernel, DNS and the port
+ * proxy. Only then may the tasks assigned with it start, and the scheduler receives Applied. A failure is retried
+ * every VIEW_RETRY_MS.
+ * Call on the event loop; kernel changes run on the network thread (kernel.h), and later changes queue up. */
 #ifndef ORLOP_AGENT_NETWORK_VIEW_H
 #define ORLOP_AGENT_NETWORK_VIEW_H
 
@@ -24,29 +20,25 @@ enum { VIEW_RETRY_MS = 1000 };
 must_use int aview_new(struct core *core, struct akernel *kernel, struct ports *ports,
                        void (*applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret);
 void aview_changed(struct aview *v);
-/* Some may be forwarded from now on, or not any more. */
+/* Call when the set of forwarded ports may have changed. */
 void aview_ports_answered(struct aview *v);
 uint64_t aview_applied_idx(const struct aview *v); /* 0 = none in this process yet */
 size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_TOLD]);
-/* Tenants that have lately had all the connections that they may, for one heartbeat a minute; borrowed until the
- * view changes. */
+/* Lists tenants that recently hit their connection limit, once a minute. Valid until the view changes. */
 size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]);
 /* Do links of the attempt SANDBOX still exist? */
 bool aview_links_exist(const Orlop__TaskSpec *task, const char *sandbox);
-/* [pool] Take them away from a namespace that lives on. */
+/* [pool] Deletes those interfaces from a namespace that outlives the container. */
 must_use int aview_cut_links(const Orlop__TaskSpec *task, const char *sandbox, struct err *err);
 bool aview_all_links_exist(const Orlop__TaskSpec *task, const char *sandbox);
-/* The networks of TASK with its addresses in them, in the order of its addresses, without those
- * that the view does not have. How many. */
+/* Lists TASK's networks in the order of its addresses, skipping any not in the view. Returns the count. */
 size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
                            struct prepare_network ret[static LIMIT_NETWORKS]);
-/* -EADDRINUSE: this host uses the subnet of one of TASK's networks itself, or the service is left out
- * of what is in the kernel: the sentence says how. -EINPROGRESS: it did; to be asked again when APPLIED is
- * called and aview_has_looked. */
+/* -EADDRINUSE: a subnet of TASK conflicts with the host, or its service could not be applied. -EINPROGRESS: a
+ * conflict is being rechecked; retry after APPLIED once aview_has_looked is true. */
 must_use int aview_check_networks(struct aview *v, const Orlop__TaskSpec *task, struct err *err);
 bool aview_has_looked(const struct aview *v);
-/* [net] Of the view that is being applied: which version it is; does this machine send what comes for PORT to
- * tasks? */
+/* Network thread only: the version being applied, and whether it forwards PORT to tasks. */
 uint64_t aview_applying_idx(const struct aview *v);
 bool aview_forwards(const struct aview *v, const Orlop__Port *port);
 void aview_close(struct aview *v);

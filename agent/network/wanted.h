@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/network/wanted.h - what the kernel's network should be, or what of it is different, taken out of the
- * store for the network's thread.
- *
- * Thread   made and ended on the loop; meanwhile [any] may read it
- * Owns     a share of the store's messages: they stay as they are when the store gets newer ones.
- */
+/* The desired network state, or a delta of it, extracted from the store for the network thread.
+ * Create and free it on the event loop; any thread may read it. It holds references to immutable store objects. */
 #ifndef ORLOP_AGENT_NETWORK_WANTED_H
 #define ORLOP_AGENT_NETWORK_WANTED_H
 
@@ -13,9 +9,9 @@
 #include "runtime/net/net.h"
 
 struct wanted {
-    uint64_t idx; /* of the set that it is from */
-    bool whole;   /* else only what is different, and no networks and peers */
-    bool ports;   /* published ones may be others than before */
+    uint64_t idx; /* version of the assignment */
+    bool whole;   /* false: a delta, without networks and peers */
+    bool ports;   /* published ports may have changed */
     struct pools pools;
     struct net_own own;
 
@@ -27,19 +23,19 @@ struct wanted {
     uint32_t *addresses; /* of local tasks that came or went */
     size_t n_networks, n_services, n_peers, n_local, n_services_gone, n_addresses;
 
-    const Orlop__Port **forwarded; /* those of SERVICES, by their place in memory */
+    const Orlop__Port **forwarded; /* ports of SERVICES, sorted by pointer */
     size_t n_forwarded;
     struct astore_object **held;
     size_t n_held;
     char (*ids)[TASK_ID_MAX]; /* of LOCAL */
 };
 
-/* -ENOMEM; then RET is to be ended, too. */
+/* Call wanted_fini on RET even after -ENOMEM. */
 must_use int wanted_all(struct wanted *ret, const struct astore *s, const struct ports *p);
 must_use int wanted_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
                             const struct store_changes *c);
 void wanted_fini(struct wanted *w);
-/* Does this machine send what comes for PORT to tasks? */
+/* True if this node forwards PORT to tasks. */
 bool wanted_forwards(const struct wanted *w, const Orlop__Port *port);
 
 const Orlop__ViewNetwork *wanted_network(const struct astore *s, uint32_t id);

@@ -78,7 +78,7 @@ static int make_bundle(const char *private_dir, const Orlop__SandboxSpec *s,
     snprintf(dir, PREPARE_PATH_MAX, "%s/bundle", private_dir);
     snprintf(path, sizeof path, "%s/rootfs", dir);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     snprintf(path, sizeof path, "%s/config.json", dir);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : fd_write_all(fd, config, strlen(config));
@@ -99,7 +99,7 @@ static int add_hooks(const struct cdi_edits *e, const char *private_dir, struct 
                  bytes_of(e->hooks[i]->env, e->hooks[i]->n_env);
     }
     if (bytes > HOOKS_BYTES_MAX)
-        return err_say(err, -E2BIG, "the hooks of its devices have more than %d KiB of arguments",
+        return err_say(err, -E2BIG, "the CDI device hooks have more than %d KiB of arguments",
                        HOOKS_BYTES_MAX >> 10);
     int r = make_bundle(private_dir, s, dir, err);
     if (r < 0) return r;

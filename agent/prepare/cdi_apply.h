@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/cdi_apply.h - what devices by name bring beside nodes (devices.c) and mounts (mounts.c):
- * variables, groups, hooks.
- *
- * Role     within prepare_task.c, when the rest of the SandboxSpec is complete.
- * Thread   [pool]
- * Files    PRIVATE_DIR/bundle, for hooks: an OCI bundle, as far as they look at one.
- */
+/* Applies CDI variables, groups and hooks to an otherwise complete SandboxSpec; devices.c and mounts.c do the rest.
+ * Hooks get a minimal OCI bundle in PRIVATE_DIR/bundle. Runs in the thread pool. */
 #ifndef ORLOP_AGENT_PREPARE_CDI_APPLY_H
 #define ORLOP_AGENT_PREPARE_CDI_APPLY_H
 

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/cgroup_name.h - what the cgroup of an attempt is called: "<sandbox>-<the container's id>".
- *
- * Role     programs that watch a machine find containers by the id in that name. Releases up to 0.2 have called it by the
- *          sandbox alone, and their containers run on.
- *          A tenant's containers are in a group of its own, "...@<hash of its name>", so that what they leave with each other
- *          counts. Not its micro-VMs: they share nothing, and the template that one of them makes is the node's.
- * Thread   [any].
- */
+/* Cgroup names: "<sandbox>-<container ID>", because monitoring tools look for the ID. Containers started by 0.2 or
+ * earlier use the sandbox name alone. Any thread.
+ * A tenant's containers share a group, "...@<hash of tenant>", so that resources passed between them stay charged.
+ * Micro-VMs do not: they share nothing, and their templates belong to the node. */
 #ifndef ORLOP_AGENT_PREPARE_CGROUP_NAME_H
 #define ORLOP_AGENT_PREPARE_CGROUP_NAME_H
 
@@ -15,13 +11,13 @@
 
 enum { CGROUP_NAME_MAX = TASK_SANDBOX_MAX };
 
-/* What it is to be called. GROUPS: the keeper knows them. */
+/* Builds the name of a new cgroup. GROUPS: the keeper supports tenant groups. */
 void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
                      char buf[static CGROUP_NAME_MAX]);
-/* The one that is there, else what it is to be called. TASK: NULL when it is not known; then all are looked at. Returns BUF. */
+/* Returns BUF with the existing cgroup's name, or else a new name. If TASK is NULL, searches all cgroups. */
 const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
                            char buf[static CGROUP_NAME_MAX]);
-/* The same of T's present attempt. */
+/* The same for T's current attempt. */
 const char *cgroup_name_of_task(const struct paths *p, const struct task *t,
                                 char buf[static CGROUP_NAME_MAX]);
 

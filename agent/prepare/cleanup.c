@@ -23,8 +23,7 @@
 static int remove_cgroup(const struct paths *p, const char *sandbox, struct err *err) {
     int r = cgroup_remove(p->cgroup, sandbox, err);
     if (r != -EBUSY) return r;
-    log_error("cleanup.stray", "sandbox=%s what=\"processes ran on after its end: killed\"",
-              sandbox);
+    log_error("cleanup.stray", "sandbox=%s what=\"killed leftover processes\"", sandbox);
     r = cgroup_kill(p->cgroup, sandbox, err);
     return r < 0 ? r : cgroup_remove(p->cgroup, sandbox, err);
 }

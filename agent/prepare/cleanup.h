@@ -1,29 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/cleanup.h - remove what is left of an attempt, of a task, of an agent that died in between.
- *
- * Role     the blocking halves, for the pool; what they remove may be gone already.
- * Thread   [pool]
- */
+/* Removes the resources of an attempt or task, and orphans left by a crash. Idempotent; runs in the thread pool. */
 #ifndef ORLOP_AGENT_PREPARE_CLEANUP_H
 #define ORLOP_AGENT_PREPARE_CLEANUP_H
 
 #include "runtime/base/paths.h"
 #include "runtime/base/str.h"
 
-/* cgroup and private files of SANDBOX ("<task>-<boot>.<attempt>"). Its links go with its namespace:
- * ask net_link_exists. */
+/* Removes the cgroup and private files of SANDBOX ("<task>-<boot>.<attempt>"). Interfaces disappear with its
+ * namespace; check with net_link_exists. */
 must_use int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
                              struct err *err);
 
-/* All files of TASK: upper layer, anonymous volumes, log. Named volumes stay. */
+/* Removes TASK's upper layer, anonymous volumes and log. Named volumes stay. */
 must_use int cleanup_task(const struct paths *p, const char *task, struct err *err);
 
-/* What belongs to no task of KNOWN (ids): folders in STATE/tasks and RUN/private, cgroups below our
- * parent. Removes all that it can; the first failure is the answer. */
+/* Removes cgroups, and directories in STATE/tasks and RUN/private, of tasks not in KNOWN. Continues after errors and
+ * returns the first. */
 must_use int cleanup_strays(const struct paths *p, const struct strv *known, struct err *err);
 
-/* Unmount what an agent left in the tasks' folders that was killed between the mount of a root and
- * its detaching. Before anything is prepared. [loop] */
+/* Unmounts roots that a killed agent had not yet detached. Call on the event loop before preparing any task. */
 void cleanup_places(const struct paths *p);
 
 #endif

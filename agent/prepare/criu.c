@@ -23,7 +23,7 @@ static const char *find_obstacle(const Orlop__TaskSpec *task) {
     if (*s->apparmor) return "an AppArmor profile";
     if (*s->pid_mode || *s->pid_of) return "`pid`";
     if (*s->ipc_mode || *s->ipc_of) return "`ipc`";
-    if (str_eq(s->network_mode, "host") || *s->network_of) return "a network that is not its own";
+    if (str_eq(s->network_mode, "host") || *s->network_of) return "a shared network namespace";
     if (s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) return "`on_partition: stop`";
     for (size_t i = 0; i < s->n_mounts; i++)
         if (docker_socket_is(s, s->mounts[i])) return "a docker.sock";
@@ -40,13 +40,13 @@ int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct er
     const char *obstacle = find_obstacle(task);
     if (tenant_len(task->app))
         return err_say(err, -EPERM,
-                       "the memory of a tenant's container is not kept; that of a micro-VM is");
+                       "tenants can save the memory of micro-VMs only, not of containers");
     if (obstacle)
-        return err_say(err, -EOPNOTSUPP, "the memory of a container with %s cannot be kept",
-                       obstacle);
+        return err_say(err, -EOPNOTSUPP, "cannot save the memory of a container with %s", obstacle);
     if (program_in_path("criu", ret->criu) < 0)
-        return err_say(err, -EOPNOTSUPP,
-                       "a container's memory needs criu, which is not installed on its node");
+        return err_say(
+            err, -EOPNOTSUPP,
+            "a container's memory snapshot needs criu, which is not installed on its node");
     return program_find("orlop-criu", "../runtime/criu", ret->helper, err);
 }
 
@@ -112,7 +112,7 @@ int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
     auto_free uint8_t *rights = pack_rights(s, &len);
     auto_fd int fd = openat(folder, RIGHTS_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : !rights ? -ENOMEM : fd_write_all(fd, rights, len);
-    return r < 0 ? err_set(err, r, "write its rights") : 0;
+    return r < 0 ? err_set(err, r, "record the container's privileges") : 0;
 }
 
 int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
@@ -120,7 +120,7 @@ int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
     auto_free uint8_t *rights = pack_rights(s, &len);
     auto_free char *then = NULL;
     int r = rights ? fd_read_file(folder, RIGHTS_FILE, len + 1, &then, &len_then) : -ENOMEM;
-    if (r < 0 && r != -EFBIG) return err_set(err, r, "read the rights that it had");
+    if (r < 0 && r != -EFBIG) return err_set(err, r, "read the container's saved privileges");
     if (r == 0 && len == len_then && memcmp(rights, then, len) == 0) return 0;
-    return err_say(err, -EPERM, "it had another image, other mounts or other rights than now");
+    return err_say(err, -EPERM, "its image, mounts or privileges have changed since the snapshot");
 }

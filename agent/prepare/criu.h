@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/criu.h - whose memory CRIU may keep, and who may get it back.
- *
- * Role     CRIU runs as root and believes its images, which it has made with code inside the container's processes. So it gets no
- *          tenant's. Processes come back with the rights that they had, so only to a service that gives them the same.
- *          It opens their files again by path, and follows links: so a container has no mount that a rollback does not put
- *          back, or that another one writes.
- * Thread   [any].
- */
+/* Policy for CRIU checkpoint and restore. Any thread.
+ * CRIU runs as root and trusts images produced inside the container, so tenants are excluded. Processes regain their
+ * old privileges, so the service must still grant the same ones. CRIU reopens files by path and follows symlinks, so
+ * every mount must be restored by the rollback and have no other writer. */
 #ifndef ORLOP_AGENT_PREPARE_CRIU_H
 #define ORLOP_AGENT_PREPARE_CRIU_H
 
@@ -18,14 +14,14 @@ struct criu_programs {
     char criu[PROGRAM_PATH_MAX], helper[PROGRAM_PATH_MAX];
 };
 
-/* ERR says what stands in the way, for a save as for a start. */
+/* Checks that TASK may be checkpointed or restored, and locates the programs. */
 must_use int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err);
 
-/* The target of a volume of TASK that Q does not keep, or that OTHER can write; NULL: it has none. */
+/* Return the target of a volume of TASK that Q excludes, or that OTHER can write; otherwise NULL. */
 const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureRequest *q);
 const char *criu_written_by(const Orlop__TaskSpec *task, const Orlop__TaskSpec *other);
 
-/* FOLDER: that of the memory. */
+/* Save and compare S's privileges in the checkpoint directory FOLDER. */
 must_use int criu_note_rights(const Orlop__Service *s, int folder, struct err *err);
 must_use int criu_check_rights(const Orlop__Service *s, int folder, struct err *err);
 

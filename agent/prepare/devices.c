@@ -17,9 +17,9 @@ static int look_at(const char *source, struct stat *st, struct err *err) {
     if (fd < 0) return err_set(err, fd, "device %s on this node", source);
     if (fstat(fd, st) < 0) return err_set(err, -errno, "device %s on this node", source);
     if (S_ISDIR(st->st_mode))
-        return err_say(err, -ENODEV, "%s is a directory: name its devices one by one", source);
+        return err_say(err, -ENODEV, "%s is a directory: list its devices individually", source);
     if (!S_ISCHR(st->st_mode) && !S_ISBLK(st->st_mode))
-        return err_say(err, -ENODEV, "%s is no device", source);
+        return err_say(err, -ENODEV, "%s is not a device", source);
     return 0;
 }
 
@@ -74,7 +74,8 @@ static int add_described(const struct cdi_node *d, struct prepared *out,
     if (!n.target) return err_set(err, -ENOMEM, "devices");
     n.block = d->has_numbers ? d->type == 'b' : S_ISBLK(st.st_mode);
     if (d->type && n.block != (d->type == 'b'))
-        return err_say(err, -EINVAL, "%s is of another type than its CDI file says", d->host_path);
+        return err_say(err, -EINVAL, "the device type of %s does not match its CDI file",
+                       d->host_path);
     n.major = d->has_numbers ? d->major : major(st.st_rdev);
     n.minor = d->has_numbers ? d->minor : minor(st.st_rdev);
     n.mode = d->mode & 0777;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* By sorting, not by a map: tenants choose the names, and could choose those of one hash. */
+/* Sorts instead of hashing, because tenants could choose colliding names. */
 #include "agent/prepare/env.h"
 
 #include <errno.h>

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/env.h - an environment that was put together from several.
- *
- * Thread   [any]. Pure.
- */
+/* Removes duplicates from a merged environment. Any thread. */
 #ifndef ORLOP_AGENT_PREPARE_ENV_H
 #define ORLOP_AGENT_PREPARE_ENV_H
 
@@ -10,8 +7,7 @@
 
 #include "runtime/base/err.h"
 
-/* Leaves one of each name among the *N of ENV: the last, in the place of the first. The places that
- * become free are NULL. -ENOMEM. */
+/* Keeps each name's last value at its first position, updates *N and clears freed slots. Fails with -ENOMEM. */
 must_use int env_unique(char **env, size_t *n);
 
 #endif

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Beside the folder:
- *
- *   memory.given   "BOOT ATTEMPT" of who gets it; on the disk before that one starts
- *   memory.told    "+", or "-" and why not
- */
+/* Files beside the memory directory:
+ * memory.given: "BOOT ATTEMPT" of the attempt that uses it, on disk before that starts
+ * memory.told: "+" if it resumed, or "-" and the reason */
 #include "agent/prepare/memory.h"
 
 #include <errno.h>
@@ -55,19 +53,19 @@ void prepare_memory_tell(const struct paths *p, const char *task, const char *wh
 static int give(int dir, const struct prepare_input *in, struct err *why) {
     char own[ATTEMPT_MAX];
     int r = faccessat(dir, TOLD, F_OK, 0) == 0 ? 0 : is_given(dir, in->boot, in->attempt);
-    if (r == 0) return err_say(why, -ESTALE, "the start that had its memory did not last");
+    if (r == 0) return err_say(why, -ESTALE, "an earlier start has already used the saved memory");
     name_attempt(in->boot, in->attempt, own);
     if (r == -ENOENT) r = fd_replace_file(dir, GIVEN, own, strlen(own), 0600);
-    if (r < 0) return err_set(why, r, "note who has its memory");
+    if (r < 0) return err_set(why, r, "mark the saved memory as used");
     r = openat(dir, PREPARE_MEMORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return r < 0 ? err_set(why, -errno, "open its memory") : r;
+    return r < 0 ? err_set(why, -errno, "open the saved memory") : r;
 }
 
 int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *err) {
     struct err why = {0};
     auto_fd int dir = open_task(in->paths, in->task->task);
     *ret = -1;
-    if (dir < 0) return dir == -ENOENT ? 0 : err_set(err, dir, "open its files");
+    if (dir < 0) return dir == -ENOENT ? 0 : err_set(err, dir, "open the container's directory");
     if (faccessat(dir, PREPARE_MEMORY, F_OK, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT) return 0;
     int r = give(dir, in, &why);
     if (r >= 0) {
@@ -98,7 +96,7 @@ enum prepare_memory prepare_memory_read(const struct paths *p, const struct task
         return PREPARE_MEMORY_UNKNOWN;
     if (*word == '+' && is_its) return PREPARE_MEMORY_RESUMED;
     snprintf(why_not, ERR_TEXT_MAX, "%s",
-             *word == '+' ? "it had gone on from its memory, and has ended since" : word + 1);
+             *word == '+' ? "it resumed from the saved memory, but has exited since" : word + 1);
     str_make_printable(why_not, "");
     return PREPARE_MEMORY_ANEW;
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A machine's disks are files of the node: an image's, which all its machines share; and those that are
- * written, which take the room of what is in them.
- *
- * The folder of one may come from a snapshot, or have been the root of a container, in which another still writes.
- * So a name there may lead anywhere, and elsewhere the next moment: only the file that was looked at is opened. */
+/* Micro-VM disks are host files: shared read-only images, and sparse writable disks.
+ * A disk's directory is untrusted, since it may come from a snapshot or still be writable by a container. To avoid
+ * symlink races, only the descriptor that was checked is reopened. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -95,7 +93,7 @@ static int make_file_system(char *path, uint64_t bytes, struct err *err) {
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
     if (r < 0) return err_set(err, r, "run mke2fs");
     said[strcspn(said, "\n")] = 0;
-    return r ? err_say(err, -EIO, "mke2fs ended with code %d: %s", r, said) : 0;
+    return r ? err_say(err, -EIO, "mke2fs exited with code %d: %s", r, said) : 0;
 }
 
 /* How another program reaches our FD. The /proc that is mounted may know us by another number than getpid. */
@@ -114,11 +112,11 @@ static int make(const char *path, uint64_t bytes, struct err *err) {
     snprintf(other, sizeof other, "%.*s", (int) (strrchr(path, '/') - path), path);
     auto_fd int fd = open(other, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
     int r = fd < 0 || ftruncate(fd, (off_t) bytes) < 0 ? -errno : name_for_others(fd, fresh);
-    if (r < 0) return err_set(err, r, "make the disk %s", path);
+    if (r < 0) return err_set(err, r, "create disk %s", path);
     r = make_file_system(fresh, bytes, err);
     if (r == 0 &&
         (fdatasync(fd) < 0 || linkat(AT_FDCWD, fresh, AT_FDCWD, path, AT_SYMLINK_FOLLOW) < 0))
-        r = err_set(err, -errno, "make the disk %s", path);
+        r = err_set(err, -errno, "create disk %s", path);
     return r;
 }
 
@@ -138,7 +136,7 @@ static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct 
     auto_fd int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fstat(fd, ret) < 0) return err_set(err, -errno, "the disk %s", path);
     return S_ISREG(ret->st_mode) ? steal_fd(&fd)
-                                 : err_say(err, -EINVAL, "the disk %s is no plain file", path);
+                                 : err_say(err, -EINVAL, "disk %s is not a regular file", path);
 }
 
 static bool has_quota(const struct microvm *vm) {
@@ -183,8 +181,8 @@ int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const c
                     : !str_eq(part, PREPARE_ROOT) || root_fits(task->spec, dir);
     return fits ? 0
                 : err_say(err, -EFBIG,
-                          "the files that wait for it are of another isolation, a larger `size` or "
-                          "more memory: change that back until it has run");
+                          "the restored files need a different isolation, a larger `size` or more "
+                          "memory: revert that setting until the container has started once");
 }
 
 /* A quota counts the disk in DIR as large as the root; but it may come from an earlier revision, or from a swap. */
@@ -194,8 +192,8 @@ static int admit_size(const struct microvm *vm, const char *dir, struct err *err
     uint64_t bytes = bytes_of(dir, "disk");
     if (disk_fits(bytes, r->root_bytes)) return 0;
     return err_say(err, -EFBIG,
-                   "a disk of %llu MiB does not shrink: `storage_opt` needs that `size`, or "
-                   "`up -V --force-recreate` begins anew",
+                   "cannot shrink a disk of %llu MiB: set that `size` in `storage_opt`, or discard "
+                   "the disk with `up -V --force-recreate`",
                    (unsigned long long) ((bytes + (1 << 20) - 1) >> 20));
 }
 
@@ -218,7 +216,7 @@ static int add_own(struct microvm *vm, const char *path, uint64_t bytes, struct 
     if (fd < 0) return err_set(err, -errno, "open the disk %s", path);
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
         return err_say(err, errno == EWOULDBLOCK ? -EBUSY : -errno,
-                       "it is in another micro-VM: a disk is in one at a time");
+                       "the disk is in use by another micro-VM");
     return add_disk(vm, steal_fd(&fd), false, err);
 }
 
@@ -336,8 +334,8 @@ int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *
                          : microvm_measure_anonymous(parent).bytes + size_of(vm, &anonymous);
     if (bytes / microvm_anonymous_roots(s) <= root) return 0;
     return err_say(err, -EFBIG,
-                   "it has anonymous volumes of earlier revisions, which no quota counts: `up -V` "
-                   "begins with new ones");
+                   "the micro-VM has anonymous volumes of earlier revisions that its quota does "
+                   "not cover: replace them with `up -V`");
 }
 
 /* A tenant's quota counts a volume with the size that its own app has given it, which is not known here. */
@@ -360,8 +358,8 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
     if (r < 0) return r;
     if (is_of_another_app(vm->in->task, m, dir) && is_missing(path))
         return err_say(err, -EINVAL,
-                       "volume %s is external, and no disk yet: a micro-VM of its own app makes it "
-                       "one",
+                       "external volume %s has no disk yet: first mount it in a micro-VM of the "
+                       "app that owns it",
                        m->source);
     int i = add_own(vm, path, size_of(vm, m), err);
     return i < 0 ? err_wrap(err, i, "volume %s", *m->source ? m->source : m->target)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The jail: an empty root with the files that the monitor needs and nothing else of the node, for a user
- * that nobody else is. */
+/* The jail: an empty root with only the files that QEMU needs, run as a unique user. */
 #include <errno.h>
 #include <linux/mount.h>
 #include <stdio.h>

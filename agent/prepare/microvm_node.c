@@ -77,10 +77,10 @@ static int copy(const struct microvm_node *n, struct vm_boot *ret, struct strv *
 
 int microvm_node_base(struct microvm_node *n, struct vm_boot *ret, struct strv *files,
                       struct err *err) {
-    if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node runs no micro-VMs: %s", n->why);
+    if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node cannot run micro-VMs: %s", n->why);
     pthread_mutex_lock(&n->mutex);
     int r = look(n, err);
-    if (r == 0 && (r = copy(n, ret, files)) < 0) err_set(err, r, "what a micro-VM boots");
+    if (r == 0 && (r = copy(n, ret, files)) < 0) err_set(err, r, "open the micro-VM boot files");
     pthread_mutex_unlock(&n->mutex);
     return r;
 }

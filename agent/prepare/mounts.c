@@ -129,7 +129,7 @@ static int anonymous_dir(struct mounts *m, const char *target, char dir[static V
     char parent[ANONYMOUS_MAX];
     anonymous_volumes(m->in->paths, m->in->task->task, parent);
     int r = fd_mkdirs(AT_FDCWD, parent, 0700);
-    if (r < 0) return err_set(err, r, "make %s", parent);
+    if (r < 0) return err_set(err, r, "create %s", parent);
     anonymous_path(m->in->paths, m->in->task->task, target, dir);
     return m->vm ? microvm_admit_anonymous(m->vm, parent, dir, err) : share_root(m, parent, err);
 }
@@ -142,7 +142,7 @@ static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[stati
         return err_say(err, -EINVAL, "volume '%s' is not defined", mount->source);
     const char *volumes = paths_state(m->in->paths, "volumes", full);
     int r = volumes_make_home(volumes);
-    if (r < 0) return err_set(err, r, "make %s", volumes);
+    if (r < 0) return err_set(err, r, "create %s", volumes);
     snprintf(dir, VOLUMES_PATH_MAX, "%s/%s", volumes, v->name);
     if (!v->external) return 0;
     char data[VOLUMES_PATH_MAX + 8];
@@ -150,7 +150,7 @@ static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[stati
     return access(data, F_OK) == 0
                ? 0
                : err_say(err, -ENOENT,
-                         "volume \"%s\" is not there; make it with `orlop volume create %s`",
+                         "volume \"%s\" not found; create it with `orlop volume create %s`",
                          v->name, v->name);
 }
 
@@ -205,7 +205,7 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
     const Orlop__VolumeCreateRequest *made;
     int r = volumes_made(AT_FDCWD, dir, &a, &made);
     if (r < 0) {
-        err_set(err, r, "read how volume %s was made", v->name);
+        err_set(err, r, "read the options of volume %s", v->name);
     } else if (!made || !made->n_options) {
         r = 1;
     } else {
@@ -239,10 +239,9 @@ static int admit_foreign(const struct mounts *m, const Orlop__Mount *mount, cons
     bool has_quota = tenant_len(task->app) && task->disk_bytes && r && r->root_bytes;
     bool is_gift = !borrowed(m, mount) && volumes_is_made(dir, ".");
     if (!has_quota || quota_is_limited(data) || is_gift) return 0;
-    return err_say(
-        err, -EAGAIN,
-        "the volume at %.100s has no limit: it gets one when a container starts whose own it is",
-        mount->target);
+    return err_say(err, -EAGAIN,
+                   "the volume at %.100s has no limit yet: start the container that owns it first",
+                   mount->target);
 }
 
 static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
@@ -313,7 +312,7 @@ static int add_socket_folder(struct mounts *m, const char *link, struct err *err
     char dir[PREPARE_PATH_MAX + 16];
     snprintf(dir, sizeof dir, "%s/" PREPARE_SOCKET_DIR, m->private_dir);
     if (mkdir(dir, 0755) < 0 || symlink(PREPARE_SOCKET_TARGET "/" PREPARE_SOCKET, link) < 0)
-        return err_set(err, -errno, "make %s", dir);
+        return err_set(err, -errno, "create %s", dir);
     return add_bind(m, &(struct prepare_bind){.source = dir, .read_only = true},
                     PREPARE_SOCKET_TARGET, err);
 }
@@ -336,7 +335,7 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
-    if (m->vm) return err_say(err, -EOPNOTSUPP, "a micro-VM shares no folder with its node");
+    if (m->vm) return err_say(err, -EOPNOTSUPP, "micro-VMs do not support bind mounts");
     if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')
         return err_say(err, -EINVAL, "bind mount: '%s' is not an absolute path", mount->source);
@@ -380,7 +379,7 @@ static int add_mount(struct mounts *m, const Orlop__Mount *mount, struct err *er
     case _ORLOP__MOUNT__KIND_IS_INT_SIZE:
         break;
     }
-    return err_say(err, -EINVAL, "mount at %s is of no known kind", mount->target);
+    return err_say(err, -EINVAL, "the mount at %s has an unknown type", mount->target);
 }
 
 /* VOLUME of the image: an anonymous volume where the service mounts nothing. */
@@ -447,11 +446,11 @@ static int add_file(struct mounts *m, const char *target, const struct file *f, 
     char path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/%u", m->private_dir, m->next_file++);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return err_set(err, -errno, "make a file for %s", target);
+    if (fd < 0) return err_set(err, -errno, "create a file for %s", target);
     r = fd_write_all(fd, f->data, f->len);
     if (r < 0) return err_set(err, r, "write the file for %s", target);
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
-        return err_set(err, -errno, "owner of the file for %s", target);
+        return err_set(err, -errno, "set the owner of %s", target);
     return add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
 }
 
@@ -531,7 +530,7 @@ static int add_text(struct mounts *m, const char *target, const struct buf *b, s
     const struct prepare_bind writable = {
         .source = prepare_etc_file(m->in->paths, m->in->task->task, target, path),
         .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
-    if (buf_error(b) < 0) return err_set(err, buf_error(b), "text of %s", target);
+    if (buf_error(b) < 0) return err_set(err, buf_error(b), "generate %s", target);
     if (may_write_etc(m) && !has_target(m, target) && write_on_disk(path, b) == 0)
         return add_bind(m, &writable, target, err);
     struct file f = {b->data, b->len, 0, 0, 0644};

@@ -71,7 +71,7 @@ static int find_image(struct prepare *p, const char *image, const char *pinned, 
     if (r == -ENOENT && str_starts(pinned, "sha256:"))
         snprintf(p->in->ret_missing, IMAGE_DIGEST_MAX, "%s", pinned);
     if (r == -ENOENT)
-        return err_say(err, r, "image %s is not on this node: `orlop image import` brings it",
+        return err_say(err, r, "image %s is not on this node: load it with `orlop image import`",
                        image);
     if (r == 0 && (r = strv_add(&p->out->images, digest)) < 0) err_set(err, r, "digest");
     return r < 0 ? err_wrap(err, r, "image %s", image) : 0;
@@ -93,7 +93,7 @@ static int read_images(struct prepare *p, bool has_run, struct err *err) {
 static int make_dir(const char *path, mode_t mode, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, mode);
     if (r == 0 && chmod(path, mode) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "make %s", path) : 0;
+    return r < 0 ? err_set(err, r, "create %s", path) : 0;
 }
 
 /* What a root consists of beside its image. */
@@ -183,7 +183,7 @@ static int make_root(struct prepare *p, struct err *err) {
 static int make_private(const struct prepare *p, struct err *err) {
     int r = fd_remove_tree(AT_FDCWD, p->private_dir); /* of an agent that died in the middle */
     if (r == 0) r = fd_mkdirs(AT_FDCWD, p->private_dir, 0700);
-    return r < 0 ? err_set(err, r, "make %s", p->private_dir) : 0;
+    return r < 0 ? err_set(err, r, "create %s", p->private_dir) : 0;
 }
 
 static int begin_machine(struct prepare *p, struct err *err) {
@@ -310,7 +310,8 @@ static int add_limits(struct prepare *p, struct err *err) {
         l->soft = s->ulimits[i]->soft;
         l->hard = s->ulimits[i]->hard;
         if (l->soft > l->hard)
-            return err_say(err, -EINVAL, "ulimit %s: soft is above hard", s->ulimits[i]->name);
+            return err_say(err, -EINVAL, "ulimit %s: the soft limit exceeds the hard limit",
+                           s->ulimits[i]->name);
         spec->limits[spec->n_limits++] = l;
     }
     return add_tenant_limits(p, err);
@@ -488,7 +489,7 @@ int prepare_open_root(const struct paths *paths, struct image_store *images,
     int r = image_layers(images, root->digest, &layers, err);
     if (r == 0 && root->is_new) r = make_writable(dir, &w, err);
     if (r == 0 && access(w.upper, F_OK) < 0)
-        r = err_say(err, -ENOENT, "its files are not there any more");
+        r = err_say(err, -ENOENT, "the container's files no longer exist");
     if (r == 0 && limits) r = quota_limit(paths, w.upper, w.work, root->bytes, root->files, err);
     if (r == 0)
         r = prepare_overlay((const char *const *) layers.v, layers.n, w.upper, w.work, w.scratch,

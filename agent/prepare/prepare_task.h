@@ -1,40 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/prepare_task.h - everything that an attempt needs before the keeper is asked:
- * root, mounts, files, cgroup, seccomp program, the SandboxSpec.
- *
- * Role     one blocking call for the pool, its input copied or immutable. On failure its
- *          descriptors are closed; what it made on disk and in cgroups is removed by
- *          cleanup_attempt(), which runs before anything else of the task starts.
- * Thread   prepare_task_run [pool], the rest [loop].
- * Limits   LIMIT_MOUNTS mounts, LIMIT_NETWORKS networks a task.
- */
+/* Prepares a container start: root file system, mounts, files, cgroup, seccomp filter and SandboxSpec.
+ * prepare_task_run blocks, and runs in the thread pool on immutable input. On failure it closes its descriptors;
+ * cleanup_attempt() removes its files and cgroup before the next attempt. A task has at most LIMIT_MOUNTS mounts and
+ * LIMIT_NETWORKS networks. */
 #ifndef ORLOP_AGENT_PREPARE_PREPARE_TASK_H
 #define ORLOP_AGENT_PREPARE_PREPARE_TASK_H
 
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/prepared.h"
 
-/* *ret_retry: the failure may pass by itself (no memory, no space, busy). */
+/* *ret_retry: the failure is transient (out of memory or space, busy). */
 must_use int prepare_task_run(const struct prepare_input *in, struct prepared **ret,
                               bool *ret_retry, struct err *err);
-bool prepare_may_pass(int code); /* such a failure */
+bool prepare_may_pass(int code); /* true for a transient error */
 
-/* What the service's image says, without preparing: stop signal and health check of a task that was
- * found running. The result lives in a struct prepared without descriptors. [pool] */
+/* Recovers the stop signal and health check of an adopted running task from its service and image. The result has no
+ * descriptors. [pool] */
 must_use int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
                                    struct err *err);
 
-/* The root of a task that does not run: a mount of nobody's. [any] */
+/* Opens the root of a stopped task as a detached mount. [any] */
 struct prepare_root {
     const char *task, *digest;
-    bool is_new;           /* it has never run, and is to start with this root, ... */
-    uint64_t bytes, files; /* ... which may have so many; 0: any number */
+    bool is_new;           /* the task has never run, and will start with this root */
+    uint64_t bytes, files; /* its disk quota; 0: unlimited */
 };
 must_use int prepare_open_root(const struct paths *paths, struct image_store *images,
                                const struct prepare_root *root, struct err *err);
 
-/* The links of a sandbox, one for each network in their order; the first that leads outside has the
- * default route. NULL: no memory. [any] */
+/* Builds one interface per network; the first non-internal one gets the default IP route. Returns NULL when out of
+ * memory. [any] */
 Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
                                         const struct prepare_network *networks, size_t n);
 

@@ -127,8 +127,8 @@ bool quota_is_offered(const char *path) {
 static int check_enforced(int dir, const char *path, struct err *err) {
     if (is_enforced(dir)) return 0;
     return err_say(err, -EOPNOTSUPP,
-                   "this node cannot limit what a task writes: the file system of %s must be ext4 "
-                   "(made with -O quota,project) or xfs, mounted with prjquota",
+                   "this node cannot enforce disk quotas: the file system of %s must be ext4 "
+                   "(created with -O quota,project) or xfs, mounted with prjquota",
                    path);
 }
 
@@ -210,7 +210,7 @@ int quota_limit(const struct paths *p, const char *upper, const char *work, uint
     if (r == 0 && files && !own_project(u)) r = move_folder(u, project, 0, &(struct found){0});
     if (r == 0) r = set_project(u, project);
     if (r == 0) r = set_project(w, project);
-    return r < 0 ? err_set(err, r, "limit what is written to %s", upper) : 0;
+    return r < 0 ? err_set(err, r, "set a disk quota on %s", upper) : 0;
 }
 
 /* Each root is another project: what stayed in that of the last one would have its room as well, for each update. DIR
@@ -228,11 +228,11 @@ int quota_join(const struct paths *p, const char *path, const char *upper, uint6
     if (r == 0 && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
     if (r == -EDQUOT || (r == 0 && (has.bytes > bytes || has.left > quota_files(bytes))))
         return err_say(err, -EFBIG,
-                       "its anonymous volumes have more than the %llu MiB of its root: give it a "
-                       "larger `storage_opt: size`, or new ones by `up -V`",
+                       "anonymous volumes exceed the container's disk limit of %llu MiB: raise "
+                       "`storage_opt: size`, or replace them with `up -V`",
                        (unsigned long long) (bytes >> 20));
     if (r == 0) r = set_project(dir, project);
-    return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
+    return r < 0 ? err_set(err, r, "set a disk quota on %s", path) : 0;
 }
 
 int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, uint64_t files,
@@ -247,7 +247,7 @@ int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, 
     r = project_of(p, dir, &project);
     if (r == 0) r = quota_set(dir, project, bytes, files);
     if (r == 0) r = set_project(dir, project);
-    return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
+    return r < 0 ? err_set(err, r, "set a disk quota on %s", path) : 0;
 }
 
 /* Beside the volume's files, where no container and no snapshot comes. */
@@ -286,7 +286,7 @@ int quota_limit_tenants_volume(const struct paths *p, const char *path, uint64_t
     int r = dir < 0 ? -errno : 0;
     if (r == 0 && bytes && is_enforced(dir) && !own_project(dir)) r = take_in(p, dir);
     if (r == 0 && bytes) r = read_before(dir, &before);
-    if (r < 0) return err_set(err, r, "limit what is written to %s", path);
+    if (r < 0) return err_set(err, r, "set a disk quota on %s", path);
     return quota_limit_volume(p, path, bytes + before.bytes, quota_files(bytes) + before.files,
                               err);
 }

@@ -59,7 +59,7 @@ int remains_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
         r = write_note(p, project, text);
         pthread_mutex_unlock(&mutex);
     }
-    return r < 0 ? err_set(err, r, "note whose %s is", dir) : 0;
+    return r < 0 ? err_set(err, r, "record the tenant of %s", dir) : 0;
 }
 
 int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
@@ -71,7 +71,7 @@ int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, s
     snprintf(text, sizeof text, "%.*s%ju", (int) tenant_len(task->app), task->app,
              (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
     if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
-    return err_set(err, -errno, "make %s", path);
+    return err_set(err, -errno, "create %s", path);
 }
 
 /* --- counting --- */
@@ -209,11 +209,11 @@ int remains_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err
     if (r == 0) r = limit_orphans(&c, bytes, files);
     pthread_mutex_unlock(&mutex);
     mem_free(c.orphans);
-    if (r < 0) return err_set(err, r, "count what its tenant has left on the disk");
+    if (r < 0) return err_set(err, r, "measure the tenant's leftover files");
     if (c.bytes <= bytes && c.files <= files) return 0;
     return err_say(err, -EDQUOT,
-                   "removed roots and volumes of its tenant still take %llu MiB in %llu files on "
-                   "this node, more than its quota: end the containers that keep them open, or "
-                   "drop old anonymous volumes by `up -V`",
+                   "the tenant's removed containers and volumes still take %llu MiB in %llu files "
+                   "on this node, more than its quota: stop the containers that keep them open, or "
+                   "drop old anonymous volumes with `up -V`",
                    (unsigned long long) (c.bytes >> 20), (unsigned long long) c.files);
 }

@@ -1,30 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/remains.h - what a tenant has on the disk after the root or volume that it counted for has gone.
- *
- * Role     a removed file takes room while a container has it open, and can still grow. An anonymous volume may outlive its
- *          root, or be too large for the next. All that stays in a project (quota.h), so each one that a tenant's container
- *          gets is noted until the kernel says that it is empty. The anonymous disks of a micro-VM are in no project: they
- *          are measured, in the task that has inherited them.
- * Thread   [pool], but as said.
- * Files    STATE/projects/NUMBER: a link whose text is "<tenant>@" and the project's directory, below STATE.
- *          STATE/tasks/ID/room: a link whose text is "<tenant>@" and the bytes that the task's anonymous disks may take.
- */
+/* Accounts for a tenant's orphaned disk usage: deleted files that are still open, and anonymous volumes that outlive
+ * their root or are too large for the next. Each project (quota.h) is tracked until the kernel reports it empty.
+ * Inherited micro-VM disks have no project and are measured instead.
+ * Runs in the thread pool unless marked. The records are symlinks:
+ * STATE/projects/NUMBER: "<tenant>@" and the project's directory, relative to STATE
+ * STATE/tasks/ID/room: "<tenant>@" and the bytes allowed for the task's anonymous disks */
 #ifndef ORLOP_AGENT_PREPARE_REMAINS_H
 #define ORLOP_AGENT_PREPARE_REMAINS_H
 
 #include "proto/agent.pb-c.h"
 #include "runtime/base/paths.h"
 
-/* TASK is to run with DIR, its root or a volume's files. Nothing is done for a task without a quota of disk. [any] */
+/* Records DIR, a root or volume of TASK. A no-op without a disk quota. [any] */
 must_use int remains_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
                           struct err *err);
 
-/* TASK may have got the anonymous volumes of another, and keeps them whether it ever starts or not. [loop] */
+/* Records that TASK may hold inherited anonymous volumes, even if it never starts. [loop] */
 must_use int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task,
                                     struct err *err);
 
-/* When all of TASK's are noted, and its anonymous volumes have joined its root. -EDQUOT: its tenant's remains are more than
- * its quota. They cannot grow beyond that from now on. */
+/* Call after recording TASK's directories and joining its anonymous volumes to its root. Caps the tenant's orphaned
+ * data at its quota; -EDQUOT if that is already exceeded. */
 must_use int remains_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err);
 
 #endif

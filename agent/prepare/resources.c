@@ -43,7 +43,7 @@ static int add_rates(const Orlop__Resources *r, struct arena *a, struct cgroup_l
         struct stat st;
         if (stat(d->path, &st) < 0) return err_set(err, -errno, "blkio_config: %s", d->path);
         if (!S_ISBLK(st.st_mode))
-            return err_say(err, -EINVAL, "blkio_config: %s is no block device", d->path);
+            return err_say(err, -EINVAL, "blkio_config: %s is not a block device", d->path);
         v[i] = (struct cgroup_rate){.kind = kind_of(d->kind),
                                     .major = major(st.st_rdev),
                                     .minor = minor(st.st_rdev),
@@ -100,16 +100,14 @@ int resources_disk(const char *path, unsigned *ret_major, unsigned *ret_minor, s
     auto_free char *text = NULL;
     struct stat st;
     size_t n;
-    if (stat(path, &st) < 0) return err_set(err, -errno, "look at %s", path);
+    if (stat(path, &st) < 0) return err_set(err, -errno, "stat %s", path);
     *ret_major = major(st.st_dev);
     *ret_minor = minor(st.st_dev);
     snprintf(link, sizeof link, "/sys/dev/block/%u:%u", *ret_major, *ret_minor);
     auto_fd int dir = open(link, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0)
         return err_say(err, -EOPNOTSUPP,
-                       "this node cannot limit how fast a container uses its disk: %s lies on none "
-                       "that the kernel names",
-                       path);
+                       "this node cannot limit disk bandwidth: no block device found for %s", path);
     if (faccessat(dir, "partition", F_OK, 0) < 0) return 0;
     int r = fd_read_file(dir, "../dev", sizeof link, &text, &n);
     if (r < 0) return err_set(err, r, "find the disk of %s", path);
@@ -138,8 +136,8 @@ static int keep_to(const char *cpuset, struct cgroup_limits *l, struct err *err)
     if (!*cpuset) return 0;
     if (!l->cpuset) l->cpuset = cpuset;
     if (value_cpuset_is_within(l->cpuset, cpuset)) return 0;
-    return err_say(err, -EPERM, "cpuset %.60s is not within its tenant's processors, %.60s",
-                   l->cpuset, cpuset);
+    return err_say(err, -EPERM, "cpuset %.60s is not within the tenant's CPUs, %.60s", l->cpuset,
+                   cpuset);
 }
 
 int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,

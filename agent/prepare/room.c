@@ -62,15 +62,15 @@ int room_open(struct room *room, const char *dir, const char *app, struct err *e
     struct statfs fs;
     snprintf(path, sizeof path, "%s/" OWNER, dir);
     if (symlink(tenant_beside(app, "", owner), path) < 0)
-        return err_set(err, -errno, "make %s", path);
-    if (statfs(dir, &fs) < 0) return err_set(err, -errno, "look at %s", dir);
+        return err_set(err, -errno, "create %s", path);
+    if (statfs(dir, &fs) < 0) return err_set(err, -errno, "stat %s", dir);
     uint64_t kept = fs.f_blocks / 4;
     *room = (struct room){.app = app,
                           .block = (uint64_t) fs.f_bsize,
                           .share = fs.f_blocks / 8,
                           .spare = fs.f_bavail > kept ? fs.f_bavail - kept : 0};
     int r = count_tenant(room, dir);
-    return r < 0 ? err_set(err, r, "count the files beside %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "measure the tenant's tmpfs usage for %s", dir) : 0;
 }
 
 int room_take(struct room *room, size_t bytes, struct err *err) {
@@ -83,7 +83,8 @@ int room_take(struct room *room, size_t bytes, struct err *err) {
                        (int) tenant_len(room->app) - 1, room->app,
                        (unsigned long long) (room->share * room->block >> 20));
     if (blocks > room->spare)
-        return err_say(err, -ENOSPC, "this node has no room for more files of tenants' containers");
+        return err_say(err, -ENOSPC,
+                       "this node has no space left for tenants' secrets, configs and /etc files");
     room->used += blocks;
     room->spare -= blocks;
     return 0;

@@ -134,7 +134,10 @@ static int probe_argv(struct arena *a, struct words test, struct spec_health *h,
     bool through_shell = str_eq(test.v[0], "CMD-SHELL");
     if (str_eq(test.v[0], "NONE")) return 0;
     if ((!through_shell && !str_eq(test.v[0], "CMD")) || test.n < 2)
-        return err_say(err, -EINVAL, "healthcheck: the test begins with '%s'", test.v[0]);
+        return err_say(
+            err, -EINVAL,
+            "healthcheck: invalid test '%s': use NONE, or CMD or CMD-SHELL with a command",
+            test.v[0]);
     size_t n = test.n - 1 + (through_shell ? 2 : 0);
     h->test = arena_alloc(a, (n + 1) * sizeof *h->test);
     if (!h->test) return err_set(err, -ENOMEM, "healthcheck");
@@ -236,10 +239,10 @@ int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m, const
             r = buf_add(ret, other->data.data, other->data.len);
         } else {
             return err_say(err, -EINVAL,
-                           "its template wants the %s %.*s, which the service does not have",
+                           "the template refers to %s %.*s, which the service does not have",
                            p.kind == TEMPLATE_SECRET ? "secret" : "config", (int) p.len, p.s);
         }
-        if (r < 0) return err_set(err, r, "its template filled in");
+        if (r < 0) return err_set(err, r, "render the template");
     }
     return r;
 }

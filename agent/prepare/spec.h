@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/spec.h - what a task runs: the service of the app merged with the image's config, by
- * Docker's rules.
- *
- * Role     pure: TaskSpec + image config -> argv, env, user, working directory, stop signal, health
- *          check, templates filled in.
- * Thread   [any]
- * Owns     nothing: everything is made in the caller's arena.
- * See      tests/unit/agent/test_spec.c
- */
+/* Merges a service with its image config, by Docker's rules: command, environment, user, working directory, stop
+ * signal and health check. Also renders templates. Any thread; results are allocated in the caller's arena. */
 #ifndef ORLOP_AGENT_PREPARE_SPEC_H
 #define ORLOP_AGENT_PREPARE_SPEC_H
 
@@ -36,23 +29,20 @@ struct spec_merged {
     struct spec_health health;
 };
 
-/* -EINVAL: nothing to run, or an unknown stop signal; the sentence says so. -ENOMEM: the arena is
- * full. */
+/* -EINVAL: no command, or an unknown stop signal. -ENOMEM: the arena is full. */
 must_use int spec_merge(struct arena *a, const Orlop__TaskSpec *task,
                         const struct image_config *image, struct spec_merged *ret, struct err *err);
 
-/* What the template of C, a secret or config, becomes in this task, which has M's environment:
- * behind what RET has. */
+/* Renders the secret or config template C with M's environment, and appends it to RET. */
 must_use int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m,
                           const Orlop__Content *c, struct buf *ret, struct err *err);
 
-/* <app>-<service>-<slot>, the name that people see; of a job <app>-<service>-run-<number>. */
+/* <app>-<service>-<slot>, or <app>-<service>-run-<number> for a job. */
 enum { SPEC_NAME_MAX = 160 };
 const char *spec_task_name(const Orlop__TaskSpec *task, char buf[static SPEC_NAME_MAX]);
-/* As people know it: the container_name of the file, or that one. */
+/* The display name: container_name if set, otherwise the name above. */
 const char *spec_known_name(const Orlop__TaskSpec *task, char buf[static SPEC_NAME_MAX]);
-/* The host name: that of the service, else the name above, cut to what the kernel takes; with
- * `uts: host` the node's. */
+/* The service's hostname, or the name above truncated to the kernel's limit; the node's with `uts: host`. */
 enum { SPEC_HOSTNAME_MAX = 65 };
 const char *spec_hostname(const Orlop__TaskSpec *task, char buf[static SPEC_HOSTNAME_MAX]);
 

@@ -36,7 +36,7 @@ int volume_lock(struct volume_lock *l, const char *dir, struct err *err) {
     pthread_mutex_unlock(&mutex);
     const char *name = strrchr(dir, '/');
     return free ? 0
-                : err_say(err, -EBUSY, "waits until volume %s is filled or removed",
+                : err_say(err, -EBUSY, "waiting for volume %s to be populated or removed",
                           name ? name + 1 : dir);
 }
 

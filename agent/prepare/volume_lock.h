@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/volume_lock.h - one lock a volume: filling one may take long, and keeps no task from another.
- *
- * Thread   [pool]. Who waits gives its thread back after VOLUME_LOCK_MS, and its task tries again.
- */
+/* Per-volume locks, so that populating one volume does not block others. Used in the thread pool: a waiter gives up
+ * after VOLUME_LOCK_MS to free its thread, and its task retries. */
 #ifndef ORLOP_AGENT_PREPARE_VOLUME_LOCK_H
 #define ORLOP_AGENT_PREPARE_VOLUME_LOCK_H
 
@@ -15,7 +13,7 @@ struct volume_lock {
     struct volume_lock *next;
 };
 
-/* -EBUSY: another has it. */
+/* -EBUSY: timed out. */
 must_use int volume_lock(struct volume_lock *l, const char *dir, struct err *err);
 void volume_unlock(struct volume_lock *l);
 

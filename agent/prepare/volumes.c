@@ -70,10 +70,10 @@ static int make_new(const char *tmp, const struct origin *o, struct err *err) {
     if (r == 0 && o->made) r = fd_replace_file(AT_FDCWD, path, o->made, o->n_made, 0600);
     snprintf(path, sizeof path, "%s/_data", tmp);
     if (r == 0 && mkdir(path, 0755) < 0) r = -errno;
-    if (r < 0) return err_set(err, r, "make volume folder %s", tmp);
+    if (r < 0) return err_set(err, r, "create volume directory %s", tmp);
     auto_fd int data = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (data < 0) return err_set(err, -errno, "open %s", path);
-    if (fchmod(data, 0755) < 0) return err_set(err, -errno, "mode of %s", path);
+    if (fchmod(data, 0755) < 0) return err_set(err, -errno, "chmod %s", path);
     if ((r = limit(path, o, err)) < 0) return r;
     r = fill(data, o->root, o->target, err);
     if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "sync %s", path);
@@ -88,7 +88,7 @@ static int check_kind(const char *dir, const struct origin *o, struct err *err) 
     bool has_disk = access(disk, F_OK) == 0;
     if (o->disk ? has_disk || copy_is_empty(folder) : !has_disk) return 0;
     return err_say(err, -EINVAL, "volume %s is %s", strrchr(dir, '/') + 1,
-                   o->disk ? "a folder that containers have written to: a micro-VM cannot use it"
+                   o->disk ? "a directory that containers have written to: a micro-VM cannot use it"
                            : "the disk of a micro-VM: containers cannot use it");
 }
 
@@ -105,7 +105,8 @@ static int make(const char *dir, const struct origin *o, struct err *err) {
     int n = snprintf(tmp, sizeof tmp, "%.*s.%s.new", (int) (base - dir), dir, base);
     if (n >= (int) sizeof tmp - 8) return err_set(err, -ENAMETOOLONG, "volume %s", dir);
     int r = make_new(tmp, o, err);
-    if (r == 0 && rename(tmp, dir) < 0) r = err_set(err, -errno, "name volume folder %s", dir);
+    if (r == 0 && rename(tmp, dir) < 0)
+        r = err_set(err, -errno, "rename the volume directory to %s", dir);
     if (r < 0) {
         int ignored = fd_remove_tree(AT_FDCWD, tmp);
         (void) ignored; /* the next attempt removes it first */
@@ -181,7 +182,7 @@ int volumes_create(const char *volumes_dir, const Orlop__VolumeCreateRequest *m,
     char dir[VOLUMES_PATH_MAX];
     size_t n;
     int r = volumes_make_home(volumes_dir);
-    if (r < 0) return err_set(err, r, "make %s", volumes_dir);
+    if (r < 0) return err_set(err, r, "create %s", volumes_dir);
     auto_free uint8_t *made = pb_pack(&m->base, &n);
     if (!made) return err_set(err, -ENOMEM, "volume %s", m->name);
     snprintf(dir, sizeof dir, "%s/%s", volumes_dir, m->name);
@@ -283,9 +284,9 @@ static int put_away(const char *volumes_dir, int dir, const char *name, const ch
  * task would take for its own. */
 int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     char gone[VOLUMES_PATH_MAX];
-    if (!volumes_name_ok(name)) return err_say(err, -EINVAL, "'%s' is no name of a volume", name);
+    if (!volumes_name_ok(name)) return err_say(err, -EINVAL, "invalid volume name '%s'", name);
     auto_fd int dir = open(volumes_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0 && errno == ENOENT) return err_say(err, -ENOENT, "there is no volume %s", name);
+    if (dir < 0 && errno == ENOENT) return err_say(err, -ENOENT, "no such volume: %s", name);
     if (dir < 0) return err_set(err, -errno, "open %s", volumes_dir);
     snprintf(gone, sizeof gone, ".%s.gone", name);
     bool left =
@@ -293,7 +294,7 @@ int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     int r = left ? fd_remove_tree(dir, gone) : 0;
     if (r == 0) r = put_away(volumes_dir, dir, name, gone, err);
     if (r == -EBUSY) return r;
-    if (r == -ENOENT) return left ? 0 : err_say(err, r, "there is no volume %s", name);
+    if (r == -ENOENT) return left ? 0 : err_say(err, r, "no such volume: %s", name);
     if (r == 0) r = fd_remove_tree(dir, gone);
     return r < 0 ? err_set(err, r, "remove volume %s", name) : 0;
 }

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/volumes.h - the node's named volumes: STATE/volumes/NAME/{_data,app,made,before}.
- *
- * Role     make, fill from the image, list, remove. A volume is made under a temporary name and
- *          renamed, so that it is there whole or not at all; an anonymous one lies in its task's
- *          folder, and moves on to the task that follows.
- * Thread   [pool] but for volumes_name_ok.
- * Limits   128 levels; devices and sockets of the image are left out of a copy, like
- *          Docker.
- */
+/* Creates, populates, lists and removes named volumes: STATE/volumes/NAME/{_data,app,made,before}.
+ * Creation is atomic, by rename. Anonymous volumes live in their task's directory and pass to its successor.
+ * Populating copies at most 128 levels and, like Docker, skips devices and sockets.
+ * Everything except volumes_name_ok runs in the thread pool. */
 #ifndef ORLOP_AGENT_PREPARE_VOLUMES_H
 #define ORLOP_AGENT_PREPARE_VOLUMES_H
 
@@ -22,54 +17,52 @@
 enum {
     VOLUMES_PATH_MAX = 512,
     VOLUMES_DISK_MAX = VOLUMES_PATH_MAX + 16,
-    VOLUMES_MADE_BYTES = 64 << 10, /* of how one was asked for */
+    VOLUMES_MADE_BYTES = 64 << 10, /* maximum size of a stored create request */
     VOLUMES_MADE_BUDGET = 16 << 20,
 };
 
 bool volumes_name_ok(const char *name);
 
-/* STATE/volumes, for root alone: the state directory may be open to all, and a volume may have a setuid program. Before
- * any is put there. */
+/* Creates STATE/volumes, accessible only to root because volumes may hold setuid programs. Call before creating a
+ * volume. */
 must_use int volumes_make_home(const char *volumes_dir);
 
-/* Make DIR/_data unless it is there. ROOT: the container's root (a detached mount's fd): what lies
- * below TARGET there is copied in when _data is empty, owner and mode of the folder itself too; -1
- * = copy nothing. APP "" = anonymous. */
+/* Creates DIR/_data if missing. If it is empty, copies the contents, owner and mode of TARGET in ROOT, the
+ * container's root mount (-1: no copy). APP is "" for an anonymous volume. */
 must_use int volumes_make(const char *dir, const char *app, int root, const char *target,
                           struct err *err);
 
-/* The same for a volume that may hold SIZE_BYTES from now on; 0: as much as the disk has. */
+/* The same with a quota of SIZE_BYTES; 0: unlimited. */
 must_use int volumes_make_limited(const struct paths *p, const char *dir, const char *app, int root,
                                   const char *target, uint64_t size_bytes, struct err *err);
 
-/* The same for a micro-VM, which has a disk in place of the folder: where it is, or is to be made. One
- * that has files of containers is refused, as they refuse one with a disk. */
+/* The same for a micro-VM. Sets PATH to the disk file, which may not exist yet. Fails if containers have written to
+ * the volume. */
 must_use int volumes_make_disk(const char *dir, const char *app, char path[static VOLUMES_DISK_MAX],
                                struct err *err);
 
-/* `orlop volume create`: M is checked. 0 also when it is there already and M asks for nothing else;
- * -EEXIST: it does. */
+/* `orlop volume create`; M must be validated. Idempotent; -EEXIST if the volume exists with other settings. */
 must_use int volumes_create(const char *volumes_dir, const Orlop__VolumeCreateRequest *m,
                             struct err *err);
-/* How the volume DIR (below DIRFD) was asked for, in A; *ret NULL = not by hand. */
+/* Reads the create request of volume DIR (relative to DIRFD) into A. *ret is NULL if an app created it. */
 must_use int volumes_made(int dirfd, const char *dir, struct arena *a,
                           const Orlop__VolumeCreateRequest **ret);
 
-bool volumes_is_made(const char *volumes_dir, const char *name); /* by hand */
+bool volumes_is_made(const char *volumes_dir, const char *name); /* by `volume create` */
 
 struct volumes_info {
     char *name, *app;
     int64_t created_unix_ms;
-    uint64_t bytes; /* for who measures it */
+    uint64_t bytes; /* filled in by the caller */
     struct arena arena;
-    const Orlop__VolumeCreateRequest *made; /* in `arena`; NULL = not by hand */
+    const Orlop__VolumeCreateRequest *made; /* in `arena`; NULL if an app created it */
 };
-/* All of STATE/volumes, or those of the tenant OF, "<tenant>@". *ret is the caller's: volumes_infos_free. */
+/* Lists all volumes, or those of tenant OF ("<tenant>@"). Free *ret with volumes_infos_free. */
 must_use int volumes_list(const char *volumes_dir, const char *of, struct volumes_info **ret,
                           size_t *ret_n, struct err *err);
 void volumes_infos_free(struct volumes_info *v, size_t n);
 
-/* -ENOENT when it isn't there. The caller knows that no task uses it. */
+/* The caller must ensure that no task uses the volume. -ENOENT: it does not exist. */
 must_use int volumes_remove(const char *volumes_dir, const char *name, struct err *err);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The first look at a task: what the store and the keeper know of it says where it goes on. */
+/* Derives a task's initial state from the store and the keeper's list. */
 #include "agent/reconcile/internal.h"
 
 static void admit_end(struct rec *r, struct task *t) {
@@ -26,13 +26,13 @@ static void admit_after_reboot(struct rec *r, struct task *t) {
     t->restarts = t->st->last.restarts + (t->st->last.boot != 0);
     if (!task_must_stop(t) && rec__never_again(t)) {
         t->attempt = 0;
-        rec__say(t, "ended by reboot, exit unknown");
+        rec__say(t, "stopped by a reboot, exit code unknown");
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
         return;
     }
     t->attempt = 1;
     t->was_healthy = t->st->last.health == ORLOP__HEALTH__HEALTH_HEALTHY;
-    rec__say(t, "starts again after a reboot");
+    rec__say(t, "restarting after a reboot");
     rec__move(r, t, TASK_WAITING, "reboot");
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What each state waits for. Every function looks at the whole situation anew (level-triggered), so
- * that a lost answer, a new keeper or a new set need no paths of their own. */
+/* The conditions for leaving each state. They are level-triggered, so a lost response, a keeper restart or a new
+ * assignment needs no special handling. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -33,12 +33,12 @@ static bool dependencies_hold_back(struct rec *r, struct task *t) {
     char text[ERR_TEXT_MAX];
     if (!t->run.deps_deadline_ms) t->run.deps_deadline_ms = r->now_ms + REC_DEPENDS_MS;
     if (r->now_ms >= t->run.deps_deadline_ms) {
-        snprintf(text, sizeof text, "starts although service %s is not ready: waited %d s",
+        snprintf(text, sizeof text, "starting although service %s is not ready: waited %d s",
                  d->service, REC_DEPENDS_MS / 1000);
         say_waiting(r, t, text);
         return false;
     }
-    snprintf(text, sizeof text, "waits for service %s, at most %d s", d->service,
+    snprintf(text, sizeof text, "waiting for service %s, at most %d s", d->service,
              REC_DEPENDS_MS / 1000);
     say_waiting(r, t, text);
     return true;
@@ -85,7 +85,8 @@ static bool held_back(struct rec *r, struct task *t) {
     }
     if (rec__is_fenced(r, t)) {
         say_waiting(r, t,
-                    "waits for a scheduler: with `on_partition: stop` another machine may run it");
+                    "waiting for a scheduler: with `on_partition: stop` another node may be "
+                    "running this replica");
         return true;
     }
     const uint8_t *preparing = rec__preparing(r, t);
@@ -93,7 +94,7 @@ static bool held_back(struct rec *r, struct task *t) {
     const struct task *holder = rec__blocker(r, t);
     if (holder) {
         char text[ERR_TEXT_MAX];
-        snprintf(text, sizeof text, "waits until task %s is gone, which has its address or volume",
+        snprintf(text, sizeof text, "waiting for task %s to release its address or volume",
                  holder->id);
         say_waiting(r, t, text);
         return true;
@@ -101,7 +102,8 @@ static bool held_back(struct rec *r, struct task *t) {
     const char *mate = rec__missing_mate(r, t);
     if (mate) {
         char text[ERR_TEXT_MAX];
-        snprintf(text, sizeof text, "waits for service %s to run, whose namespace it shares", mate);
+        snprintf(text, sizeof text, "waiting for service %s to run, whose namespace it shares",
+                 mate);
         say_waiting(r, t, text);
         return true;
     }
@@ -110,7 +112,7 @@ static bool held_back(struct rec *r, struct task *t) {
 
 /* How it ended last is how it has ended. */
 static void stop_between(struct task *t) {
-    rec__say(t, "stopped while it waited to start again");
+    rec__say(t, "stopped while waiting to restart");
     t->run.exit_known = t->run.last.exit_known;
     t->run.exit_code = t->run.last.exit_code;
     t->run.ended_unix_ms = t->run.last.ended_unix_ms;
@@ -132,7 +134,7 @@ static bool advance_waiting(struct rec *r, struct task *t) {
     }
     if (!r->keeper_up || !clean(r, t)) return false;
     if (r->halting) {
-        rec__move(r, t, TASK_HALTED, "node stops");
+        rec__move(r, t, TASK_HALTED, "node stopping");
         return true;
     }
     if (r->now_ms < t->run.not_before_ms || held_back(r, t)) return false;
@@ -160,7 +162,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     }
     if (r->now_ms >= t->deadline_ms) {
         rec__discard(r, t);
-        rec__say(t, "was not prepared within %d minutes", REC_PREPARE_MS / 60000);
+        rec__say(t, "container setup timed out after %d minutes", REC_PREPARE_MS / 60000);
         rec__finish(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
                     TASK_SAVING);
         return true;
@@ -168,7 +170,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     if (t->pending & TASK_PENDING_PREPARE) return false;
     if (r->halting) {
         rec__discard(r, t);
-        rec__move(r, t, TASK_WAITING, "node stops");
+        rec__move(r, t, TASK_WAITING, "node stopping");
         return true;
     }
     if (t->run.made == MADE_NOTHING) prepare(r, t); /* it was put off */
@@ -276,7 +278,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     if (is_hurried(r, t) || (r->halting && !rec__dependants_live(r, t))) {
         t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
-        rec__move(r, t, TASK_STOPPING, "node stops");
+        rec__move(r, t, TASK_STOPPING, "node stopping");
         return true;
     }
     if (t->run.hook_failed && r->keeper_up && !t->run.signalled) {
@@ -286,7 +288,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     if (!r->halting && rec__is_fenced(r, t)) {
         t->run.fenced = t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* as above: what it ends with is no verdict */
-        rec__say(t, "no scheduler is heard: `on_partition: stop` ends it");
+        rec__say(t, "stopping: lost contact with the schedulers (`on_partition: stop`)");
         rec__move(r, t, TASK_STOPPING, "fenced");
         return true;
     }
@@ -294,8 +296,8 @@ static bool advance_running(struct rec *r, struct task *t) {
     if (r->halting || t->st->want != ORLOP__WANT__WANT_RUN) return false;
     const char *mate = rec__missing_mate(r, t);
     if (!mate) return false;
-    rec__say(t, "starts again with service %s, whose namespace it shares", mate);
-    rec__move(r, t, TASK_STOPPING, "was left");
+    rec__say(t, "restarting with service %s, whose namespace it shares", mate);
+    rec__move(r, t, TASK_STOPPING, "namespace owner exited");
     return true;
 }
 
@@ -306,7 +308,7 @@ static bool advance_draining(struct rec *r, struct task *t) {
     }
     leave(r, t);
     if (is_hurried(r, t)) {
-        rec__move(r, t, TASK_STOPPING, "node stops");
+        rec__move(r, t, TASK_STOPPING, "node stopping");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
@@ -361,7 +363,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     }
     if (r->now_ms < t->deadline_ms) return false;
     if (task_must_stop(t)) {
-        rec__say(t, "killed: it had not ended %lld ms after its stop signal",
+        rec__say(t, "killed: still running %lld ms after its stop signal",
                  (long long) (t->deadline_ms - t->state_since_ms));
         rec__move(r, t, TASK_CLOSING, "grace over");
         return true;
@@ -396,7 +398,7 @@ static bool advance_closing(struct rec *r, struct task *t) {
     if (r->now_ms >= t->deadline_ms) {
         t->deadline_ms =
             INT64_MAX; /* for as long as the process is there: its address stays held */
-        say_waiting(r, t, "cannot be killed: a process of it does not end after SIGKILL");
+        say_waiting(r, t, "cannot be killed: a process is still running after SIGKILL");
     }
     ask_close(r, t);
     return false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* From state to state, and from one attempt of a task to the next. */
+/* State transitions, and restarts of a task. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -115,8 +115,8 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
         rec__describe_exit(t, how);
     bool failed = !t->run.exit_known || t->run.exit_code != 0;
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) {
-        rec__say(t, "%s while it was drained", how);
-        rec__move(r, t, TASK_CLOSING, "ended while drained");
+        rec__say(t, "%s while draining", how);
+        rec__move(r, t, TASK_CLOSING, "exited while draining");
         return;
     }
     uint32_t failures;
@@ -166,17 +166,19 @@ void rec__halted_exit(struct rec *r, struct task *t) {
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     } else if (t->state == TASK_STOPPING) {
         t->run.halted = true;
-        rec__move(r, t, TASK_HALTED, "node stops");
+        rec__move(r, t, TASK_HALTED, "node stopping");
         rec__act(r, REC_NOTE, t, 0);
     } else { /* by an earlier agent */
-        rec__say(t, "starts again: the node had been stopped");
+        rec__say(t, "restarting after the node was stopped");
         rec__again(r, t, 0);
     }
 }
 
 /* As a node that is stopped: it did not end by itself. */
 void rec__fenced_exit(struct rec *r, struct task *t) {
-    rec__say(t, "ended: no scheduler was heard, and another machine may run it");
+    rec__say(
+        t,
+        "stopped: lost contact with the schedulers, and another node may be running this replica");
     if (rec__never_again(t))
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     else
@@ -186,7 +188,7 @@ void rec__fenced_exit(struct rec *r, struct task *t) {
 /* A keeper that lives answers a failed start with `failed`. So it was killed between its record and
  * the go byte: nothing has run, the restart policy is not asked and nothing is counted. */
 static void start_lost(struct rec *r, struct task *t) {
-    rec__say(t, "its start was cut off before anything of it ran; starts again");
+    rec__say(t, "interrupted before its command ran; starts again");
     rec__next_attempt(r, t, 0);
 }
 

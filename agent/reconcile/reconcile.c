@@ -200,7 +200,7 @@ static void on_oom(struct rec *r, struct task *t, const struct rec_event *ev) {
         return;
     t->run.oom_kills = ev->idx;
     t->run.oom = true;
-    rec__say(t, "out of memory: the kernel killed %llu process%s of it",
+    rec__say(t, "out of memory: the kernel killed %llu process%s in the container",
              (unsigned long long) ev->idx, ev->idx == 1 ? "" : "es");
     rec__act(r, REC_STATUS, t, 0);
 }

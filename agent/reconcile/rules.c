@@ -345,13 +345,13 @@ void rec__describe_exit(const struct task *t, char ret[static ERR_TEXT_MAX]) {
     bool killed =
         t->state == TASK_STOPPING && t->run.signal == SIGKILL; /* by us: the grace was over */
     if (!t->run.exit_known)
-        snprintf(ret, ERR_TEXT_MAX, "ended, exit unknown: nobody was there to record it");
+        snprintf(ret, ERR_TEXT_MAX, "exit code unknown: the container monitor did not record it");
     else if (t->run.oom && t->run.signal && !killed)
         snprintf(ret, ERR_TEXT_MAX,
                  "out of memory: its limit was reached and the kernel killed it");
     else if (t->run.oom && !killed)
         snprintf(ret, ERR_TEXT_MAX,
-                 "exited with code %d after the kernel had killed a process of it: out of memory",
+                 "exited with code %d after the kernel killed one of its processes: out of memory",
                  t->run.exit_code);
     else if (t->run.signal)
         snprintf(ret, ERR_TEXT_MAX, "killed by signal %d (SIG%s)", t->run.signal,

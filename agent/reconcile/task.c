@@ -8,16 +8,14 @@
  *                                                                                              ▼
  *   DELETING ◄── GONE ◄── RELEASING ◄── FINAL ◄── end is on disk ── SAVING ◄── closed ── CLOSING
  *
- * An end that nothing can change (refused, or over and never again) goes to SAVING at once, and
- * FINAL sends the CLOSE. FINAL waits until nothing is left of the attempt; GONE is on disk and
- * told; DELETING comes when the scheduler has committed it and the task is in the set no more.
+ * A final outcome (rejected, or exited without a restart) goes straight to SAVING, and FINAL sends the CLOSE.
+ * FINAL waits for cleanup. GONE is stored and reported. DELETING follows once the scheduler has committed that
+ * and unassigned the task.
  *
- * A task is stopped and goes back to WAITING, too, when the one whose namespace it shares has
- * ended.
+ * A task also stops and returns to WAITING when the owner of a namespace that it shares exits.
  *
- * HALTED is reached from WAITING, and from STOPPING when the node is stopped: the attempt ended,
- * the task did not. A stray (no record in the store) goes CLOSING .. GONE .. DELETING without
- * telling anybody.
+ * A node shutdown leads from WAITING or STOPPING to HALTED, which ends the attempt but not the task.
+ * A container that is not in the store passes from CLOSING to DELETING without being reported.
  */
 #include "agent/reconcile/task.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* No text of an app gets in here: routes and servers come by commands (steps.h). */
+/* The file contains no user input: routes and servers are added by runtime commands (steps.h). */
 #include "agent/routes/config.h"
 
 #include <stdio.h>

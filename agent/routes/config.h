@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/routes/config.h - HAProxy's configuration: the same for all clusters, but for ports and room. [any] Pure. */
+/* Generates HAProxy's static configuration, in which only ports and limits vary. Any thread; no I/O. */
 #ifndef ORLOP_AGENT_ROUTES_CONFIG_H
 #define ORLOP_AGENT_ROUTES_CONFIG_H
 
@@ -15,11 +15,11 @@ enum { CONFIG_LISTENERS = 4, CONFIG_FILES_MAX = 131072 };
 struct config {
     uint32_t http_port, https_port;
     int fds[CONFIG_LISTENERS]; /* HTTP by IPv4 and IPv6, then HTTPS; -1: none */
-    uint32_t files;            /* that it may have open: two for a client */
+    uint32_t files;            /* descriptor limit; each client needs two */
 };
 
 void config_write(const struct config *c, struct buf *out);
-/* Those of the configuration TEXT; untouched where it is of a release whose commands are others. */
+/* Parses the ports from configuration TEXT. Leaves them unchanged if it is from an incompatible release. */
 void config_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
 
 #endif

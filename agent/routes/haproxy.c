@@ -95,7 +95,7 @@ int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer
         n = read(fd, piece, sizeof piece);
         r = n >= 0 ? buf_add(answer, piece, (size_t) n) : errno == EINTR ? 0 : -errno;
     }
-    return r < 0 ? err_set(err, r == -EAGAIN ? -ETIMEDOUT : r, "HAProxy does not answer") : 0;
+    return r < 0 ? err_set(err, r == -EAGAIN ? -ETIMEDOUT : r, "HAProxy is not responding") : 0;
 }
 
 /* --- one that is there ----------------------------------------------------------------------- */
@@ -106,7 +106,7 @@ static void adopt_proxy(struct haproxy *h) {
     socklen_t len = sizeof who;
     auto_free char *text = NULL;
     if (haproxy_lives(h)) return;
-    if (h->pidfd >= 0) log_warn("routes.ended", "what=\"HAProxy has ended\"");
+    if (h->pidfd >= 0) log_warn("routes.ended", "what=\"HAProxy exited\"");
     end_process(&h->pidfd);
     auto_fd int dir = open_dir(h), fd = dial_proxy(h);
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) < 0) return;
@@ -141,7 +141,7 @@ static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
     if (program_in_path("haproxy", path) == 0) return 0;
     snprintf(path, PROGRAM_PATH_MAX, "/usr/sbin/haproxy");
     if (access(path, X_OK) == 0) return 0;
-    return err_say(err, -ENOENT, "HAProxy is not installed there: `apt install haproxy`");
+    return err_say(err, -ENOENT, "HAProxy is not installed on the node: run `apt install haproxy`");
 }
 
 static int say_taken(uint32_t port, struct err *err) {
@@ -151,8 +151,8 @@ static int say_taken(uint32_t port, struct err *err) {
     portholders_fini(&all);
     if (str_starts(holder, "orlop-")) snprintf(holder, sizeof holder, "an app that publishes it");
     return err_say(err, -EADDRINUSE,
-                   "port %u is taken by %s: end that, or choose others by `orlop route set`", port,
-                   *holder ? holder : "another program");
+                   "port %u is taken by %s: stop it, or choose other ports with `orlop route set`",
+                   port, *holder ? holder : "another program");
 }
 
 /* Not by HAProxy, which would share the port with another of its kind. *RET stays -1 on a machine without IPv6. */
@@ -217,8 +217,8 @@ static int say_start_failed(const struct haproxy *h, struct err *err) {
                             ? strstr(text, "[ALERT]")
                             : NULL;
     if (alert && strstr(alert, ") : ")) alert = strstr(alert, ") : ") + strlen(") : ");
-    if (!alert) alert = "it says no reason";
-    return err_say(err, -ECHILD, "HAProxy (2.6 or newer) does not start: %.*s",
+    if (!alert) alert = "no error was logged";
+    return err_say(err, -ECHILD, "HAProxy (2.6 or newer) failed to start: %.*s",
                    (int) strcspn(alert, "\n"), alert);
 }
 

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/routes/haproxy.h - the node's HAProxy: started, found again by the next agent, asked, ended.
- *
- * Role     its configuration has nothing of any app, and is never read again. It is root until it has read that, then
- *          nobody in an empty root. It outlives the agent.
- * Thread   [any], one owner; all but haproxy_lives may wait for seconds.
- * Owns     RUN/routes: configuration, the socket for commands, what it said when it started.
- */
+/* Starts, adopts, commands and stops the node's HAProxy, which outlives the agent. It reads its configuration once
+ * as root, then runs as `nobody` in an empty chroot.
+ * RUN/routes holds the configuration, admin socket and startup log. No locking; all calls except haproxy_lives can
+ * block for seconds. */
 #ifndef ORLOP_AGENT_ROUTES_HAPROXY_H
 #define ORLOP_AGENT_ROUTES_HAPROXY_H
 
@@ -18,25 +15,25 @@
 struct haproxy {
     char dir[PATHS_FULL_MAX];
     int pidfd;   /* -1: none is known */
-    int leaving; /* of the one before, which may have connections left; -1: none */
+    int leaving; /* pidfd of the previous, draining process, or -1 */
     uint32_t http_port, https_port;
 };
 
 void haproxy_init(struct haproxy *h, const struct paths *paths);
-void haproxy_fini(struct haproxy *h); /* it goes on */
-/* Perhaps an earlier agent has left one. */
+void haproxy_fini(struct haproxy *h); /* leaves HAProxy running */
+/* True if an earlier agent may have left an HAProxy running. */
 bool haproxy_may_be_there(const struct haproxy *h);
 bool haproxy_lives(const struct haproxy *h);
 
-/* One runs on these ports: the one that there is, or a new one. The sentence says what people can do. */
+/* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
 must_use int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port,
                          struct err *err);
-/* It listens no more, and ends with its last connection, or after half a minute. */
+/* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
 void haproxy_retire(struct haproxy *h);
-/* All have ended, and RUN/routes is gone. */
+/* Kills all HAProxy processes and removes RUN/routes. */
 void haproxy_kill(struct haproxy *h);
 
-/* ANSWER is emptied first. */
+/* Sends COMMAND and replaces ANSWER with the response. */
 must_use int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer,
                          struct err *err);
 

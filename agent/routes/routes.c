@@ -62,7 +62,7 @@ static int take_steps(struct aroutes *r, const struct steps *s, struct buf *answ
         bool fine = strlen(said) < 2 || strstr(said, "Success") || str_starts(said, "New ") ||
                     str_starts(said, "Transaction ") || str_starts(command, "del ");
         if (!e && !fine && !refusal->code)
-            (void) err_say(refusal, -EPROTO, "HAProxy refuses `%.*s`: %s",
+            (void) err_say(refusal, -EPROTO, "HAProxy rejected `%.*s`: %s",
                            (int) strcspn(command, "<\n"), command, said);
     }
     return e;
@@ -102,7 +102,7 @@ static void serve_table(struct aroutes *r, const struct route_table *t) {
     r->serves = !e;
     if (!e && !done)
         (void) err_say(&r->outcome, -EPROTO, "%s",
-                       refusal.code ? refusal.text : "HAProxy does not keep its routes");
+                       refusal.code ? refusal.text : "HAProxy did not apply the routes");
 }
 
 static void tend_proxy(void *ctx) {
@@ -118,7 +118,7 @@ static void tend_proxy(void *ctx) {
     }
     if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port, &r->outcome) < 0) return;
     if (table_make(&t, w->services, w->n_services, w->proxy.thumbprint) < 0)
-        core_fatal("no memory for routes", -ENOMEM);
+        core_fatal("cannot build the route table", -ENOMEM);
     t.lost = w->lost;
     t.n_lost = w->n_lost;
     t.turn = r->turns++;
@@ -212,7 +212,7 @@ static void proxy_tended(void *ctx) {
     r->busy = false;
     r->core->jobs--;
     if (news && r->outcome.code)
-        log_warn("routes.fault", "err=\"%s\" next=\"again each second\"", r->outcome.text);
+        log_warn("routes.fault", "err=\"%s\" next=\"retry every second\"", r->outcome.text);
     r->fault = r->outcome;
     r->status.idx = r->serves ? r->wish_idx : 0;
     r->again_ms = r->fault.code || r->untidy ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
@@ -239,7 +239,7 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
         return;
     }
     if (!r->lane && lane_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
-        core_fatal("no thread for routes", -ENOMEM);
+        core_fatal("cannot start the ingress thread", -ENOMEM);
     if ((wanted || left) && !uv_is_active((uv_handle_t *) &r->timer))
         uv_timer_start(&r->timer, on_routes_look, ROUTES_LOOK_MS, ROUTES_LOOK_MS);
     if (left) go_tend(r);

@@ -110,7 +110,8 @@ static void put_route(struct planner *p, const char *key, const struct table_rou
     if (backend == STEPS_BACKENDS) {
         p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
-                       "no room for %.100s while routes that are gone have connections", key);
+                       "no free backend for %.100s: removed routes still have open connections",
+                       key);
         return;
     }
     p->wanted[backend] = true;

@@ -1,23 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/routes/steps.h - the commands that make what HAProxy says it has equal to the table. Pure.
- *
- * Role     nothing is remembered: whoever asks the proxy finds where an agent that was killed has stopped. The order drops no
- *          request: what is new is there before the map leads to it, and what is old goes last.
- * Thread   [any].
- * See      README.md; tests/unit/agent/test_routes.c
- */
+/* Diffs HAProxy's reported state against the route table, and produces runtime API commands. It is stateless, so it
+ * resumes after a crash. To drop no request, servers are added before the map refers to them, and removals come
+ * last. Any thread; no I/O. */
 #ifndef ORLOP_AGENT_ROUTES_STEPS_H
 #define ORLOP_AGENT_ROUTES_STEPS_H
 
 #include "agent/routes/table.h"
 #include "runtime/base/buf.h"
 
-/* HAProxy makes none while it runs. Beyond the routes: those that are gone, and still have connections. */
+/* HAProxy cannot add backends at run time. The spare ones cover removed routes that still have connections. */
 enum { STEPS_BACKENDS = ROUTES_MAX + 250 };
-/* Servers that are gone, and may still have connections: so many are tried in one turn. */
+/* Deletions of draining servers attempted per round. */
 enum { STEPS_DELETIONS = 512 };
 
-/* Keys of the map that no request has. */
+/* Map keys that no request can match. */
 #define STEPS_READY "?ready"
 #define STEPS_THUMBPRINT "?thumbprint"
 
@@ -25,12 +21,12 @@ enum steps_question { STEPS_MAP, STEPS_SERVERS, STEPS_STORED, STEPS_LISTED, STEP
 extern const char *const steps_questions[STEPS_QUESTIONS];
 
 struct steps {
-    struct buf commands; /* a NUL behind each; they have keys: steps_fini wipes them */
-    size_t needed;       /* of them, those without which it does not serve the table */
-    struct err fault;    /* a part of the table for which there are none */
+    struct buf commands; /* NUL-terminated; steps_fini wipes the private keys in them */
+    size_t needed;       /* how many are required to serve the table */
+    struct err fault;    /* why part of the table cannot be applied */
 };
 
-/* ANSWERS: to steps_questions; they are cut up. -ENOMEM; end RET whatever is returned. */
+/* ANSWERS are the responses to steps_questions, and are modified. Call steps_fini even after -ENOMEM. */
 must_use int steps_plan(const struct route_table *t, char *const answers[static STEPS_QUESTIONS],
                         struct steps *ret);
 void steps_fini(struct steps *s);

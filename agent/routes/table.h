@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/routes/table.h - what the proxy is to serve, out of the services of the view. Pure.
- *
- * Role     all that gets into the proxy's commands is checked here once more, or made of numbers.
- * Thread   [any], one owner.
- */
+/* The desired ingress routes, built from the view's services. All text that reaches an HAProxy command is validated
+ * again here. No I/O or locking. */
 #ifndef ORLOP_AGENT_ROUTES_TABLE_H
 #define ORLOP_AGENT_ROUTES_TABLE_H
 
@@ -15,7 +12,7 @@
 enum { TABLE_SERVER_MAX = 32, TABLE_CERTIFICATE_MAX = ROUTE_HOST_MAX + 20 };
 
 struct table_server {
-    char name[TABLE_SERVER_MAX]; /* says all the rest: "10.80.0.2-8080-h2" */
+    char name[TABLE_SERVER_MAX]; /* encodes the other fields: "10.80.0.2-8080-h2" */
     uint32_t address, port;
     bool h2c;
 };
@@ -27,8 +24,8 @@ struct table_route {
 };
 
 struct table_certificate {
-    char name[TABLE_CERTIFICATE_MAX]; /* "<host>_<hash>": another certificate has another */
-    ProtobufCBinaryData pem;          /* as it came */
+    char name[TABLE_CERTIFICATE_MAX]; /* "<host>_<hash of the PEM>" */
+    ProtobufCBinaryData pem;          /* as received */
     bool given;
 };
 
@@ -37,12 +34,12 @@ struct route_table {
     struct map routes;             /* route_key -> struct table_route */
     struct map certificates;       /* host -> struct table_certificate */
     const char *thumbprint;        /* "": none */
-    Orlop__ViewRoute *const *lost; /* parts of networks on nodes that are down */
+    Orlop__ViewRoute *const *lost; /* subnets of nodes that are down */
     size_t n_lost;
-    size_t turn; /* one more each time that the proxy is tended */
+    size_t turn; /* counts sync rounds */
 };
 
-/* RET borrows from SERVICES and THUMBPRINT. -ENOMEM; end it whatever is returned. */
+/* RET borrows from SERVICES and THUMBPRINT. Call table_fini even after -ENOMEM. */
 must_use int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
                         const char *thumbprint);
 void table_fini(struct route_table *t);

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/session/internal.h - between the files of the session: the conversation (session.c), what it says
- * (say.c), streams to all schedulers (links.c), sets on their way to disk (sets.c), this machine's
- * addresses and routes (survey.c).
- *
- * Thread   [loop]
- */
+/* Internal interfaces of the session: protocol (session.c), outgoing messages (say.c), streams (links.c), storing
+ * assignments (sets.c), host addresses and IP routes (survey.c). Event loop only. */
 #ifndef ORLOP_AGENT_SESSION_INTERNAL_H
 #define ORLOP_AGENT_SESSION_INTERNAL_H
 
@@ -16,18 +12,18 @@ enum { SESSION__BUDGET = 128 << 20 /* of one decoded message */, SESSION__SENT =
 
 enum stage { S_DOWN, S_WELCOMED, S_REPORTED, S_SYNCED };
 
-/* To one scheduler, leading or not. */
+/* The stream to one scheduler, leader or not. */
 struct link {
     struct asession *session;
-    struct bus_conn *conn; /* NULL: this place is free */
+    struct bus_conn *conn; /* NULL: unused slot */
     struct bus_stream *stream;
     bool hello_due;
-    bool passed_over; /* it has said Welcome, and a newer one counts */
-    bool refused;     /* the last one was, as another machine has our name; said once */
-    int64_t again_ms; /* no new stream before */
+    bool passed_over; /* a newer Welcome superseded its own */
+    bool refused;     /* rejected as a duplicate node name; logged once */
+    int64_t again_ms; /* earliest time to reopen the stream */
 };
 
-/* A message of a scheduler; a set lives until it is staged. */
+/* A message from a scheduler. An assignment is kept until it is staged. */
 struct down {
     struct list node;
     struct arena arena;
@@ -48,7 +44,7 @@ struct survey {
         SURVEY_RUNS,
         SURVEY_OUTDATED /* it runs, and another is to follow */
     } state;
-    struct inventory_net known, found; /* the loop's; the job's */
+    struct inventory_net known, found; /* owned by the loop; by the job */
 };
 
 struct asession {
@@ -61,15 +57,15 @@ struct asession {
     struct link links[SESSION_LINKS_MAX];
     uv_timer_t reopen;
 
-    struct link *leader; /* whose Welcome is the newest; NULL: none has come */
+    struct link *leader; /* sender of the newest Welcome, or NULL */
     enum stage stage;
     uint64_t inc, number; /* of that Welcome */
     uint64_t n_heartbeat, applied_idx;
-    bool leased;                    /* as the newest answer said */
+    bool leased;                    /* from the latest heartbeat response */
     int64_t sent_ms[SESSION__SENT]; /* of the last heartbeats, by their numbers; CLOCK_BOOTTIME */
     bool report_due, applied_due, resync_due, status_due;
-    struct list untold; /* tasks whose status is to be told */
-    /* Statuses have used up the time until then: of all tenants; of each. */
+    struct list untold; /* tasks with an unreported status */
+    /* Rate limiters for status reports: for all tenants, and per tenant. */
     int64_t all_paid_us, paid_us[TENANT_PLACES];
     struct sets sets;
     struct survey survey;
@@ -78,17 +74,17 @@ struct asession {
     int open_handles; /* timers, the survey, and streams while closing */
 };
 
-/* What is due, in order, until the streams take no more. */
+/* Sends pending messages in order until the streams are full. */
 void session__flush(struct asession *s);
-/* TAKES D. */
+/* Handles D and takes ownership of it. */
 void session__heard(struct link *l, struct down *d);
 void session__lost(struct asession *s); /* the leader's stream has closed */
 void session__unref(struct asession *s);
 void session__drop(struct down *d);
 
-void survey_first(struct asession *s); /* blocks: the agent starts */
+void survey_first(struct asession *s); /* blocks; for startup */
 
-/* say.c: false = not now. */
+/* These return false if the message cannot be sent yet. */
 bool say_hello(struct link *l);
 bool say_report(struct asession *s);
 bool say_statuses(struct asession *s);
@@ -98,11 +94,11 @@ void say_heartbeat(struct asession *s);
 
 /* links.c */
 void session__look(struct asession *s);
-void session__again(struct asession *s); /* those that were passed over begin anew */
+void session__again(struct asession *s); /* reopens superseded streams */
 void session__close_links(struct asession *s);
 
 /* sets.c */
-void sets_take(struct asession *s, struct down *d); /* TAKES D */
+void sets_take(struct asession *s, struct down *d); /* takes ownership of D */
 void sets_drop(struct asession *s);
 
 #endif

@@ -85,8 +85,8 @@ static int add_addresses(struct arena *a, const struct inventory_addresses *l,
     char ip[STR_IPV4_MAX];
     if (l->more)
         log_warn("session.addresses",
-                 "what=\"this machine has more than %d addresses\" next=\"by the others tenants' "
-                 "containers on other machines reach its programs\"",
+                 "what=\"this node has more than %d addresses\" next=\"tenants on other nodes can "
+                 "reach host services at the remaining addresses\"",
                  INVENTORY_ADDRESSES_MAX);
     inv->addresses = arena_alloc(a, (l->n + 1) * sizeof *inv->addresses);
     if (!inv->addresses) return -ENOMEM;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A SESSION stream to each scheduler in reach, begun with Hello. Who does not lead keeps it until it does: so
- * a change of leader costs a message, and not a connection. */
+/* Opens a SESSION stream to each reachable scheduler. Followers keep theirs open, so a leader change needs one
+ * message and no new connection. */
 #include <errno.h>
 
 #include "agent/network/view.h"
@@ -32,7 +32,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
         return;
     }
     session__drop(d);
-    bus_fail(stream, -EBADMSG, "a message of the session cannot be understood");
+    bus_fail(stream, -EBADMSG, "malformed session message");
 }
 
 static void on_writable(void *ctx, struct bus_stream *stream) {
@@ -47,10 +47,11 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     l->stream = NULL;
     l->again_ms = clock_mono_ms() + SESSION_REOPEN_MS;
     if (s->leader == l) {
-        log_warn("session.closed", "err=\"%s\" next=\"a new one\"", err->text);
+        log_warn("session.closed", "err=\"%s\" next=\"a new session\"", err->text);
         session__lost(s);
     } else if (err->code == -EEXIST && !l->refused) {
-        log_warn("session.refused", "err=\"%s\" next=\"again, until it is down\"", err->text);
+        log_warn("session.refused", "err=\"%s\" next=\"retry until the other node is down\"",
+                 err->text);
     }
     l->refused = err->code == -EEXIST;
     if (s->closing)

@@ -18,7 +18,7 @@ static bool send_on(const struct link *l, Orlop__AgentUp *m) {
     int r = bus_send_pb(l->stream, &m->base);
     if (r < 0 && r != -EAGAIN) {
         log_warn("session.send", "err=\"%s\" next=\"a new session\"", err_text(r));
-        bus_fail(l->stream, r, "a message cannot be sent");
+        bus_fail(l->stream, r, "cannot send a session message");
     }
     return r == 0;
 }
@@ -57,7 +57,7 @@ bool say_hello(struct link *l) {
     h.inventory = &inv;
     if (!h.node || !h.store.data || !h.boot_id ||
         inventory_fill(&a, &l->session->survey.known, &inv) < 0)
-        core_fatal("no memory for Hello", -ENOMEM);
+        core_fatal("cannot build Hello", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
     say_address(core, &inv);
     inv.microvms = (char *) (uintptr_t) core->microvms;
@@ -143,7 +143,7 @@ bool say_report(struct asession *s) {
     r.acked = &acked;
     mark_all_untold(s);
     r.tasks = statuses(s, false, &a, &r.n_tasks);
-    if (!r.tasks) core_fatal("no memory for the report", -ENOMEM);
+    if (!r.tasks) core_fatal("cannot build the task report", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
     up.report = &r;
     bool sent = send_up(s, &up);
@@ -161,7 +161,7 @@ bool say_statuses(struct asession *s) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
     b.tasks = statuses(s, true, &a, &b.n_tasks);
-    if (!b.tasks) core_fatal("no memory for statuses", -ENOMEM);
+    if (!b.tasks) core_fatal("cannot build a status batch", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
     up.status = &b;
     bool sent = b.n_tasks == 0 || send_up(s, &up);

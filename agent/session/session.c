@@ -2,9 +2,9 @@
 /*
  *   DOWN ──Welcome──► WELCOMED ──inc on disk, Report──► REPORTED ──first full set──► SYNCED
  *
- * A newer Welcome, by incarnation and then by number, begins anew from any of them; an older one is passed
- * over. Its scheduler may not know yet that another leads: what it says is harmless by (inc, idx).
- * A heartbeat's answer that names another version than the stored one asks for a full set.
+ * A newer Welcome (by incarnation, then number) restarts from any state; an older one is ignored. Messages from
+ * a deposed leader are harmless because (inc, idx) orders them. A heartbeat response whose version differs from
+ * the stored one triggers a full resync.
  */
 #include "agent/session/session.h"
 
@@ -139,7 +139,7 @@ static void on_welcome(struct link *l, const Orlop__Welcome *w) {
     const struct astore_info *i = astore_info(s->core->store);
     struct err err = {0};
     if (s->leader == l || w->inc < i->inc) {
-        bus_fail(l->stream, -EPROTO, "incarnation %" PRIu64 " is over: this node is in %" PRIu64,
+        bus_fail(l->stream, -EPROTO, "incarnation %" PRIu64 " is stale: this node is in %" PRIu64,
                  w->inc, i->inc);
         return;
     }
@@ -152,7 +152,7 @@ static void on_welcome(struct link *l, const Orlop__Welcome *w) {
     }
     int r = astore_stage_inc(s->core->store, w->inc, &err); /* before the report */
     if (r == 0) r = writer_kick(s->core->writer, inc_stored, s);
-    if (r < 0) core_fatal("the incarnation cannot be stored", r);
+    if (r < 0) core_fatal("cannot store the incarnation", r);
 }
 
 static void on_answer(struct asession *s, const Orlop__HeartbeatAnswer *h) {

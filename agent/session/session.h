@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/session/session.h - the standing conversation with the scheduler that leads (proto/agent.proto).
- *
- * Role     Hello to every scheduler; who leads says Welcome, and the newest Welcome is the session.
- *          Then (inc stored) -> Report -> Wanted full -> Applied; then deltas, heartbeats, status
- *          batches, Committed, resync. Level-triggered: what is due is a flag, sent when the stream
- *          takes it.
- * Thread   [loop]
- * Owns     a SESSION stream on each connection that it is given; received sets until they are
- *          stored. The connections are their maker's.
- * Limits   SESSION_LINKS_MAX connections; SESSION_WANTED_BYTES of sets waiting to be stored (the
- *          session ends above); statuses of one loop turn go as one batch, the newest of each task.
- *          Those of a tenant take an eighth of what a plain node may say, those of all tenants half.
- */
+/* The agent's session with the leader (proto/agent.proto). It sends Hello to every scheduler, and the newest Welcome
+ * identifies the leader. It then stores the incarnation, sends Report, receives a full Wanted and sends Applied.
+ * Deltas, heartbeats and status batches follow. Pending messages are flags, sent when the stream is writable.
+ * Event loop only. It owns the streams and borrows the connections. The session fails if more than
+ * SESSION_WANTED_BYTES of assignments await storage. Statuses are batched, with the latest per task. One tenant gets
+ * an eighth of a worker node's status rate limit, and all tenants half. */
 #ifndef ORLOP_AGENT_SESSION_SESSION_H
 #define ORLOP_AGENT_SESSION_SESSION_H
 
@@ -26,19 +19,19 @@ struct bus_conn;
 
 enum {
     SESSION_HEARTBEAT_MS = 1000,
-    SESSION_UNDER_WAY_MS = 50, /* "preparing", "starting" wait so long for company */
+    SESSION_UNDER_WAY_MS = 50, /* batching delay for "preparing" and "starting" */
     SESSION_REOPEN_MS = 1000,
     SESSION_WANTED_BYTES = 64 << 20,
     SESSION_LINKS_MAX = 16,
 };
 
 struct asession_ops {
-    /* Who the schedulers are has been heard: M is borrowed. NULL allowed. */
+    /* Optional. Receives the scheduler member list; M is borrowed. */
     void (*members)(void *ctx, const Orlop__Members *m);
-    /* The heartbeat that was sent at SENT_MS (CLOCK_BOOTTIME) was answered. LEASE: there are other machines,
-     * which run our tasks when we are not heard. Only once the session's set is stored. NULL allowed. */
+    /* Optional. The heartbeat sent at SENT_MS (CLOCK_BOOTTIME) was acknowledged. LEASE: other nodes can take over
+     * this node's tasks. Called only once the session's assignment is stored. */
     void (*answered)(void *ctx, int64_t sent_ms, bool lease);
-    /* May be NULL. With each answer to a heartbeat, while the cluster has tenants. */
+    /* Optional. Called on each heartbeat response while the cluster has tenants. */
     void (*tenants)(void *ctx);
     /* May be NULL. As agent_images_use. */
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
@@ -47,29 +40,29 @@ struct asession_ops {
     int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */
 };
 
-/* FIREWALL: its news go with the heartbeats; NULL = none. OPS is kept. */
+/* Heartbeats include the status of FIREWALL, which may be NULL. OPS is borrowed. */
 must_use int asession_new(struct core *core, struct aview *view, struct afirewall *firewall,
                           const struct asession_ops *ops, void *ctx, struct asession **ret);
 void asession_conn_up(struct asession *s, struct bus_conn *c);
 void asession_conn_down(struct asession *s, struct bus_conn *c); /* harmless when it was not up */
-void asession_status(struct asession *s, struct task *t);        /* it has changed */
+void asession_status(struct asession *s, struct task *t);        /* queues T's changed status */
 void asession_applied(struct asession *s, uint64_t idx);
-/* This machine may have other addresses than it has said, or reach others: a new Hello tells it, if that is so. */
+/* Rescans the host's addresses and IP routes, and sends a new Hello if they changed. */
 void asession_reaches(struct asession *s);
-void asession_heartbeat(struct asession *s); /* now: it has news */
-void asession_look(struct asession *s);      /* something that Hello waits for may have happened */
-/* To who leads, for requests; NULL: nobody is known to. */
+void asession_heartbeat(struct asession *s); /* sends one immediately */
+void asession_look(struct asession *s);      /* retries a deferred Hello */
+/* Returns the connection to the leader, or NULL. */
 struct bus_conn *asession_conn(const struct asession *s);
 void asession_close(struct asession *s);
 
-/* inventory.c: what this machine has. */
+/* inventory.c: the node's resources. */
 
-/* IPv4 ones by which others may reach this machine: not those of our own devices. */
+/* The host's IPv4 addresses, except those on Orlop's interfaces. */
 enum { INVENTORY_ADDRESSES_MAX = 64 };
 struct inventory_addresses {
     uint32_t v[INVENTORY_ADDRESSES_MAX];
     size_t n;
-    bool more; /* than there is room for */
+    bool more; /* the list is truncated */
 };
 void inventory_addresses(struct inventory_addresses *ret); /* [any]; may wait for the kernel */
 struct inventory_net {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One write at a time; what comes meanwhile waits, and is stored and applied together. A set in parts counts
- * as one. A set that is not for us, or older, is dropped; a delta behind a gap asks for a full set. */
+/* Stores task assignments (Wanted), one write at a time; those that arrive meanwhile are batched. A multi-part
+ * assignment is atomic. Stale or foreign ones are dropped, and a gap in the deltas triggers a full resync. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -106,7 +106,7 @@ static void next_set(struct asession *s) {
         r = stage_whole_set(s, &idx, &err);
         if (r == 0) r = stage_followers(s, idx, &err);
         if (r == 0) r = writer_kick(s->core->writer, stored, s);
-        if (r < 0) core_fatal(err.code ? err.text : "a set cannot be stored", r);
+        if (r < 0) core_fatal(err.code ? err.text : "cannot store the assigned tasks", r);
     }
     session__flush(s);
 }
@@ -116,7 +116,8 @@ void sets_take(struct asession *s, struct down *d) {
     list_add_tail(&s->sets.waiting, &d->node);
     if (s->sets.bytes > SESSION_WANTED_BYTES) {
         sets_drop(s);
-        bus_fail(s->leader->stream, -EFBIG, "more than %d bytes of sets wait to be stored",
+        bus_fail(s->leader->stream, -EFBIG,
+                 "more than %d bytes of task assignments are waiting to be stored",
                  SESSION_WANTED_BYTES);
         return;
     }

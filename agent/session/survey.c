@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Which addresses this machine has, and what it reaches. The kernel tells that under the lock that each change of
- * a link takes, which may last seconds: so a job of the pool asks, and Hello says what was found last. When that has
- * changed, the schedulers hear it by a new Hello. */
+/* Scans the host's addresses and IP routes in the pool, because the kernel's lock can block for seconds. Hello uses
+ * the last result, and a change triggers a new Hello. */
 #include "agent/session/internal.h"
 #include "runtime/base/log.h"
 
@@ -21,9 +20,8 @@ static void survey_run(uv_work_t *w) {
 }
 
 static void say_anew(struct asession *s) {
-    log_info(
-        "session.routes",
-        "what=\"this machine has other addresses or routes than before\" next=\"a new session\"");
+    log_info("session.routes",
+             "what=\"this node's addresses or IP routes changed\" next=\"a new session\"");
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++)
         if (s->links[i].stream) bus_cancel(s->links[i].stream);
 }

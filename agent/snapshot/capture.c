@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /*   WARMS ─► WARM ─HOOKS─► HOOKS ─► WARMS_AGAIN ─► READY ─FREEZE─► FREEZES ─► SAVES ─► SETTLES ─► SETTLED ─GO_ON─► SEALS ─► OVER
  *
- * Memory is written into folders while it SAVES; nothing changes those, so the store takes them only when all go on again.
- * GO_ON may come while it saves or settles. Whatever fails, at whatever step, thaws at once; a job in the pool is told to end, and the
- * capture is freed when that and the stream are gone. */
+ * SAVES dumps memory into directories, which are stored only after the thaw. GO_ON may arrive during SAVES or
+ * SETTLES. Any failure thaws immediately and cancels the pool job; the capture is freed after job and stream. */
 #include "agent/snapshot/capture.h"
 
 #include <errno.h>
@@ -97,8 +96,8 @@ static int begin_taking(struct capture *c, struct capture_sources *s) {
     if (r == 0) c->room_bytes += snapstore_room(s->taking);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
-                   "the tenant's snapshots may hold %llu MiB more, and this one has %llu MiB: "
-                   "`orlop snapshot rm` makes room",
+                   "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
+                   "one needs %llu MiB; free space with `orlop snapshot rm`",
                    (unsigned long long) (c->request->room_bytes >> 20),
                    (unsigned long long) (c->room_bytes >> 20));
 }
@@ -187,18 +186,18 @@ static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
         log_info("snapshot.ready", "app=%s", c->request->app);
     if (step == ORLOP__CAPTURE_NEWS__STEP__FROZEN)
         log_info("snapshot.frozen", "app=%s", c->request->app);
-    if (bus_send_pb(c->stream, &m.base) < 0) fail_with(c, -EIO, "the leader cannot be told");
+    if (bus_send_pb(c->stream, &m.base) < 0)
+        fail_with(c, -EIO, "cannot report progress to the leader");
 }
 
 static void on_capture_late(uv_timer_t *t) {
     struct capture *c = t->data;
-    fail_with(
-        c, -ETIMEDOUT,
-        c->may_go_on
-            ? (c->step == CAPTURE_SAVES
-                   ? "the memory was not written within half a minute: the containers went on"
-                   : "too much was written meanwhile: the containers went on after half a minute")
-            : "the leader was silent: the containers went on");
+    fail_with(c, -ETIMEDOUT,
+              c->may_go_on
+                  ? (c->step == CAPTURE_SAVES
+                         ? "saving memory took more than 30 s; the containers were resumed"
+                         : "too much data changed to copy within 30 s; the containers were resumed")
+                  : "the leader did not respond; the containers were resumed");
 }
 
 static void add_capture_note(struct capture *c, const struct err *err) {
@@ -227,7 +226,7 @@ static int keep_memories(struct capture *c, struct err *err) {
         while (k < q->n_tasks && !str_eq(q->tasks[k]->task, q->places[i]->task)) k++;
         bool runs = k < q->n_tasks && still_keep_memory(c->stills[k], c->places[i].folder);
         if (runs != (c->places[i].memory != NULL))
-            return err_say(err, -EBUSY, "a container of %s starts or ends just now: try again",
+            return err_say(err, -EBUSY, "a container of %s is starting or stopping: try again",
                            q->places[i]->place->service);
     }
     return 0;
@@ -286,9 +285,8 @@ static void freeze_all(uv_timer_t *t) {
         uv_timer_start(t, freeze_all, CAPTURE_LOOK_MS, 0);
     } else {
         fail_with(c, -ETIMEDOUT,
-                  only_guests
-                      ? "a micro-VM has not come to stand still within half a minute"
-                      : "a process does not come to stand still: it waits for a disk or a server");
+                  only_guests ? "a micro-VM did not pause within 30 s"
+                              : "cannot pause a process: it is blocked on a disk or file server");
     }
 }
 
@@ -374,7 +372,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
         if (!c->request->n_tasks) uv_timer_stop(&c->timer); /* nobody stands still for it */
         thaw_all(c);
     } else {
-        fail_with(c, -EPROTO, "the leader's orders are out of turn");
+        fail_with(c, -EPROTO, "the leader sent a snapshot step out of order");
     }
 }
 
@@ -383,7 +381,7 @@ static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *e
     (void) s;
     (void) err;
     c->stream = NULL;
-    fail_with(c, -ECANCELED, "it was called off");
+    fail_with(c, -ECANCELED, "the operation was cancelled");
 }
 
 /* ---- the beginning ---- */
@@ -410,7 +408,8 @@ static void add_source(struct capture_sources *s, struct capture_place *p, int f
 static int open_memory(struct capture *c, size_t i, const struct task *t, struct err *err) {
     char path[FOLDERS_PATH_MAX];
     if (t->state != TASK_RUNNING) return 0;
-    if (!c->files.n) return err_say(err, -EPROTO, "memory is asked for without its files");
+    if (!c->files.n)
+        return err_say(err, -EPROTO, "cannot save a container's memory without its files");
     int r = memory_check(c->part, t, c->request, &c->memory_bytes, err);
     if (r == 0) r = memory_make_folder(&c->part->core->paths, path, err);
     if (r < 0) return r;
@@ -430,8 +429,7 @@ static int open_place(struct capture *c, size_t i, struct err *err) {
     bool is_volume = p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
     const struct task *t = rec_task(&c->part->core->rec, p->task);
     if (!is_volume && (!t || !t->st))
-        return err_say(err, -EBUSY, "a container of %s starts just now: try again",
-                       p->place->service);
+        return err_say(err, -EBUSY, "a container of %s is starting: try again", p->place->service);
     if (!is_volume) tree->machine = microvm_wanted(t->st->spec->spec);
     if (p->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return open_memory(c, i, t, err);
     const char *path =
@@ -484,7 +482,7 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     arena_init(&c->arena, ASNAPSHOTS_REQUEST_BUDGET);
     c->request = arena_unpack(&c->arena, &orlop__capture_request__descriptor, body, len);
     if (!c->request) {
-        bus_fail(s, EBADMSG, "the request does not decode");
+        bus_fail(s, EBADMSG, "malformed request");
         arena_fini(&c->arena);
         mem_free(c);
         return;
@@ -506,5 +504,5 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
 
 void captures_cancel(struct asnapshots *p) {
     list_each_safe (it, &p->captures)
-        fail_with(list_entry(it, struct capture, link), -ESHUTDOWN, "the agent is about to end");
+        fail_with(list_entry(it, struct capture, link), -ESHUTDOWN, "the agent is shutting down");
 }

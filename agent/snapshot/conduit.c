@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /*   the stream ──► come ──► reading ──► RUN ──► writing ──► going ──► the stream
  *
- * `come` and `going` are under the lock; the thread exchanges each with its own when that is used up, and wakes the loop,
- * which gives credit for what was taken and sends what is to go. */
+ * The lock guards `come` and `going`. The thread swaps them with its own buffers and wakes the loop, which
+ * returns flow-control credit and sends the output. */
 #include "agent/snapshot/conduit.h"
 
 #include <errno.h>
@@ -68,10 +68,11 @@ static int await(struct conduit *c, bool (*is_so)(const struct conduit *), struc
     const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     while (!c->broken.code && !is_so(c))
         if (pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
-            return is_slow ? err_say(err, -ETIMEDOUT, "the snapshot moves at less than %d KiB/s",
-                                     CONDUIT_LEAST_BYTES_A_SECOND >> 10)
-                           : err_say(err, -ETIMEDOUT, "nothing of the snapshot has moved for %d s",
-                                     (int) ((until_ms - began_ms) / 1000));
+            return is_slow
+                       ? err_say(err, -ETIMEDOUT, "the snapshot transfer is slower than %d KiB/s",
+                                 CONDUIT_LEAST_BYTES_A_SECOND >> 10)
+                       : err_say(err, -ETIMEDOUT, "the snapshot transfer stalled for %d s",
+                                 (int) ((until_ms - began_ms) / 1000));
     c->patience_ms = conduit_patience_ms(c->patience_ms, clock_mono_ms() - began_ms,
                                          is_so == has_come ? c->come.len : c->writing.len);
     return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
@@ -96,7 +97,7 @@ static int take_over(struct conduit *c, struct err *err) {
     c->credit += c->reading.len;
     pthread_mutex_unlock(&c->lock);
     (void) uv_async_send(&c->wake); /* cannot fail */
-    return r < 0 || c->reading.len ? r : err_say(err, -ENODATA, "the snapshot ends too early");
+    return r < 0 || c->reading.len ? r : err_say(err, -ENODATA, "the snapshot is truncated");
 }
 
 static int conduit_read(void *ctx, void *data, size_t n, struct err *err) {
@@ -203,7 +204,7 @@ static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body
     if (!len) return;
     bus_stream_hold(s);
     pthread_mutex_lock(&c->lock);
-    if (buf_add(&c->come, body, len) < 0) set_broken(c, -ENOMEM, "no memory for the snapshot");
+    if (buf_add(&c->come, body, len) < 0) set_broken(c, -ENOMEM, "out of memory");
     unlock_and_tell(c);
 }
 

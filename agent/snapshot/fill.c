@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The folder of one place:
+/* The staging directory of one target:
  *
- *   part     what a restore has not finished
- *   new      the tree, whole; `tree` says which
- *   whole    of a volume: `new` with what else the folder of a volume has, about to take the place
- *   begun    from here on the place may have changed
- *   old      what was there
- *   undone   what was there when the swap was undone
+ *   part     an incomplete restore
+ *   new      the complete tree; `tree` holds its ID
+ *   whole    for a volume: `new` plus its metadata, ready to be swapped in
+ *   begun    marker: the target may have changed
+ *   old      the previous files
+ *   undone   the files that an undo replaced
  */
 #include "agent/snapshot/fill.h"
 
@@ -164,20 +164,21 @@ static int check_beside_disks(const struct fill *f, int tree, struct err *err) {
     uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
     if (!has_quota(f) || !f->what->place->machine) return 0;
     int r = quota_measure(tree, &bytes, &files);
-    if (r < 0) return err_set(err, r, "measure a folder in %s", f->dir);
+    if (r < 0) return err_set(err, r, "measure a directory in %s", f->dir);
     if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
         return bytes <= free_bytes + taken_by_disk(tree, ".")
                    ? 0
-                   : err_say(err, -EDQUOT, "the snapshot has other files beside a root's disk");
+                   : err_say(err, -EDQUOT,
+                             "the snapshot has unexpected files beside a micro-VM's root disk");
     DIR *d = fd_entries(tree);
-    if (!d) return err_set(err, -errno, "measure a folder in %s", f->dir);
+    if (!d) return err_set(err, -errno, "measure a directory in %s", f->dir);
     for (struct dirent *e; (e = readdir(d)) != NULL;)
         if (!str_eq(e->d_name, "..")) free_bytes += taken_by_disk(tree, e->d_name);
     closedir(d);
     if (bytes <= free_bytes || bytes - free_bytes <= f->what->limit_bytes) return 0;
     return err_say(err, -EDQUOT,
-                   "the micro-VM has anonymous volumes of an earlier container, with more than its "
-                   "`size` of %llu MiB: `up -V` drops them",
+                   "the micro-VM's inherited anonymous volumes exceed its `size` of %llu MiB: `up "
+                   "-V` drops them",
                    (unsigned long long) (f->what->limit_bytes >> 20));
 }
 
@@ -193,7 +194,8 @@ static int admit_files(const struct fill *f, const struct snapstore *store,
     if (is_memory)
         return tree.files <= 1 + VM_SAVED__COUNT
                    ? 0
-                   : err_say(err, -EBADMSG, "the snapshot has other files where memory should be");
+                   : err_say(err, -EBADMSG,
+                             "the snapshot has unexpected files in its saved memory");
     uint64_t most = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT
                         ? ROOT_FILES
                         : OF_DISKS + quota_files(f->what->limit_bytes);
@@ -217,7 +219,7 @@ static int make_part(const struct fill *f, int dir, struct err *err) {
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
-    if (r < 0) return err_set(err, r, "make a folder in %s", f->dir);
+    if (r < 0) return err_set(err, r, "create a directory in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
     uint64_t files = tenant_len(f->app) ? quota_files(bytes) : 0;
     return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
@@ -229,13 +231,13 @@ static int give_own_id(const struct fill *f, int tree, struct err *err) {
     const Orlop__SnapPlace *p = f->what->place;
     if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
     int r = machine_id_make(id);
-    return r < 0 ? err_set(err, r, "make a machine-id") : machine_id_replace(tree, id, err);
+    return r < 0 ? err_set(err, r, "generate a machine-id") : machine_id_replace(tree, id, err);
 }
 
 static int restore_part(const struct fill *f, int dir, const struct snapstore *store,
                         const struct snapstore_restore *how, struct err *err) {
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (part < 0) return err_set(err, -errno, "open a folder in %s", f->dir);
+    if (part < 0) return err_set(err, -errno, "open a directory in %s", f->dir);
     int r = snapstore_restore(store, how, part, err);
     if (r == 0) r = give_own_id(f, part, err);
     if (r < 0) return r;
@@ -264,13 +266,15 @@ int fill_stage(const struct fill *f, const struct snapstore *store, struct err *
     struct snapstore_tree known;
     auto_free char *staged = NULL;
     if (is_volume_fill(f) && folders_is_elsewhere(f->present))
-        return err_say(err, -EINVAL, "volume %s has options now, and its files are not Orlop's",
+        return err_say(err, -EINVAL,
+                       "cannot restore volume %s: it now has driver options, so Orlop does not "
+                       "manage its files",
                        tenant_bare(f->what->place->volume));
     if (!*f->what->tree) return 0;
     if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
-        return err_say(err, -EINVAL, "that is no name of a tree");
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
     auto_fd int dir = open_fill(f);
-    if (dir < 0) return err_set(err, dir, "make %s", f->dir);
+    if (dir < 0) return err_set(err, dir, "create %s", f->dir);
     bool is_staged =
         is_there(dir, "new") && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
     if (is_there(dir, "begun") || is_there(dir, "whole") ||
@@ -284,7 +288,7 @@ int fill_stage(const struct fill *f, const struct snapstore *store, struct err *
         snapstore_look(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");
-    if (r < 0) return err_set(err, r, "clear up in %s", f->dir);
+    if (r < 0) return err_set(err, r, "clean up %s", f->dir);
     if (!how.from) r = make_part(f, dir, err);
     return r < 0 ? r : restore_part(f, dir, store, &how, err);
 }
@@ -347,8 +351,7 @@ int fill_swap(const struct fill *f, struct err *err) {
     auto_fd int dir = open_fill(f);
     int r = dir < 0 ? dir : sync_folder(dir, "..");
     if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
-    if (r == -ENODATA)
-        return err_say(err, r, "the files that were prepared are not there any more");
+    if (r == -ENODATA) return err_say(err, r, "the staged files no longer exist");
     return r < 0 ? err_set(err, r, "swap the files in %s", f->dir) : 0;
 }
 
@@ -367,5 +370,5 @@ int fill_back(const struct fill *f, struct err *err) {
                 : fd_replace_file(dir, "undone", "", 0, 0600);
     if (r == 0 && is_volume_fill(f) && is_there(dir, "old"))
         r = move_durably(dir, "old", f->present);
-    return r < 0 ? err_set(err, r, "bring back the files in %s", f->dir) : 0;
+    return r < 0 ? err_set(err, r, "restore the previous files in %s", f->dir) : 0;
 }

@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/fill.h - one place of a swap on the disk: made beside the old one, swapped in, swapped out again.
- *
- * Role     each step reads off the folder how far it has come. So it may be cut short anywhere, and asked again; what has
- *          returned 0 survives a power cut.
- * Thread   [pool]. Nobody uses the place, but during fill_stage.
- * See      fill.c for the folder; tests/unit/agent/test_fill.c
- */
+/* Restores one volume or container directory: stages the new files, swaps them in, or swaps them back.
+ * Each step reads its progress from disk (layout in fill.c), so it can be interrupted and repeated, and is durable
+ * once it returns 0. Runs in the thread pool. The target may be in use only during fill_stage. */
 #ifndef ORLOP_AGENT_SNAPSHOT_FILL_H
 #define ORLOP_AGENT_SNAPSHOT_FILL_H
 
 #include "agent/snapshot/folders.h"
 
 struct fill {
-    const Orlop__SwapFill *what; /* its place is checked */
+    const Orlop__SwapFill *what; /* with a validated `place` */
     const struct paths *paths;
     const char *app;
-    const char *dir; /* folders_swap */
-    const char
-        *present; /* the folder of the volume, there or not; of a container: folders_of_slot */
-    uint64_t disk_bytes; /* its tenant's quota, as tasks on this node say it; 0: none does */
+    const char *dir;     /* folders_swap */
+    const char *present; /* the volume's directory (may not exist), or folders_of_slot */
+    uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;
 };
 

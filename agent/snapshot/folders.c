@@ -34,7 +34,7 @@ int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *er
               place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ||
               place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) &&
              check_is_name(place->service, CHECK_NAME_MAX);
-    return ok ? 0 : err_say(err, -EINVAL, "this node knows no such part of a snapshot");
+    return ok ? 0 : err_say(err, -EINVAL, "invalid or unsupported snapshot part");
 }
 
 const char *folders_volume(const struct paths *p, const char *volume,
@@ -124,7 +124,7 @@ static int take_part(const struct paths *p, const struct task *t, const struct s
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, prepare_task_dir(p, t->id, dir), 0700);
     if (r == 0 && rename(s->from, s->to) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "take the files of the snapshot") : 0;
+    return r < 0 ? err_set(err, r, "move the restored files into place") : 0;
 }
 
 /* The app may have been updated since they were staged, and a quota counts T as it is now. */

@@ -26,22 +26,24 @@ static int check_room(const struct paths *p, const struct task *t, uint64_t *byt
     struct statvfs disk;
     cgroup_name_of_task(p, t, cgroup);
     int r = cgroup_read_usage(p->cgroup, cgroup, &usage);
-    if (r < 0) return err_set(err, r, "see how much memory it has");
-    if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "look at %s", p->state);
+    if (r < 0) return err_set(err, r, "read the container's memory usage");
+    if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "stat %s", p->state);
     *bytes += usage.memory_bytes;
     uint64_t has = (uint64_t) disk.f_bavail * disk.f_frsize,
              needs = 2 * *bytes + FOLDERS_KEEP_FREE_BYTES;
     if (needs <= has) return 0;
-    return err_say(err, -ENOSPC, "memory needs %llu MiB of the node's disk, and %llu are free",
+    return err_say(err, -ENOSPC,
+                   "saving memory needs %llu MiB of the node's disk, but only %llu MiB are free",
                    (unsigned long long) (needs >> 20), (unsigned long long) (has >> 20));
 }
 
 int memory_check(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
                  uint64_t *bytes, struct err *err) {
     char name[SPEC_NAME_MAX];
-    int r = t->run.freezing
-                ? err_say(err, -EBUSY, "it is paused, and its memory is kept only while it runs")
-                : memory_ops_of(t)->check(p, t, q, err);
+    int r =
+        t->run.freezing
+            ? err_say(err, -EBUSY, "cannot save the memory of a paused container; unpause it first")
+            : memory_ops_of(t)->check(p, t, q, err);
     if (r == 0) r = check_room(&p->core->paths, t, bytes, err);
     return r < 0 ? err_wrap(err, r, "%s", spec_task_name(t->st->spec, name)) : 0;
 }
@@ -54,7 +56,7 @@ int memory_make_folder(const struct paths *p, char ret[static FOLDERS_PATH_MAX],
     snprintf(ret + n, FOLDERS_PATH_MAX - (size_t) n, "/XXXXXX");
     if (r == 0 && (!mkdtemp(ret) || (r = open(ret, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0))
         r = -errno;
-    return r < 0 ? err_set(err, r, "make a folder in %s/" FOLDERS_MEMORY, p->state) : r;
+    return r < 0 ? err_set(err, r, "create a directory in %s/" FOLDERS_MEMORY, p->state) : r;
 }
 
 static void remove_memory(const char *path) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The memory of containers: an orlop-criu for each (runtime/container/criu.h), whose answer is waited for. */
+/* Saves a container's memory with an orlop-criu helper (runtime/container/criu.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -50,10 +50,10 @@ static int check_container(struct asnapshots *p, const struct task *t,
     if (r < 0) return r;
     const char *target = criu_left_out(t->st->spec, q);
     if (!target) return check_alone(&p->core->rec, t, err);
-    return err_say(
-        err, -EOPNOTSUPP,
-        "its volume at %s is left out, as another app has it, too: its memory cannot be kept",
-        target);
+    return err_say(err, -EOPNOTSUPP,
+                   "cannot save its memory: the snapshot excludes its volume at %s, which another "
+                   "app also uses",
+                   target);
 }
 
 void memory_container_before_start(const struct core *c, const struct task *t) {
@@ -99,7 +99,7 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     snprintf(pid, sizeof pid, "%d", (int) t->run.pid);
     snprintf(streams, sizeof streams, "%s/fifo/%s", paths->run, sandbox);
     auto_fd int process = process_open_first(t->run.pid, t->run.start_ticks);
-    if (process < 0) return err_say(err, -EBUSY, "it has ended just now");
+    if (process < 0) return err_say(err, -EBUSY, "the container has just exited");
     auto_fd int freezer = cgroup_open_freezer(paths->cgroup, cgroup);
     if (freezer < 0) return err_set(err, freezer, "open its cgroup");
     auto_fd int lock = take_lock(paths, t);
@@ -126,16 +126,16 @@ static void on_criu_answer(uv_poll_t *h, int status, int events) {
     (void) events;
     uv_poll_stop(h);
     if (read(s->answer, &a, sizeof a) != sizeof a)
-        err_say(&a.err, -EIO, "orlop-criu has ended without an answer");
+        err_say(&a.err, -EIO, "orlop-criu exited without a response");
     else if (a.err.code)
-        err_wrap(&a.err, -EIO, "its memory cannot be kept");
+        err_wrap(&a.err, -EIO, "cannot save its memory");
     s->done(s->ctx, &a.err);
 }
 
 static int save_container(struct asnapshots *p, struct task *t, int folder, memory_done done,
                           void *ctx, void **saving, struct err *err) {
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "a pipe");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "create a pipe");
     auto_fd int from = ends[0], to = ends[1];
     int r = criu_note_rights(t->st->spec->spec, folder, err);
     if (r == 0) r = start_helper(&p->core->paths, t, folder, to, err);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* SEND, RECEIVE, SHIP   the conduit has the scheduler's stream
- * OFFER                 who is expected comes ──► the conduit has its stream
- * FETCH                 dial ──► it is that node ──► IMAGE_TAKE ──► the conduit has that stream ──► the scheduler hears
- * A job is freed when the scheduler's stream, the conduit, the connection and the timer have all ended. */
+/* SEND, RECEIVE and SHIP use the scheduler's stream. OFFER uses the stream that the authorized peer opens. FETCH
+ * connects to the source, verifies its name, opens IMAGE_TAKE and reports the result to the scheduler.
+ * A job is freed once its stream, pipe, connection and timer are all closed. */
 #include "agent/snapshot/packs.h"
 
 #include <errno.h>
@@ -96,8 +95,8 @@ static void begin_conduit(struct pack_job *j, struct bus_stream *s) {
                 ? conduit_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
                 : -ESHUTDOWN;
     if (r < 0) {
-        bus_fail(s, r, "no thread for the snapshot: %s", err_text(r));
-        if (j->asked) bus_fail(j->asked, r, "no thread for the snapshot: %s", err_text(r));
+        bus_fail(s, r, "cannot start the snapshot transfer: %s", err_text(r));
+        if (j->asked) bus_fail(j->asked, r, "cannot start the snapshot transfer: %s", err_text(r));
         return;
     }
     j->users++;
@@ -111,7 +110,7 @@ static void on_order_closed(void *ctx, struct bus_stream *s, const struct err *e
     (void) s;
     (void) err;
     j->asked = NULL;
-    if (j->conduit) conduit_cancel(j->conduit, -ECANCELED, "it was called off");
+    if (j->conduit) conduit_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
     agent_images_expect_no_more(&j->guest);
     hang_up_source(j);
     release_job(j);
@@ -152,9 +151,9 @@ static void on_source_up(void *ctx, struct bus_conn *c) {
     m.ticket = j->order->ticket;
     (void) uv_timer_stop(&j->timer);
     if (!str_eq(bus_conn_peer(c).name, j->order->node))
-        source_not_reached(j, "another one answers there");
+        source_not_reached(j, "a different node responded at that address");
     else if (bus_request_pb(c, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, &nobody, NULL, &s) < 0)
-        source_not_reached(j, "it cannot be asked");
+        source_not_reached(j, "cannot send the request");
     else
         begin_conduit(j, s);
 }
@@ -172,7 +171,7 @@ static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why)
 }
 
 static void on_source_late(uv_timer_t *t) {
-    source_not_reached(container_of(t, struct pack_job, timer), "no answer");
+    source_not_reached(container_of(t, struct pack_job, timer), "no response");
 }
 
 static int fetch_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
@@ -183,7 +182,7 @@ static int fetch_pack(struct pack_job *j, struct agent_images *images, struct er
     snprintf(url, sizeof url, "node://%s", j->order->address);
     if (!bus || bus_dial(bus, url, &ops, j, &j->source, NULL) < 0) {
         j->source = NULL;
-        return err_say(err, -EHOSTUNREACH, "node %s cannot be dialed", j->order->node);
+        return err_say(err, -EHOSTUNREACH, "cannot connect to node %s", j->order->node);
     }
     j->users += 2;
     uv_timer_init(j->part->core->loop, &j->timer);
@@ -204,19 +203,19 @@ static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struc
     for (size_t i = 0; ok && i < o->n_trees; i++)
         ok = snapstore_id_parse(o->trees[i], &j->trees[i]) == 0;
     j->order = o;
-    return ok ? 0 : err_say(err, -EBADMSG, "the request does not decode");
+    return ok ? 0 : err_say(err, -EBADMSG, "malformed request");
 }
 
 static int admit_job(const struct asnapshots *p, const char *app, struct err *err) {
     size_t alike = 0, own = 0;
-    if (p->core->stop != CORE_RUNS) return err_say(err, -ESHUTDOWN, "the agent is about to end");
+    if (p->core->stop != CORE_RUNS) return err_say(err, -ESHUTDOWN, "the agent is shutting down");
     list_each (it, &p->packs) {
         const char *other = list_entry(it, struct pack_job, link)->order->app;
         alike += !tenant_len(other) == !tenant_len(app);
         own += tenant_len(app) && tenant_same(other, app);
     }
     if (alike < PACKS_MAX && own < PACKS_MAX / 2) return 0;
-    return err_say(err, -EBUSY, "too many snapshots are on their way to or from this node");
+    return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
 }
 
 static int begin_job(struct pack_job *j, struct agent_images *images, struct bus_stream *s,
@@ -251,8 +250,8 @@ bool packs_request(struct asnapshots *p, struct agent_images *images, struct bus
 void packs_cancel(struct asnapshots *p) {
     list_each (it, &p->packs) {
         struct pack_job *j = list_entry(it, struct pack_job, link);
-        if (j->conduit) conduit_cancel(j->conduit, -ESHUTDOWN, "the agent is about to end");
+        if (j->conduit) conduit_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
         agent_images_expect_no_more(&j->guest);
-        if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is about to end");
+        if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");
     }
 }

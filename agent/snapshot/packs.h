@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/packs.h - NODE_PACK: trees leave this node's store, or come into it.
- *
- * Role     which trees, and of which tenant, is the scheduler's word at both ends. Another node names nothing: it shows
- *          its certificate and a ticket, and gets what the scheduler has offered it, once.
- * Thread   [loop]
- * Limits   PACKS_MAX at a time, and as many for tenants, of which one has half. -EBUSY beyond.
- */
+/* Serves NODE_PACK: transfers snapshot trees to or from this node. Only the scheduler chooses the trees and tenant;
+ * a peer presents its certificate and a single-use ticket.
+ * Event loop only. Tenants and non-tenants each get PACKS_MAX transfers, and one tenant half of that; more fail with
+ * -EBUSY. */
 #ifndef ORLOP_AGENT_SNAPSHOT_PACKS_H
 #define ORLOP_AGENT_SNAPSHOT_PACKS_H
 
@@ -16,7 +13,7 @@ enum { PACKS_MAX = 8 };
 struct agent_images;
 struct asnapshots;
 
-/* False: METHOD is another. Other nodes come by the port of IMAGES. */
+/* Returns false for other methods. Peers connect to the port of IMAGES. */
 bool packs_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
                    uint32_t method, const uint8_t *body, size_t len);
 void packs_cancel(struct asnapshots *p);

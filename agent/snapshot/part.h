@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/part.h - what the files of this folder share.
- *
- * Thread   [loop]
- */
+/* State shared by the agent's snapshot modules. Event loop only. */
 #ifndef ORLOP_AGENT_SNAPSHOT_PART_H
 #define ORLOP_AGENT_SNAPSHOT_PART_H
 

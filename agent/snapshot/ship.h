@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/ship.h - the file of a snapshot, encrypted, as one object of an S3-like store.
- *
- * Role     cuts it into parts, which an orlop-fetch uploads: that sees nothing in clear.
- * Thread   [any]; blocks.
- * Limits   one part in memory: 16 MiB, or the 9,000th of the snapshot if that is more.
- */
+/* Uploads an encrypted snapshot to S3-compatible storage. orlop-fetch sends the parts and sees only ciphertext.
+ * Blocks; any thread. Buffers one part: 16 MiB or 1/9,000 of the snapshot, whichever is larger. */
 #ifndef ORLOP_AGENT_SNAPSHOT_SHIP_H
 #define ORLOP_AGENT_SNAPSHOT_SHIP_H
 
 #include "runtime/snapshot/snapstore.h"
 #include "snapshot_pack.pb-c.h"
 
-/* O has a key and a bucket; TREES are its trees. The object is whole, or not there. */
+/* O must have a key and a bucket. The object is created atomically. */
 must_use int ship_run(const struct snapstore *store, const struct snapstore_id *trees,
                       const Orlop__PackOrder *o, struct err *err);
 

@@ -41,9 +41,9 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
                                                        : NULL;
     if (!handler) return false;
     if (p->core->stop != CORE_RUNS)
-        bus_fail(s, ESHUTDOWN, "the agent is about to end");
+        bus_fail(s, ESHUTDOWN, "the agent is shutting down");
     else if (bus_stream_conn(s) != leader)
-        bus_fail(s, EAGAIN, "it follows another scheduler");
+        bus_fail(s, EAGAIN, "the node follows a different leader");
     else
         handler(p, s, body, len);
     return true;
@@ -57,7 +57,8 @@ bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
     snprintf(own, sizeof own, "%s/" PREPARE_MEMORY, prepare_task_dir(paths, t->id, dir));
     if (access(own, F_OK) < 0) return known == PREPARE_MEMORY_RESUMED;
     if (known == PREPARE_MEMORY_ANEW)
-        log_warn("task.memory", "task=%s err=\"%s\" next=\"it has started anew\"", t->id, why_not);
+        log_warn("task.memory", "task=%s err=\"%s\" next=\"started without its memory\"", t->id,
+                 why_not);
     else
         still_after_resume(p, t);
     auto_fd int folder = memory_make_folder(paths, spent, NULL);

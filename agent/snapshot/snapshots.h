@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/snapshots.h - the node's side of snapshots, for those that tie the agent together.
- *
- * Thread   [loop]
- * See      README.md
- */
+/* Entry points of the agent's snapshot subsystem (see README.md). Event loop only. */
 #ifndef ORLOP_AGENT_SNAPSHOT_SNAPSHOTS_H
 #define ORLOP_AGENT_SNAPSHOT_SNAPSHOTS_H
 
@@ -13,16 +9,16 @@
 struct asnapshots;
 struct klink;
 
-/* Thaws what an earlier agent has left frozen. All is borrowed. */
+/* Thaws containers that an earlier agent left frozen. All arguments are borrowed. */
 must_use int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes_going,
                             struct asnapshots **ret);
-/* LEADER: the connection of the session; NULL: there is none. False: METHOD is not one of these. */
+/* LEADER is the session's connection, or NULL. Returns false if METHOD is not a snapshot method. */
 bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
                         uint32_t method, const uint8_t *body, size_t len);
-/* In this order: when the agent is told to end; before the keeper's link is closed; behind the loop. NULL allowed. */
-/* T, which a swap has started, runs now. True: it goes on from the memory of a snapshot. What is left of that is removed. */
+/* Call when a restored task starts running: removes its memory dump, and returns true if it resumed from it. */
 bool asnapshots_has_resumed(struct asnapshots *p, struct task *t);
 
+/* Call in order: at shutdown, before closing the keeper client, after the loop exits. P may be NULL. */
 void asnapshots_cancel(struct asnapshots *p);
 void asnapshots_close(struct asnapshots *p);
 void asnapshots_free(struct asnapshots *p);

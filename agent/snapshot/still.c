@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Each step that needs a process in the container is tried until its time is over: the keeper may be away or full, and an agent
- * that has just started does not know yet what the container is made of. */
+/* Steps that exec in the container retry until their timeout: the keeper may be down or busy, and a new agent may
+ * not have recovered the container's configuration yet. */
 #include "agent/snapshot/still.h"
 
 #include <dirent.h>
@@ -103,7 +103,7 @@ static void begin_step(struct still *s, enum still_step step) {
 
 static void end_step(struct still *s, const char *failure) {
     static const char *const what[] = {[STILL_BEFORE] = "its `before` hook",
-                                       [STILL_SYNC] = "to write its page cache",
+                                       [STILL_SYNC] = "flushing its page cache",
                                        [STILL_AFTER] = "its `after` hook"};
     char path[STILL_PATH_MAX];
     if (failure) err_say(&s->result, -EIO, "%s: %s failed: %s", s->name, what[s->step], failure);
@@ -153,7 +153,7 @@ static int ask_to_sync(struct still *s, struct task *t, struct err *err) {
     const int fds[] = {null, tail_fd(s->exec.output)};
     int r =
         klink_exec(s->part->klink, &e, fds, array_len(fds), &command_ops, &s->exec, &s->exec.id);
-    return r < 0 ? err_set(err, r, "ask the keeper") : 0;
+    return r < 0 ? err_set(err, r, "send a request to the container monitor") : 0;
 }
 
 /* 1: it runs; 0: this step has none. */
@@ -172,7 +172,7 @@ static int start_command(struct still *s, struct err *err) {
     if (t->run.freezing && s->step == STILL_AFTER) return -EAGAIN;
     if (t->run.freezing) {
         err_say(&s->result, 0,
-                s->step == STILL_SYNC ? "%s was paused: what it had not written to its disks"
+                s->step == STILL_SYNC ? "%s was paused: data that it had not flushed to its disks"
                                       : "%s was paused: its hooks did not run",
                 s->name);
         s->what->after = NULL;
@@ -181,7 +181,7 @@ static int start_command(struct still *s, struct err *err) {
     if (t->run.made != MADE_DESCRIBED) return -EAGAIN;
     end_command(s);
     int r = tail_new(s->part->core->loop, &s->exec.output);
-    if (r < 0) return err_set(err, r, "a pipe");
+    if (r < 0) return err_set(err, r, "create a pipe");
     r = s->step == STILL_SYNC ? ask_to_sync(s, t, err)
                               : hooks_exec(s->part->klink, t, hook, &s->exec, err);
     return r < 0 ? r : 1;
@@ -192,7 +192,7 @@ static void on_still_timer(uv_timer_t *timer) {
     struct err err = {0};
     int64_t left_ms = s->until_ms - clock_mono_ms();
     if (left_ms <= 0 || s->executing) {
-        end_step(s, "it did not end within a minute");
+        end_step(s, "timed out after a minute");
         return;
     }
     int r = start_command(s, &err);
@@ -221,10 +221,10 @@ static struct still *new_still(struct asnapshots *p, const void *what, size_t le
 static int write_note(const struct still *s, const uint8_t *what, size_t len, struct err *err) {
     char path[STILL_PATH_MAX];
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->part->core->paths, STILL_NOTES, path), 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int fd = open(note_path(s, path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 && errno == EEXIST)
-        return err_say(err, -EBUSY, "%s is not through with the snapshot before", s->name);
+        return err_say(err, -EBUSY, "%s is still busy with the previous snapshot", s->name);
     r = fd < 0 ? -errno : fd_write_all(fd, what, len);
     if (r < 0) (void) unlink(path);
     return r < 0 ? err_set(err, r, "write %s", path) : 0;
@@ -260,7 +260,7 @@ int still_check(const struct still *s, struct err *err) {
     bool ended = t && t->state > TASK_CLOSING;
     bool same = !t || (t->attempt == s->attempt && !is_starting(t) &&
                        (*s->cgroup || (!has_processes(t) && ended == s->had_ended)));
-    return same ? 0 : err_say(err, -EBUSY, "%s starts just now: try again", s->name);
+    return same ? 0 : err_say(err, -EBUSY, "%s is starting: try again", s->name);
 }
 
 bool still_keep_memory(struct still *s, int folder) {
@@ -362,7 +362,7 @@ static void resume_still(struct asnapshots *p, int dir, const char *cgroup) {
     const struct astore_task *st = astore_task(p->core->store, id);
     if (!st || !st->last.frozen) thaw_cgroup(s);
     if (st) task_sandbox_name(id, st->last.boot, st->last.attempt, sandbox);
-    log_warn("snapshot.resume", "task=%s next=\"it goes on\"", id);
+    log_warn("snapshot.resume", "task=%s next=\"resumed\"", id);
     if (s->what && st && str_starts(cgroup, sandbox)) {
         s->attempt = st->last.attempt;
         begin_step(s, STILL_AFTER);

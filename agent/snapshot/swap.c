@@ -72,10 +72,12 @@ static void on_swap_gone(void *ctx, struct bus_stream *s, const struct err *err)
 
 static int check_volume_is_free(const struct asnapshots *p, const char *volume, struct err *err) {
     struct map holders = {0};
-    if (rec_volume_holders(&p->core->rec, &holders) < 0) core_fatal("no memory for a job", -ENOMEM);
+    if (rec_volume_holders(&p->core->rec, &holders) < 0)
+        core_fatal("cannot allocate a job", -ENOMEM);
     bool used = map_get(&holders, volume) != NULL;
     map_fini(&holders);
-    if (used) return err_say(err, -EBUSY, "a container still has volume %s", tenant_bare(volume));
+    if (used)
+        return err_say(err, -EBUSY, "a container is still using volume %s", tenant_bare(volume));
     if (!strv_has(astore_volumes_gone(p->core->store), volume) &&
         !map_get(p->volumes_going, volume))
         return 0;
@@ -87,19 +89,19 @@ static int check_volume_is_new(const struct asnapshots *p, const char *volume, c
     if (!dir || access(dir, F_OK) < 0) return 0;
     if (strv_has(astore_volumes_gone(p->core->store), volume) || map_get(p->volumes_going, volume))
         return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
-    return err_say(err, -EEXIST, "it has a volume %s already", tenant_bare(volume));
+    return err_say(err, -EEXIST, "volume %s already exists on the node", tenant_bare(volume));
 }
 
 static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place, struct err *err) {
     const struct rec *rec = &j->part->core->rec;
     void *value;
-    if (!rec->keeper_up) return err_say(err, -EBUSY, "it does not know yet what runs");
+    if (!rec->keeper_up) return err_say(err, -EBUSY, "the agent has not listed its containers yet");
     if (place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_free(j->part, place->volume, err);
     for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);)
         if (folders_is_of_slot(value, j->request->app, place) &&
             ((const struct task *) value)->state != TASK_GONE)
-            return err_say(err, -EBUSY, "a container of %s has not ended", place->service);
+            return err_say(err, -EBUSY, "a container of %s has not stopped yet", place->service);
     return 0;
 }
 
@@ -141,9 +143,9 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
         arena_unpack(&j->arena, &orlop__node_swap_request__descriptor, body, len);
     if (!q || q->step < ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
         q->step > ORLOP__NODE_SWAP_REQUEST__STEP__BACK)
-        return err_say(err, -EBADMSG, "the request does not decode");
+        return err_say(err, -EBADMSG, "malformed request");
     if (swap_is_at_work(j->part, q->id))
-        return err_say(err, -EBUSY, "it is still at the step before");
+        return err_say(err, -EBUSY, "the previous restore step is still in progress");
     j->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
     j->fills = core_must(arena_alloc(&j->arena, (q->n_fills + 1) * sizeof *j->fills));
     int r = 0;

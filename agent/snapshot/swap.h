@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/swap.h - NODE_SWAP: one step of a swap, for all its places on this node.
- *
- * Role     -EBUSY: not now, as a task still has a place, or an earlier request of the swap is not over.
- * Thread   [loop]
- */
+/* Serves NODE_SWAP: one step of a rollback, clone or move, for all its targets on this node. Fails with -EBUSY while
+ * a task uses a target or the previous step is running. Event loop only. */
 #ifndef ORLOP_AGENT_SNAPSHOT_SWAP_H
 #define ORLOP_AGENT_SNAPSHOT_SWAP_H
 
@@ -12,6 +9,6 @@
 
 void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
 bool swap_is_at_work(const struct asnapshots *p, uint64_t id);
-void swaps_cancel(struct asnapshots *p); /* the agent is about to end */
+void swaps_cancel(struct asnapshots *p); /* at shutdown */
 
 #endif

@@ -49,7 +49,7 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     if (!roots) return err_set(&j->err, -ENOMEM, "sweep");
     for (size_t i = 0; i < of->n_trees; i++)
         if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
-            return err_say(&j->err, -EINVAL, "that is no name of a tree");
+            return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");
     const struct snapstore store =
         folders_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
@@ -62,7 +62,9 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     }
     if (r < 0) j->err = err;
     j->freed_bytes += swept.freed_bytes;
-    return r == 0 && swept.spared ? err_say(&j->err, -EBUSY, "some trees are too new") : r;
+    return r == 0 && swept.spared
+               ? err_say(&j->err, -EBUSY, "some snapshot data is too recent to remove")
+               : r;
 }
 
 static void run_trees_sweep(uv_work_t *w) {
@@ -78,7 +80,7 @@ static void run_trees_sweep(uv_work_t *w) {
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *tenant = str_eq(e->d_name, FOLDERS_NO_TENANT) ? "" : e->d_name;
         if (*e->d_name == '.' || strv_has(&busy, tenant) || sweep_store(j, tenant) == 0) continue;
-        if (strv_add(&j->unswept, tenant) < 0) core_fatal("no memory for a job", -ENOMEM);
+        if (strv_add(&j->unswept, tenant) < 0) core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);
 }
@@ -127,9 +129,9 @@ static void choose_swaps(struct trees_sweep *j) {
         uint64_t id = strtoull(e->d_name, NULL, 16);
         if (!id || is_named_swap(j->request, id)) continue;
         if (swap_is_at_work(j->part, id))
-            err_say(&j->err, -EBUSY, "a swap is still at work");
+            err_say(&j->err, -EBUSY, "a restore is still in progress");
         else if (strv_add(&j->swaps, folders_swap(p, id, NULL, path)) < 0)
-            core_fatal("no memory for a job", -ENOMEM);
+            core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);
 }
@@ -141,7 +143,8 @@ void sweep_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
     j->request = arena_unpack(&j->arena, &orlop__node_sweep_request__descriptor, body, len);
     if (!j->request || p->sweeping) {
         bus_fail(s, j->request ? EBUSY : EBADMSG,
-                 j->request ? "it sweeps already" : "the request does not decode");
+                 j->request ? "snapshot garbage collection is already running"
+                            : "malformed request");
         free_sweep(j);
         return;
     }

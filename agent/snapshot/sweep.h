@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/snapshot/sweep.h - NODE_SWEEP: trees and swaps go that the request does not name.
- *
- * Role     what comes into being behind the request stays. -EBUSY: something was in use; ask again.
- * Thread   [loop]
- */
+/* Serves NODE_SWEEP: garbage-collects the snapshot trees and swaps that the request does not list, except those
+ * created after it. -EBUSY means that something was in use; retry. Event loop only. */
 #ifndef ORLOP_AGENT_SNAPSHOT_SWEEP_H
 #define ORLOP_AGENT_SNAPSHOT_SWEEP_H
 

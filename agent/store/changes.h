@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/store/changes.h - what of the view is different since it was applied last, so that applying
- * a change costs what changed.
- *
- * Role     noted by tables.c, read and emptied by network/view.c. When too much or too big a change
- *          came (networks, a full set, no memory) it is only known that WHOLE must be looked at.
- * Thread   [loop]
- */
+/* Tracks changes to the network view, so that it can be applied incrementally. tables.c records them and
+ * network/view.c consumes them. Overflow, a network change, a full assignment or an allocation failure sets WHOLE
+ * instead. Event loop only. */
 #ifndef ORLOP_AGENT_STORE_CHANGES_H
 #define ORLOP_AGENT_STORE_CHANGES_H
 
@@ -27,7 +23,7 @@ struct store_changes {
 };
 
 void store_changes_fini(struct store_changes *c);
-void store_changes_reset(struct store_changes *c); /* all of it was applied */
+void store_changes_reset(struct store_changes *c); /* call after applying the changes */
 
 void store_changes_whole(struct store_changes *c);
 void store_changes_service(struct store_changes *c, const Orlop__ViewService *s);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/store/entries.h - what the tables of the store hold. */
+/* Record types of the agent's store. */
 #ifndef ORLOP_AGENT_STORE_ENTRIES_H
 #define ORLOP_AGENT_STORE_ENTRIES_H
 
@@ -18,11 +18,11 @@ enum {
     ASTORE_DAMAGE_MAX = 256
 };
 
-/* Addresses of tasks: an eighth and three quarters of what a node's rules take (NET__LOCAL_MAX). The time that the kernel
- * needs to remove those of second networks grows with their square, and all changes of the network wait for it. */
+/* Address limits per tenant and for all tenants: 1/8 and 3/4 of NET__LOCAL_MAX. Removing addresses of secondary
+ * networks takes the kernel quadratic time and blocks all network changes. */
 enum { ASTORE_TENANT_ADDRESSES = 4096, ASTORE_TENANTS_ADDRESSES = 24576 };
 
-/* What the attempts file knows of a task: the last attempt, in whatever boot. */
+/* A task's last attempt in any boot, from the attempts file. */
 struct astore_attempt {
     uint64_t boot; /* 0: none yet */
     uint32_t attempt, restarts, failures;
@@ -31,61 +31,60 @@ struct astore_attempt {
     uint32_t signals;
 };
 
-/* A task of the wanted set, or one that left it and is not deleted yet (a tombstone). */
+/* An assigned task, or the tombstone of one that is not deleted yet. */
 struct astore_task {
     const char *id;
-    const Orlop__TaskSpec
-        *spec;        /* when another takes its place, this one stays as long as the task */
-    bool amended;     /* it has got another revision, maybe with other limits or networks */
-    Orlop__Want want; /* spec->want is that of the acceptance, and so are its orders and revision */
+    const Orlop__TaskSpec *spec; /* valid until the task is deleted, even if replaced */
+    bool amended;                /* updated in place; limits or networks may differ */
+    Orlop__Want want;            /* current; spec has the original want, orders and revision */
     uint64_t revision;
     Orlop__TaskOrders orders;
-    uint64_t accept_boot; /* older than the present boot: what ran was ended by a reboot */
+    uint64_t accept_boot; /* if older than the current boot, a reboot ended its processes */
     bool in_set;
-    bool beyond_share;            /* when it came, its addresses were too many for a tenant */
+    bool beyond_share;            /* exceeded the tenant address limits on arrival */
     const Orlop__TaskStatus *end; /* final state, NULL = none yet */
     struct astore_attempt last;
     struct arena arena;
     struct arena end_arena;
 };
 
-/* Its addresses are not for the kernel, and it does not start. One that has begun stays, in whatever order they are read. */
+/* Such a task gets no addresses and does not start. Started tasks are exempt, regardless of load order. */
 static inline bool astore_task_has_no_room(const struct astore_task *t) {
     return t->beyond_share && !t->last.boot;
 }
 
-/* A network or service of the view, another machine, or a fact. */
+/* A network, service or peer of the view, or a fact (a one-shot service's completion). */
 struct astore_object {
     struct arena arena;
     void *message; /* ViewNetwork, ViewService, ViewPeer, ViewFact */
-    unsigned held; /* by others than the table */
+    unsigned held; /* references besides the table's */
     bool dropped;
 };
-/* It stays as it is until it is released, also when the table gets a newer one. */
+/* Keeps O valid and unchanged until released, even if the table replaces it. */
 void astore_hold(struct astore_object *o);
 void astore_release(struct astore_object *o);
 
 /* ViewProxy. */
 struct astore_proxy {
-    uint32_t http_port, https_port; /* 0: this node runs none */
+    uint32_t http_port, https_port; /* 0: not an ingress node */
     char thumbprint[48];
 };
 
 struct astore_info {
-    bool amended; /* some task has been: astore_task.amended */
+    bool amended; /* some task has astore_task.amended set */
     uint8_t id[ASTORE_ID_BYTES];
     char node[ASTORE_NODE_MAX];
-    bool is_new; /* made by this astore_open: nothing was known */
+    bool is_new; /* created by this astore_open */
     uint64_t boot;
     bool new_boot; /* this astore_open raised it */
     char boot_id[ASTORE_BOOT_ID_MAX];
     uint64_t inc, idx;
-    uint32_t number;        /* of this machine among others; 0: it is alone */
-    struct host_ip address; /* by which they reach it */
+    uint32_t number;        /* node number in the cluster; 0: standalone */
+    struct host_ip address; /* advertised address */
     struct pools pools;     /* of the cluster */
     struct astore_proxy proxy;
-    uint64_t torn_bytes;            /* undone at open: a write that a power loss cut short */
-    char damage[ASTORE_DAMAGE_MAX]; /* what was put aside at open, a sentence; "" = nothing */
+    uint64_t torn_bytes;            /* size of a torn write discarded at open */
+    char damage[ASTORE_DAMAGE_MAX]; /* description of damage found at open, or "" */
 };
 
 #endif

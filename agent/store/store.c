@@ -53,7 +53,7 @@ static int stage(struct astore *s, Orlop__StoreItem *item, struct err *err) {
 static int load_batch(void *ctx, const uint8_t *data, size_t len, struct err *err) {
     struct astore *s = ctx;
     int r = store_tables_apply(&s->t, data, len);
-    return r < 0 ? err_set(err, r, "a record cannot be understood") : 0;
+    return r < 0 ? err_set(err, r, "cannot load a record") : 0;
 }
 
 static int load_attempt(void *ctx, const uint8_t *data, size_t len, struct err *err) {
@@ -74,7 +74,7 @@ static int load_attempt(void *ctx, const uint8_t *data, size_t len, struct err *
     }
     int r = m             ? 0
             : a.exhausted ? err_set(err, -ENOMEM, "read an attempt")
-                          : err_say(err, -EBADMSG, "an attempt cannot be understood");
+                          : err_say(err, -EBADMSG, "malformed attempt record");
     arena_fini(&a);
     return r;
 }
@@ -86,13 +86,13 @@ static int open_attempts(struct astore *s, struct err *err) {
     uint64_t torn;
     int r = storelog_open(&s->attempts, s->dirfd, attempts_name, load_attempt, s, &torn, &why);
     if (r == 0 && torn)
-        snprintf(i->damage, sizeof i->damage, "%s: the last note was cut short and is undone",
+        snprintf(i->damage, sizeof i->damage, "%s: discarded a truncated last record",
                  attempts_name);
     if (r != -EBADMSG) return r < 0 ? err_say(err, r, "%s", why.text) : 0;
     /* Unlike the log it may be done without: the keeper has the attempts' numbers, too. */
     if (renameat(s->dirfd, attempts_name, s->dirfd, attempts_aside) < 0)
-        return err_set(err, -errno, "put %s aside", attempts_name);
-    snprintf(i->damage, sizeof i->damage, "%.160s: kept aside as %s; counts of restarts begin anew",
+        return err_set(err, -errno, "rename damaged file %s", attempts_name);
+    snprintf(i->damage, sizeof i->damage, "%.160s: renamed to %s; restart counts are reset",
              why.text, attempts_aside);
     return storelog_open(&s->attempts, s->dirfd, attempts_name, load_attempt, s, &torn, err);
 }
@@ -100,7 +100,7 @@ static int open_attempts(struct astore *s, struct err *err) {
 static int make_head(struct astore *s, const char *node, struct err *err) {
     uint8_t id[ASTORE_ID_BYTES];
     if (getrandom(id, sizeof id, 0) != (ssize_t) sizeof id)
-        return err_set(err, -errno, "make a store id");
+        return err_set(err, -errno, "generate a store ID");
     Orlop__StoreHead head = ORLOP__STORE_HEAD__INIT;
     char *name = mem_strdup(node);
     if (!name) return err_set(err, -ENOMEM, "name the store");
@@ -131,7 +131,7 @@ static int raise_boot(struct astore *s, const char *boot_id, struct err *err) {
 static int load(struct astore *s, const char *dir, const char *boot_id, const char *node,
                 struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     s->dirfd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (s->dirfd < 0) return err_set(err, -errno, "open %s", dir);
     r = storelog_open(&s->log, s->dirfd, log_name, load_batch, s, &s->t.info.torn_bytes, err);
@@ -220,7 +220,7 @@ int astore_check_wanted(const struct astore *s, uint64_t inc, const Orlop__Wante
 int astore_stage_wanted(struct astore *s, const Orlop__Wanted *w, struct err *err) {
     for (size_t i = 0; i < w->n_services; i++) /* on disk it would refuse every start */
         if (endpoints_check(w->services[i]->endpoint_changes) < 0)
-            return err_say(err, -EBADMSG, "the endpoints of a service cannot be understood");
+            return err_say(err, -EBADMSG, "malformed service endpoints");
     Orlop__StoreWanted sw = ORLOP__STORE_WANTED__INIT;
     union {
         const Orlop__Wanted *in;
@@ -376,7 +376,7 @@ int astore_note_attempt(struct astore *s, const char *task, const struct astore_
     size_t len;
     auto_free uint8_t *data = store_tables_pack_attempt(t, &len);
     int r = data ? storelog_append(&s->attempts, data, len, false, err)
-                 : err_set(err, -ENOMEM, "note an attempt");
+                 : err_set(err, -ENOMEM, "record an attempt");
     if (r < 0) {
         t->last = before;
         return r;

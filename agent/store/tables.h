@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/store/tables.h - the store in memory: what its records mean, and how it is written out
- * again.
- *
- * Role     within the store only (see store.h). apply() is the one way by which anything changes,
- *          at load and at run time alike.
- * Thread   [loop]
- */
+/* The store's in-memory tables; internal to store.h. Every change, at load or run time, goes through
+ * store_tables_apply. Event loop only. */
 #ifndef ORLOP_AGENT_STORE_TABLES_H
 #define ORLOP_AGENT_STORE_TABLES_H
 
@@ -23,11 +18,10 @@ struct store_tables {
 
 void store_tables_fini(struct store_tables *t);
 
-/* DATA is one StoreBatch. -EBADMSG: no batch of ours; -ENOMEM: the tables are not to be used any
- * more. */
+/* Applies one StoreBatch. -EBADMSG: malformed; -ENOMEM: the tables are no longer usable. */
 must_use int store_tables_apply(struct store_tables *t, const uint8_t *data, size_t len);
 
-/* Everything as framed records. */
+/* Serializes the tables as framed records. */
 must_use int store_tables_dump(const struct store_tables *t, struct buf *ret);
 must_use int store_tables_dump_attempts(const struct store_tables *t, struct buf *ret);
 must_use uint8_t *store_tables_pack_attempt(const struct astore_task *t, size_t *ret_len);

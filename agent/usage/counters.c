@@ -204,7 +204,7 @@ static void send_counters(struct bus_stream *s, struct counters *c) {
     Orlop__ContainerCounters *all = arena_alloc(&c->arena, (c->n + 1) * sizeof *all);
     m.containers = arena_alloc(&c->arena, (c->n + 1) * sizeof *m.containers);
     if (!all || !m.containers) {
-        bus_fail(s, ENOMEM, "no memory");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     m.values = c->node;
@@ -244,12 +244,12 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
     arena_init(&a, REQUEST_BYTES);
     const Orlop__NodeCountersRequest *q =
         arena_unpack(&a, &orlop__node_counters_request__descriptor, body, len);
-    int r = q ? 0 : err_say(why, -EBADMSG, "the request does not decode");
+    int r = q ? 0 : err_say(why, -EBADMSG, "malformed request");
     tenant_full(q ? q->tenant : "", "", ret_of);
     if (!r && threads_waiting(&k->core->threads[CORE_LOOKS], ret_of) >= THREADS_WAITING_MAX)
-        r = err_say(why, -EAGAIN, "too much is asked at once of this node: ask again");
+        r = err_say(why, -EAGAIN, "too many concurrent metrics requests on this node; retry");
     if (!r && counters_list(k->core, q->tenant, true, &k->counters) < 0)
-        r = err_say(why, -ENOMEM, "no memory");
+        r = err_say(why, -ENOMEM, "out of memory");
     arena_fini(&a);
     return r;
 }
@@ -260,7 +260,7 @@ void counters_answer(struct core *c, struct bus_stream *s, const uint8_t *body, 
     struct err why = {0};
     struct counters_call *k = mem_zalloc(sizeof *k);
     if (!k) {
-        bus_fail(s, ENOMEM, "no memory");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     k->core = c;

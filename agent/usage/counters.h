@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/counters.h - what the kernel has counted of the machine and of each container, at one moment.
- *
- * Role     the loop says which there are, a job of the pool reads them. The network of all comes from one file, as this side of
- *          their links has counted it: so a container in the network of the node or of another has none of its own.
- * Thread   [loop], but for counters_read: [pool]
- */
+/* Samples the kernel's counters for the node and its containers. Network counters come from the host side of each
+ * interface, so containers that share the host's or another container's network have none.
+ * Event loop only, except counters_read, which runs in the thread pool. */
 #ifndef ORLOP_AGENT_USAGE_COUNTERS_H
 #define ORLOP_AGENT_USAGE_COUNTERS_H
 
@@ -16,7 +13,7 @@ enum { COUNTERS_BYTES = 32 << 20 };
 
 struct counted {
     char *task, *root, *sandbox, *app;
-    char *service; /* of a one-off: the one that it is made of */
+    char *service; /* for a one-off, the service that it is based on */
     uint32_t slot;
     uint32_t *networks;
     size_t n_networks;
@@ -26,14 +23,14 @@ struct counted {
 struct counters {
     struct arena arena;
     const struct paths *paths;
-    bool all; /* else processor time, memory and network */
+    bool all; /* false: only CPU time, memory and network */
     struct counted *v;
     size_t n;
     int64_t node[NODE_COUNTER__COUNT];
     int64_t read_ns; /* clock_mono_ns */
 };
 
-/* TENANT: its containers alone; "": all. End RET with counters_fini, also after -ENOMEM. */
+/* Lists the containers of TENANT, or all for "". Call counters_fini even after -ENOMEM. */
 must_use int counters_list(const struct core *c, const char *tenant, bool all,
                            struct counters *ret);
 void counters_read(struct counters *c);

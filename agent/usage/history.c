@@ -144,7 +144,7 @@ void history_answer(const struct history *h, struct bus_stream *s, const uint8_t
         bus_answer_pb(s, &sums.answer.base);
         series_fini(&sums);
     } else {
-        bus_fail(s, EBADMSG, "the request does not decode");
+        bus_fail(s, EBADMSG, "malformed request");
     }
     arena_fini(&a);
 }

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/history.h - USAGE_HISTORY: reads the counters at each step of the clock, and keeps their rates in `hour`.
- *
- * Role     in memory alone: an agent that starts begins with a gap.
- * Thread   [loop]; one job of the pool at a time.
- * See      tests/bench/metrics: what it costs
- */
+/* Serves USAGE_HISTORY: samples the counters periodically and stores their rates (hour.h). The history is in memory,
+ * and lost on an agent restart. Runs on the event loop, with one pool job at a time. */
 #ifndef ORLOP_AGENT_USAGE_HISTORY_H
 #define ORLOP_AGENT_USAGE_HISTORY_H
 

@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/hour.h - what the machine and each replica on it have taken in the last hour.
- *
- * Role     a ring of points for each app, service and slot, so that a line goes on over restarts and updates. It stays for an
- *          hour after its container, for the sums of its service.
- * Thread   one owner. Pure.
- * Limits   HOUR_ROWS of 2 KiB: numbers are kept to 1 in 2,000. Then the one goes that has ended first, of a tenant that has a quarter of them its own; while all
- *          run, a new one has gaps.
- */
+/* One hour of metrics for the node and each replica, in ring buffers. A series is keyed by app, service and slot, so
+ * it spans restarts and updates, and it outlives its container by an hour. No I/O or locking.
+ * There are at most HOUR_ROWS series of 2 KiB, with a precision of 1 in 2,000. When full, the series that ended
+ * first is evicted; a tenant with a quarter of them evicts its own. If all are live, a new series has gaps. */
 #ifndef ORLOP_AGENT_USAGE_HOUR_H
 #define ORLOP_AGENT_USAGE_HOUR_H
 
 #include "proto/series.h"
 
-/* One more: the scheduler's steps may end with the one before our newest. */
+/* One extra point, because the scheduler's range may end one step earlier. */
 enum { HOUR_POINTS = SERIES_POINTS + 1, HOUR_ROWS = 4096 };
 
 struct hour_point {
@@ -21,19 +17,19 @@ struct hour_point {
 
 struct hour {
     uint32_t step_ms;
-    int64_t step; /* the newest: it ended at so many times STEP_MS */
+    int64_t step; /* the latest step, which ended at step * step_ms */
     struct map rows;
 };
 
 void hour_fini(struct hour *h);
 
-/* What is added from now on is of STEP. After a clock that was set back, what lies in the future is forgotten. */
+/* Starts STEP. If the clock was set back, drops the points that are now in the future. */
 void hour_begin_step(struct hour *h, int64_t step);
-/* APP: its full name; "": the machine. Points of one step add up. */
+/* APP is a full name, or "" for the node. Points within one step are summed. */
 void hour_add(struct hour *h, const char *app, const char *service, uint32_t slot,
               const struct hour_point *p);
 
-/* End RET with series_fini. */
+/* Free RET with series_fini. */
 void hour_tell(const struct hour *h, const Orlop__UsageHistoryRequest *q, struct arena *a,
                struct series *ret);
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/process.h - what /proc tells of a process and of its network.
- *
- * Thread   [pool]; the parsers are pure.
- */
+/* Reads process and network statistics from /proc. Runs in the thread pool; the parsers do no I/O. */
 #ifndef ORLOP_AGENT_USAGE_PROCESS_H
 #define ORLOP_AGENT_USAGE_PROCESS_H
 
@@ -20,25 +17,25 @@ struct process_stat {
     uint64_t cpu_ticks, start_ticks, virtual_bytes, resident_pages;
 };
 
-/* /proc/PID/stat. False: it is none. */
+/* Parses /proc/PID/stat. Returns false if malformed. */
 bool process_parse_stat(const char *text, struct process_stat *ret);
 /* The uid of /proc/PID/status; -1: it has none. */
 long process_parse_uid(const char *text);
-/* The name of UID in a text like /etc/passwd, in RET; its number, when it has none. */
+/* Writes UID's name from the text PASSWD to RET, or its number if not listed. */
 void process_user(const char *passwd, long uid, char *ret, size_t size);
-/* /proc/PID/net/dev: what came and went over DEVICE; NULL: over all but the loopback. */
+/* Parses DEVICE's byte counts from /proc/PID/net/dev; NULL sums all except loopback. */
 void process_parse_net(const char *text, const char *device, uint64_t *ret_received,
                        uint64_t *ret_sent);
-/* /proc/PID/net/snmp: TCP connections that were accepted, of IPv4 and IPv6. False: it does not say. */
+/* Parses the number of accepted TCP connections (IPv4 and IPv6) from /proc/PID/net/snmp. False if absent. */
 bool process_parse_accepted(const char *text, uint64_t *ret);
 
-/* PID in A. NULL: it has ended, is none of SANDBOX by now, or A is full. */
+/* Describes PID, allocating in A. Returns NULL if it has exited, is not in SANDBOX, or A is full. */
 Orlop__Process *process_describe(struct arena *a, int pid, const char *sandbox, const char *passwd,
                                  int64_t boot_unix_ms);
-/* Nothing is told of a process that is none of SANDBOX. */
+/* These report nothing if PID is not in SANDBOX. */
 void process_net(int pid, const char *sandbox, uint64_t *ret_received, uint64_t *ret_sent);
 bool process_accepted(int pid, const char *sandbox, uint64_t *ret);
-/* Of a guest, by our end DEVICE of its link. */
+/* Reads a micro-VM's traffic from its host-side interface DEVICE. */
 void process_guest_net(const char *device, uint64_t *ret_received, uint64_t *ret_sent);
 
 #endif

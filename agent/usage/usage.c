@@ -297,7 +297,7 @@ void usage_answer(struct core *c, struct image_store *images, struct bus_stream 
     static const struct bus_stream_ops ops = {.closed = on_closed};
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) {
-        bus_fail(s, ENOMEM, "no memory");
+        bus_fail(s, ENOMEM, "out of memory");
         return;
     }
     *j = (struct job){
@@ -308,10 +308,10 @@ void usage_answer(struct core *c, struct image_store *images, struct bus_stream 
     if (r == 0 && !usage_has_room(c, app, j->sizes || j->changes)) r = -EAGAIN;
     if (r < 0) {
         bus_fail(s, -r, "%s",
-                 r == -ENOMEM   ? "no memory"
-                 : r == -EAGAIN ? "too much is asked at once of this node's containers: ask again"
-                 : r == -EACCES ? "files are not for who may only look"
-                                : "the request does not decode");
+                 r == -ENOMEM   ? "out of memory"
+                 : r == -EAGAIN ? "too many concurrent container stats requests on this node; retry"
+                 : r == -EACCES ? "viewers may not inspect container files"
+                                : "malformed request");
         free_job(j);
         return;
     }

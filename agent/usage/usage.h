@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/usage.h - TASK_USAGE: what the containers of this node take, their processes, and what they have written.
- *
- * Role     the loop says which there are, a job of the pool reads cgroups and /proc.
- * Thread   [loop]
- * Limits   USAGE_BYTES an answer, with its request; what does not fit is counted (TaskUsage.unlisted). To look at files may take
- *          minutes: meanwhile USAGE_WAITING_MAX questions of that tenant wait, and fewer that are for files again.
- */
+/* Serves TASK_USAGE: containers' resource usage, processes and file changes. Call on the event loop; a pool job
+ * reads cgroups and /proc.
+ * Request and response share USAGE_BYTES; entries that do not fit are counted in TaskUsage.unlisted. File scans can
+ * take minutes, so each tenant may queue USAGE_WAITING_MAX requests, and fewer scans. */
 #ifndef ORLOP_AGENT_USAGE_USAGE_H
 #define ORLOP_AGENT_USAGE_USAGE_H
 
@@ -18,6 +15,7 @@ enum { USAGE_WAITING_MAX = 512, USAGE_FILES_WAITING_MAX = 8 };
 struct image_store;
 void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
                   const uint8_t *body, size_t len);
-bool usage_has_room(const struct core *c, const char *app, bool files); /* for one more question */
+bool usage_has_room(const struct core *c, const char *app,
+                    bool files); /* true if another request may be queued */
 
 #endif

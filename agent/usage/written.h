@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/written.h - what has been written into a folder: a container's own layer, or a volume.
- *
- * Thread   [pool]. No symlink is followed, and no mount entered; what changes meanwhile is counted as it is found.
- * Limits   WRITTEN_DEPTH_MAX folders deep and PATH_MAX long: what lies beyond is counted as `unseen`.
- */
+/* Measures and lists the changes in a container's writable layer or a volume. Runs in the thread pool.
+ * It follows no symlinks, crosses no mounts and is not atomic. Entries beyond WRITTEN_DEPTH_MAX or PATH_MAX count as
+ * `unseen`. */
 #ifndef ORLOP_AGENT_USAGE_WRITTEN_H
 #define ORLOP_AGENT_USAGE_WRITTEN_H
 
@@ -15,16 +13,16 @@
 enum { WRITTEN_DEPTH_MAX = 128 };
 
 struct written {
-    const struct strv *layers; /* below the folder, the top one first; needed for `each` */
-    /* KIND: 'A' it is new, 'C' changed, 'D' gone. A folder comes before what is in it. NULL: nobody wants to know. */
+    const struct strv *layers; /* lower layers, top first; needed for `each` */
+    /* Optional. KIND is 'A' (added), 'C' (changed) or 'D' (deleted). A directory precedes its contents. */
     void (*each)(void *ctx, char kind, const char *path);
     void *ctx;
-    const atomic_bool *unwanted; /* it ends when that is so; may be NULL */
+    const atomic_bool *unwanted; /* cancellation flag; may be NULL */
     uint64_t bytes;              /* of its files */
     uint32_t unseen;
 };
 
-/* A folder that is not there has nothing. */
+/* A missing directory counts as empty. */
 void written_look(const char *folder, struct written *w);
 
 #endif
