@@ -21,7 +21,7 @@
 int check_node_label(const char *name, const char *value, struct err *err) {
     if (!check_is_name(name, CHECK_LABEL_MAX))
         return err_say(err, -EINVAL,
-                       "\"%.100s\" is no name of a label: letters, digits and _.- are", name);
+                       "invalid label name \"%.100s\": use letters, digits and _.-", name);
     size_t n = strlen(value);
     for (size_t i = 0; i < n; i++)
         if ((unsigned char) value[i] < ' ' || value[i] == 127) n = CHECK_LABEL_MAX + 1;
@@ -34,7 +34,7 @@ int check_node_label(const char *name, const char *value, struct err *err) {
 /* --- definitions of an app ------------------------------------------------------------------- */
 
 static int unique(struct map *seen, const char *what, const char *name, struct err *err) {
-    if (map_get(seen, name)) return err_say(err, -EINVAL, "%s %s is there twice", what, name);
+    if (map_get(seen, name)) return err_say(err, -EINVAL, "%s %s is defined twice", what, name);
     return map_set(seen, name, seen);
 }
 
@@ -45,11 +45,11 @@ static int check_ranges(const Orlop__Network *n, struct err *err) {
     if (str_to_cidr4(n->subnet, &subnet, &len) < 0)
         return err_say(
             err, -EINVAL,
-            "network %s: ip_range and aux_addresses are parts of a subnet, and it has none",
+            "network %s: ip_range and aux_addresses require a subnet",
             n->key);
     if (*n->ip_range && (str_to_cidr4(n->ip_range, &range, &range_len) < 0 || range_len < len ||
                          !value_subnets_meet(subnet, len, range, range_len)))
-        return err_say(err, -EINVAL, "network %s: ip_range \"%.40s\" is no part of %s", n->key,
+        return err_say(err, -EINVAL, "network %s: ip_range \"%.40s\" is not within %s", n->key,
                        n->ip_range, n->subnet);
     if (n->n_aux_addresses > CHECK_AUX_MAX)
         return err_say(err, -EINVAL, "network %s: %zu aux_addresses; at most %d", n->key,
@@ -71,7 +71,7 @@ int check_network(const Orlop__Network *n, struct err *err) {
     r = check_ranges(n, err);
     if (r < 0 || !*n->gateway) return r;
     if (str_to_cidr4(n->subnet, &subnet, &prefix_len) < 0 || str_to_ipv4(n->gateway, &gateway) < 0)
-        return err_say(err, -EINVAL, "network %s: a gateway is an address of its subnet", n->key);
+        return err_say(err, -EINVAL, "network %s: the gateway must be an address in its subnet", n->key);
     uint32_t hosts = UINT32_MAX >> prefix_len;
     if ((gateway & ~hosts) != subnet || (gateway & hosts) == 0 || (gateway & hosts) == hosts)
         return err_say(err, -EINVAL, "network %s: gateway %s is not in %s", n->key, n->gateway,
@@ -141,7 +141,7 @@ static int check_contents(Orlop__Content *const *v, size_t n, const char *what, 
             r = err_say(err, -EINVAL, "%s %s has %zu bytes; at most %d", what, v[i]->name,
                         v[i]->data.len, CHECK_CONTENT_BYTES);
         else if (*total > CHECK_CONTENTS_BYTES)
-            r = err_say(err, -EINVAL, "secrets and configs have more than %d bytes in all",
+            r = err_say(err, -EINVAL, "secrets and configs have more than %d bytes in total",
                         CHECK_CONTENTS_BYTES);
         else if (v[i]->is_template && (r = check_template(v[i], err)) < 0)
             err_wrap(err, r, "%s %s", what, v[i]->name);
@@ -154,14 +154,14 @@ static int check_contents(Orlop__Content *const *v, size_t n, const char *what, 
 /* Nothing of a login is in the sentences. */
 int check_logins(Orlop__RegistryLogin *const *v, size_t n, struct err *err) {
     if (n > CHECK_LOGINS_MAX)
-        return err_say(err, -EINVAL, "%zu logins of registries; at most %d", n, CHECK_LOGINS_MAX);
+        return err_say(err, -EINVAL, "%zu registry credentials; at most %d", n, CHECK_LOGINS_MAX);
     for (size_t i = 0; i < n; i++) {
         size_t len = strlen(v[i]->registry);
         if (len == 0 || len > CHECK_RESOURCE_NAME_MAX)
-            return err_say(err, -EINVAL, "a login names no registry");
+            return err_say(err, -EINVAL, "registry credentials have no valid registry name");
         if (strlen(v[i]->user) > CHECK_LOGIN_BYTES || strlen(v[i]->password) > CHECK_LOGIN_BYTES ||
             strlen(v[i]->identity_token) > CHECK_LOGIN_BYTES)
-            return err_say(err, -EINVAL, "the login of a registry is longer than %d bytes",
+            return err_say(err, -EINVAL, "registry credentials are longer than %d bytes",
                            CHECK_LOGIN_BYTES);
     }
     return 0;
@@ -184,7 +184,7 @@ static int enter(struct graph *g, const char *name, size_t *depth, const char *f
     unsigned char *m = map_get(&g->index, name);
     if (!m || *m == DONE) return 0; /* optional and missing; or seen */
     if (*m == OPEN)
-        return err_say(err, -EINVAL, "service %s depends on %s, which depends on it: a circle",
+        return err_say(err, -EINVAL, "dependency cycle: service %s depends on %s, which depends on it",
                        from, name);
     *m = OPEN;
     g->stack[*depth] = (uint32_t) (m - g->marks);
@@ -233,8 +233,7 @@ int check_app_targets(const Orlop__App *a, struct err *err) {
     if (n <= LIMIT_TARGETS) return 0;
     return err_say(
         err, -EINVAL,
-        "%llu ways lead to its replicas: to each by each of its networks, and again by each "
-        "published port and route; at most %d",
+        "the app has %llu network targets (each replica counts once per network, published port and route); at most %d",
         (unsigned long long) n, LIMIT_TARGETS);
 }
 
@@ -257,8 +256,7 @@ static int check_tenants_ranges(const Orlop__App *a, struct err *err) {
     if (n <= CHECK_TENANT_RANGES) return 0;
     return err_say(
         err, -EINVAL,
-        "tenant %s must not have ranges of published ports with %llu numbers in one app; at "
-        "most %d",
+        "tenant %s must not have published port ranges covering %llu ports in one app; at most %d",
         a->tenant, (unsigned long long) n, CHECK_TENANT_RANGES);
 }
 
@@ -278,13 +276,13 @@ static int check_services(const Orlop__App *a, bool kept, size_t *ret_service, s
         if (r < 0 && r != -ENOMEM) err_wrap(err, r, "service %s", a->services[i]->name);
     }
     if (!r && replicas > LIMIT_REPLICAS)
-        r = err_say(err, -EINVAL, "%lu replicas in all; at most %d", (unsigned long) replicas,
+        r = err_say(err, -EINVAL, "%lu replicas in total; at most %d", (unsigned long) replicas,
                     LIMIT_REPLICAS);
     if (!r && !kept) r = check_app_targets(a, err);
     if (!r && !kept) r = check_tenants_ranges(a, err);
     if (!r && !kept) r = check__tenants_uses(&refs, err);
     if (!r && !kept && ports > LIMIT_PORTS)
-        r = err_say(err, -EINVAL, "%zu published ports in all; at most %d", ports, LIMIT_PORTS);
+        r = err_say(err, -EINVAL, "%zu published ports in total; at most %d", ports, LIMIT_PORTS);
     map_fini(&containers);
     check__refs_fini(&refs);
     return r;
@@ -299,13 +297,12 @@ static int check(const Orlop__App *a, enum origin from, size_t *ret_service, str
     *ret_service = SIZE_MAX;
     if (!check_is_app_name(a->name))
         return err_say(err, -EINVAL,
-                       "app name \"%.80s\": lower-case letters, digits, - and _, at most %d, and "
-                       "not - or _ first",
+                       "app name \"%.80s\": use at most %d lower-case letters, digits, - and _, starting with a letter or digit",
                        a->name, CHECK_NAME_MAX);
     if (*a->tenant && !check_is_app_name(a->tenant))
         return err_say(err, -EINVAL, "tenant \"%.80s\" is not a valid name", a->tenant);
     if (a->n_services == 0 || a->n_services > CHECK_SERVICES_MAX)
-        return err_say(err, -EINVAL, "%zu services; 1 to %d are possible", a->n_services,
+        return err_say(err, -EINVAL, "%zu services; an app must have 1 to %d", a->n_services,
                        CHECK_SERVICES_MAX);
     size_t total = 0;
     int r = kept ? 0 : check__tenants_definitions(a, err);
@@ -357,13 +354,13 @@ static int check_status_ports(const char *task, const uint32_t *v, size_t n, str
         return err_say(err, -EINVAL, "task %s: %zu ports; at most %d", task, n, LIMIT_STATUS_PORTS);
     for (size_t i = 0; i < n; i++)
         if (v[i] == 0 || v[i] > UINT16_MAX)
-            return err_say(err, -EINVAL, "task %s: %u is no port", task, v[i]);
+            return err_say(err, -EINVAL, "task %s: invalid port %u", task, v[i]);
     return 0;
 }
 
 static int check_status(const Orlop__TaskStatus *t, struct err *err) {
     if (!check_is_task_id(t->task))
-        return err_say(err, -EINVAL, "\"%.80s\" is no task id", t->task);
+        return err_say(err, -EINVAL, "invalid task id \"%.80s\"", t->task);
     if (t->state < ORLOP__TASK_STATE__PENDING || t->state > ORLOP__TASK_STATE__ORPHANED)
         return err_say(err, -EINVAL, "task %s: unknown state %d", t->task, (int) t->state);
     if (t->health < ORLOP__HEALTH__HEALTH_NONE || t->health > ORLOP__HEALTH__HEALTH_UNHEALTHY)
@@ -391,16 +388,16 @@ int check_hello(const Orlop__Hello *h, struct err *err) {
         return err_say(err, -EINVAL, "node name \"%.80s\" is not valid", h->node);
     if (h->store.len != 16) return err_say(err, -EINVAL, "the store id must have 16 bytes");
     if (h->boot == 0) return err_say(err, -EINVAL, "boot numbers start at 1");
-    if (!h->inventory) return err_say(err, -EINVAL, "there is no inventory");
+    if (!h->inventory) return err_say(err, -EINVAL, "the node inventory is missing");
     if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > REACH_MAX ||
         protobuf_c_message_get_packed_size(&h->inventory->base) > 64 << 10)
         return err_say(err, -EINVAL, "the inventory is too large");
     if (h->inventory->wireguard_key.len && h->inventory->wireguard_key.len != 32)
-        return err_say(err, -EINVAL, "a WireGuard key has 32 bytes");
+        return err_say(err, -EINVAL, "a WireGuard key must have 32 bytes");
     for (size_t i = 0; i < h->inventory->n_reaches; i++)
         if (h->inventory->reaches[i]->prefix_len > 32)
-            return err_say(err, -EINVAL, "a prefix has at most 32 bits");
+            return err_say(err, -EINVAL, "a prefix must have at most 32 bits");
     if (h->inventory->address6.len && h->inventory->address6.len != 16)
-        return err_say(err, -EINVAL, "an IPv6 address has 16 bytes");
+        return err_say(err, -EINVAL, "an IPv6 address must have 16 bytes");
     return 0;
 }

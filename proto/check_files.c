@@ -27,11 +27,11 @@ static int check_bind(const Orlop__Mount *m, struct err *err) {
     while (r < array_len(recursive) && !str_eq(m->recursive, recursive[r])) r++;
     while (p < array_len(spread) && !str_eq(m->propagation, spread[p])) p++;
     if (r == array_len(recursive) || p == array_len(spread))
-        return err_say(err, -EINVAL, "bind mount %s: recursive \"%.20s\", propagation \"%.20s\"",
+        return err_say(err, -EINVAL, "bind mount %s: invalid recursive \"%.20s\" or propagation \"%.20s\"",
                        m->target, m->recursive, m->propagation);
     return m->read_only || !str_eq(m->recursive, "readonly")
                ? 0
-               : err_say(err, -EINVAL, "bind mount %s: recursive: readonly wants read_only: true",
+               : err_say(err, -EINVAL, "bind mount %s: recursive: readonly requires read_only: true",
                          m->target);
 }
 
@@ -39,10 +39,10 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
     int r = value_target(m->target, err);
     if (r < 0) return err_wrap(err, r, "mount target");
     if (*m->subpath && !is_subpath(m->subpath))
-        return err_say(err, -EINVAL, "mount %s: subpath \"%.200s\" is no relative path", m->target,
+        return err_say(err, -EINVAL, "mount %s: subpath \"%.200s\" is not a relative path", m->target,
                        m->subpath);
     if (*m->image_digest && m->kind != ORLOP__MOUNT__KIND__IMAGE && !refs->kept)
-        return err_say(err, -EINVAL, "mount %s is no image, and has the digest of one", m->target);
+        return err_say(err, -EINVAL, "mount %s has an image digest but is not an image mount", m->target);
     switch (m->kind) {
     case ORLOP__MOUNT__KIND__VOLUME:
         if (*m->source && !map_get(&refs->volumes, m->source))
@@ -50,11 +50,11 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
         return 0;
     case ORLOP__MOUNT__KIND__BIND:
         if (!check_is_abs_path(m->source))
-            return err_say(err, -EINVAL, "bind source \"%.200s\" is no absolute path", m->source);
+            return err_say(err, -EINVAL, "bind source \"%.200s\" is not an absolute path", m->source);
         return check_bind(m, err);
     case ORLOP__MOUNT__KIND__TMPFS:
         if (m->tmpfs_mode > 07777)
-            return err_say(err, -EINVAL, "tmpfs %s: mode %o", m->target, m->tmpfs_mode);
+            return err_say(err, -EINVAL, "tmpfs %s: invalid mode %o", m->target, m->tmpfs_mode);
         return 0;
     case ORLOP__MOUNT__KIND__IMAGE:
         r = check__image(m->source, m->image_digest, err);
@@ -75,9 +75,9 @@ static int check_uses(Orlop__ContentUse *const *v, size_t n, const struct map *d
         int r = value_target(v[i]->target, err);
         if (r < 0) return err_wrap(err, r, "%s %s", what, v[i]->source);
         if (v[i]->mode > 07777)
-            return err_say(err, -EINVAL, "%s %s: mode %o", what, v[i]->source, v[i]->mode);
+            return err_say(err, -EINVAL, "%s %s: invalid mode %o", what, v[i]->source, v[i]->mode);
         if (v[i]->uid == UINT32_MAX || v[i]->gid == UINT32_MAX)
-            return err_say(err, -EINVAL, "%s %s: uid or gid 4294967295 is none", what,
+            return err_say(err, -EINVAL, "%s %s: uid or gid 4294967295 is invalid", what,
                            v[i]->source);
     }
     return 0;

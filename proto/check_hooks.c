@@ -13,7 +13,7 @@ enum {
 static int check_hook(const Orlop__Hook *h, struct err *err) {
     if (!h->n_command || !*h->command[0]) return err_say(err, -EINVAL, "it has no command");
     if (h->n_command > LIMIT_LIST || h->n_environment > LIMIT_LIST)
-        return err_say(err, -EINVAL, "more than %d words or variables", LIMIT_LIST);
+        return err_say(err, -EINVAL, "more than %d arguments or variables", LIMIT_LIST);
     int r = *h->user ? value_user(h->user, err) : 0;
     if (!r && *h->working_dir) r = value_path(h->working_dir, err);
     for (size_t i = 0; i < h->n_environment && !r; i++)

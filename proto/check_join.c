@@ -21,7 +21,7 @@ static int check_one(const struct check_refs *refs, const Orlop__Service *s, con
     const Orlop__Service *o = map_get(&refs->services, other);
     if (!*other) return 0;
     if (!o)
-        return err_say(err, -EINVAL, "it shares the %s of %.80s, which is no service", what, other);
+        return err_say(err, -EINVAL, "it shares the %s of %.80s, which is not a defined service", what, other);
     if (!needs(s, other))
         return err_say(err, -EINVAL, "it shares the %s of %s, but does not depend on it", what,
                        other);
@@ -30,7 +30,7 @@ static int check_one(const struct check_refs *refs, const Orlop__Service *s, con
     uint32_t least = o->autoscale ? autoscale_within(o, 0) : o->replicas;
     if (s->replicas > least)
         return err_say(err, -EINVAL,
-                       "it shares the %s of %s, replica by replica: it has %u of them, %s has %u",
+                       "it shares the %s of %s per replica, but has %u replicas while %s has %u",
                        what, other, s->replicas, other, least);
     return 0;
 }
@@ -55,8 +55,7 @@ static int check_tracers(const struct check_refs *refs, const Orlop__Service *s,
         bool before = o != s || (s->update && s->update->start_first);
         if (there && before)
             return err_say(err, -EINVAL,
-                           "%s has SYS_PTRACE in the PID namespace that it shares, and could take "
-                           "over its start",
+                           "%s has SYS_PTRACE in the shared PID namespace, and could hijack this container as it starts",
                            name);
     }
     return 0;
@@ -73,13 +72,13 @@ int check__joins(const struct check_refs *refs, const Orlop__Service *s, struct 
     if (r < 0) return r;
     if (*s->network_of && (*s->network_mode || s->n_networks || s->n_ports))
         return err_say(err, -EINVAL,
-                       "it shares the network of %s: it has no networks and ports itself",
+                       "it shares the network of %s, so it cannot have its own networks or ports",
                        s->network_of);
     if ((*s->pid_of && *s->pid_mode) || (*s->ipc_of && (*s->ipc_mode || s->shm_size_bytes)))
-        return err_say(err, -EINVAL, "a shared namespace has no mode or shm_size of its own");
+        return err_say(err, -EINVAL, "a shared namespace cannot have its own mode or shm_size");
     /* Whose namespace it is has one of its own: the way there is one step. */
     if ((net && (*net->network_of || *net->network_mode)) ||
         (pid && (*pid->pid_of || *pid->pid_mode)) || (ipc && (*ipc->ipc_of || *ipc->ipc_mode)))
-        return err_say(err, -EINVAL, "a service whose namespace it shares has none of its own");
+        return err_say(err, -EINVAL, "cannot share the namespace of a service that has none of its own");
     return 0;
 }

@@ -15,7 +15,7 @@ int check__tenant_logging(const char *tenant, const Orlop__Logging *l, struct er
     if (!*tenant || !l || each <= LIMIT_TENANT_LOG_BYTES / files) return 0;
     return err_say(
         err, -EINVAL,
-        "logging: a container of tenant %s has at most %llu MiB: max-size times max-file", tenant,
+        "logging: tenant %s is limited to %llu MiB per container (max-size times max-file)", tenant,
         (unsigned long long) (LIMIT_TENANT_LOG_BYTES >> 20));
 }
 
@@ -29,9 +29,9 @@ int check__logging(const Orlop__Logging *l, struct err *err) {
         return err_say(err, -EINVAL, "logging: %u files; at most %d", l->max_files,
                        LIMIT_LOG_FILES);
     if (!syslog && (*l->address || *l->facility || *l->format))
-        return err_say(err, -EINVAL, "logging: syslog options without the driver syslog");
+        return err_say(err, -EINVAL, "logging: syslog options require the syslog driver");
     if (!sends && *l->tag)
-        return err_say(err, -EINVAL, "logging: a tag without syslog or journald");
+        return err_say(err, -EINVAL, "logging: a tag requires the syslog or journald driver");
     int r = logging_is_address(l->address, err);
     if (!r) r = logging_is_facility(l->facility, err);
     if (!r) r = logging_is_format(l->format, err);

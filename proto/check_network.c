@@ -19,7 +19,7 @@ static int check_port_range(const Orlop__Service *s, size_t first, struct err *e
     const Orlop__Port *p = s->ports[first];
     uint32_t n = 0;
     if (p->first < 1 || p->last > 65535 || p->last < p->first)
-        return err_say(err, -EINVAL, "port %u: %u to %u is no range", p->target, p->first, p->last);
+        return err_say(err, -EINVAL, "port %u: invalid range %u to %u", p->target, p->first, p->last);
     while (first + n < s->n_ports && s->ports[first + n]->slot == n + 1) n++;
     if (p->slot > 1 || n >= s->replicas) return 0;
     return err_say(err, -EINVAL, "port %u: %u to %u has ports for %u replicas, not for %u",
@@ -35,16 +35,16 @@ int check__ports(const Orlop__Service *s, struct err *err) {
             return err_say(err, -EINVAL, "port %u: unknown protocol %d", p->target,
                            (int) p->protocol);
         if (p->target < 1 || p->target > 65535)
-            return err_say(err, -EINVAL, "port %u is not 1 to 65535", p->target);
+            return err_say(err, -EINVAL, "port %u is not between 1 and 65535", p->target);
         if (p->published > 65535)
-            return err_say(err, -EINVAL, "published port %u is not 1 to 65535", p->published);
+            return err_say(err, -EINVAL, "published port %u is not between 1 and 65535", p->published);
         int r = check__unless_empty(p->host_ip, value_address, err);
         if (r < 0) return err_wrap(err, r, "port %u", p->target);
     }
     for (size_t i = 0; i < s->n_expose; i++)
         if (!is_protocol(s->expose[i]->protocol) || s->expose[i]->port < 1 ||
             s->expose[i]->port > 65535)
-            return err_say(err, -EINVAL, "exposed port %u is not 1 to 65535", s->expose[i]->port);
+            return err_say(err, -EINVAL, "exposed port %u is not between 1 and 65535", s->expose[i]->port);
     return 0;
 }
 
@@ -54,8 +54,7 @@ int check__own_ports(const Orlop__Service *s, struct err *err) {
         uint32_t first = p->slot ? p->first : p->published, last = p->slot ? p->last : first;
         if (default_is_own_port(first) && default_is_own_port(last))
             return err_say(err, -EINVAL,
-                           "port %u cannot be published: Orlop's machines talk to each other by "
-                           "%d to %d",
+                           "port %u cannot be published: ports %d to %d are reserved for cluster traffic",
                            first, DEFAULT_PORT, DEFAULT_WIREGUARD_PORT);
     }
     return 0;
@@ -69,7 +68,7 @@ static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n
     if (r < 0 || str_to_ipv4(n->ipv4_address, &address) < 0)
         return err_wrap(err, r, "ipv4_address");
     if (s->replicas > 1)
-        return err_say(err, -EINVAL, "ipv4_address is for one replica, not %u", s->replicas);
+        return err_say(err, -EINVAL, "ipv4_address allows only one replica, not %u", s->replicas);
     if (def->external) return 0; /* its subnet is another app's */
     if (!*def->subnet || str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0)
         return err_say(err, -EINVAL, "ipv4_address needs a network with a subnet; %s has none",
@@ -77,7 +76,7 @@ static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n
     uint32_t hosts = UINT32_MAX >> prefix_len, host = address & hosts, gateway;
     if (str_to_ipv4(def->gateway, &gateway) < 0) gateway = subnet + 1;
     if ((address & ~hosts) != subnet || host == 0 || host == hosts || address == gateway)
-        return err_say(err, -EINVAL, "ipv4_address %s is no free address of %s", n->ipv4_address,
+        return err_say(err, -EINVAL, "ipv4_address %s is not a usable address in %s", n->ipv4_address,
                        def->subnet);
     for (size_t i = 0; i < def->n_aux_addresses; i++)
         if (str_eq(def->aux_addresses[i], n->ipv4_address))
@@ -103,7 +102,7 @@ static int check_link(const Orlop__Service *s, size_t place, struct err *err) {
     if (r < 0) return err_wrap(err, r, "interface_name");
     for (size_t i = 0; i < place; i++)
         if (str_eq(own, interface_of(s, i, other)))
-            return err_say(err, -EINVAL, "interface %s would lead to networks %s and %s", own,
+            return err_say(err, -EINVAL, "interface %s is assigned to both networks %s and %s", own,
                            s->networks[i]->network, n->network);
     return 0;
 }
@@ -119,7 +118,7 @@ int check__networks(const struct check_refs *refs, const Orlop__Service *s, stru
         if (!def) return err_say(err, -EINVAL, "network %s is not defined", n->network);
         for (size_t k = 0; k < i; k++)
             if (str_eq(s->networks[k]->network, n->network))
-                return err_say(err, -EINVAL, "network %s is there twice", n->network);
+                return err_say(err, -EINVAL, "network %s is listed twice", n->network);
         int r = check__at_most(n->n_aliases, "aliases", err);
         for (size_t k = 0; k < n->n_aliases && !r; k++) r = value_alias(n->aliases[k], err);
         if (!r) r = check_address(s, n, def, err);

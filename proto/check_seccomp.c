@@ -12,7 +12,7 @@ static int check_names(char *const *list, size_t n, size_t *total, struct err *e
         return err_say(err, -EINVAL, "seccomp: more than %d names", CHECK_SECCOMP_NAMES_MAX);
     for (size_t i = 0; i < n; i++)
         if (!*list[i] || strlen(list[i]) > CHECK_SECCOMP_NAME_MAX)
-            return err_say(err, -EINVAL, "seccomp: \"%.80s\" is no name", list[i]);
+            return err_say(err, -EINVAL, "seccomp: invalid name \"%.80s\"", list[i]);
     return 0;
 }
 
@@ -41,7 +41,7 @@ int check__seccomp(const Orlop__SeccompProfile *p, struct err *err) {
     if (!p) return 0;
     int r = value_seccomp_action(p->default_action, err);
     if (r == 0 && (p->n_rules > LIMIT_LIST || p->default_errno > CHECK_SECCOMP_ERRNO_MAX))
-        r = err_say(err, -EINVAL, "seccomp: more than %d rules, or an odd default", LIMIT_LIST);
+        r = err_say(err, -EINVAL, "seccomp: more than %d rules, or an invalid default errno", LIMIT_LIST);
     for (size_t i = 0; i < p->n_rules && r == 0; i++)
         r = check_seccomp_rule(p->rules[i], &total, err);
     return r;

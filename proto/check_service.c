@@ -33,7 +33,7 @@ int check__refs_init(struct check_refs *r, struct err *err) {
         int e = value_service(s->name, err);
         if (e < 0) return e;
         if (map_get(&r->services, s->name))
-            return err_say(err, -EINVAL, "service %s is there twice", s->name);
+            return err_say(err, -EINVAL, "service %s is defined twice", s->name);
         if (map_set(&r->services, s->name, s) < 0) return -ENOMEM;
         if (join_may_trace(s) && map_set(&r->tracers, s->name, s) < 0) return -ENOMEM;
         if (!microvm_wanted(s) && add_folders(r, s) < 0) return -ENOMEM;
@@ -77,8 +77,8 @@ static int check_lists(const Orlop__Service *s, struct err *err) {
         size_t n;
         const char *what;
     } lists[] = {
-        {s->n_command, "words of command"},
-        {s->n_entrypoint, "words of entrypoint"},
+        {s->n_command, "command arguments"},
+        {s->n_entrypoint, "entrypoint arguments"},
         {s->n_environment, "environment variables"},
         {s->n_ports, "ports"},
         {s->n_expose, "exposed ports"},
@@ -165,7 +165,7 @@ static int check_devices(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_devices; i++) {
         const Orlop__Device *d = s->devices[i];
         if (!check_is_abs_path(d->source) || !check_is_abs_path(d->target) || !is_access(d->access))
-            return err_say(err, -EINVAL, "device \"%.80s:%.80s:%.10s\" is no device", d->source,
+            return err_say(err, -EINVAL, "invalid device \"%.80s:%.80s:%.10s\"", d->source,
                            d->target, d->access);
         const Orlop__Mount *m = mount_over(s, d->target);
         if (m)
@@ -177,7 +177,7 @@ static int check_devices(const Orlop__Service *s, struct err *err) {
         bool type = strlen(r->type) == 1 && strchr("abc", *r->type);
         if (!type || !is_access(r->access) || r->major < -1 || r->major > 4095 || r->minor < -1 ||
             r->minor > 1048575)
-            return err_say(err, -EINVAL, "device rule %zu is none", i + 1);
+            return err_say(err, -EINVAL, "device rule %zu is invalid", i + 1);
     }
     int r = 0;
     for (size_t i = 0; i < s->n_device_requests && r == 0; i++) {
@@ -212,7 +212,7 @@ static int check_nameservers(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_dns && r == 0; i++) r = value_address(s->dns[i], err);
     if (r == 0 && s->n_dns && *s->network_of)
         return err_say(err, -EINVAL,
-                       "it shares the network of %s, which says who is asked for names",
+                       "it shares the network of %s, so it cannot set dns",
                        s->network_of);
     return r < 0 ? err_wrap(err, r, "dns") : 0;
 }
@@ -223,9 +223,9 @@ static int check_placement(const Orlop__Service *s, struct err *err) {
     bool global =
         s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
     if (global && s->replicas > 1)
-        return err_say(err, -EINVAL, "it is global, one replica on each node: it has no number");
+        return err_say(err, -EINVAL, "a global service runs one replica per node and cannot have a replica count");
     if (*s->container_name && s->replicas > 1)
-        return err_say(err, -EINVAL, "container_name %.80s is for one replica, not %u",
+        return err_say(err, -EINVAL, "container_name %.80s allows only one replica, not %u",
                        s->container_name, s->replicas);
     int r = check__unless_empty(s->container_name, value_container, err);
     if (r < 0) return r;
@@ -262,13 +262,13 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
     if (!is_shared_mode(s->network_mode) && !str_eq(s->network_mode, "none"))
         return err_say(err, -EINVAL, "network mode \"%.80s\" is not known", s->network_mode);
     if (*s->network_mode && (s->n_networks || s->n_ports))
-        return err_say(err, -EINVAL, "networks and ports exclude the network mode %s",
+        return err_say(err, -EINVAL, "networks and ports cannot be used with network mode %s",
                        s->network_mode);
     if (!is_shared_mode(s->pid_mode) || !is_shared_mode(s->ipc_mode))
         return err_say(err, -EINVAL, "pid mode \"%.80s\" or ipc mode \"%.80s\" is not known",
                        s->pid_mode, s->ipc_mode);
     if (*s->ipc_mode && s->shm_size_bytes)
-        return err_say(err, -EINVAL, "shm_size has no place beside the host's /dev/shm");
+        return err_say(err, -EINVAL, "shm_size cannot be used with a shared /dev/shm");
     if ((unsigned) s->docker_api > ORLOP__SERVICE__DOCKER_API__NODE)
         return err_say(err, -EINVAL, "docker_api %d is not known", (int) s->docker_api);
     Orlop__SandboxSpec passed_on = ORLOP__SANDBOX_SPEC__INIT;
@@ -279,7 +279,7 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
          ipc = *s->ipc_mode || *s->ipc_of;
     for (size_t i = 0; i < s->n_sysctls; i++)
         if (!sysctl_is_namespaced(s->sysctls[i]->key, network, ipc))
-            return err_say(err, -EINVAL, "sysctl \"%.80s\" is not the task's own",
+            return err_say(err, -EINVAL, "sysctl \"%.80s\" is not in a namespace of the container",
                            s->sysctls[i]->key);
     r = check_placement(s, err);
     if (r == 0) r = check_choice(s->choice, err);
@@ -294,7 +294,7 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
 
 int check__image(const char *image, const char *digest, struct err *err) {
     char hex[IMAGE_HEX_MAX];
-    if (!*image) return err_say(err, -EINVAL, "there is no image");
+    if (!*image) return err_say(err, -EINVAL, "no image is specified");
     int r = value_image(image, err);
     return r == 0 && *digest ? image_digest_parse(digest, hex, err) : r;
 }
@@ -340,23 +340,23 @@ static int check_dependencies(const struct check_refs *refs, const Orlop__Servic
                            (int) d->condition);
         for (size_t k = 0; k < i; k++)
             if (str_eq(s->depends_on[k]->service, d->service))
-                return err_say(err, -EINVAL, "depends_on %s is there twice", d->service);
+                return err_say(err, -EINVAL, "depends_on %s is listed twice", d->service);
     }
     return 0;
 }
 
 static int check_health(const Orlop__Healthcheck *h, struct err *err) {
     if (!h || h->disable) return 0;
-    int r = check__at_most(h->n_test, "words of a health check", err);
+    int r = check__at_most(h->n_test, "health check arguments", err);
     if (r < 0) return r;
     bool command = h->n_test > 1 && (str_eq(h->test[0], "CMD") || str_eq(h->test[0], "CMD-SHELL"));
     if (h->n_test && !command)
-        return err_say(err, -EINVAL, "healthcheck: test is CMD or CMD-SHELL and words behind it");
+        return err_say(err, -EINVAL, "healthcheck: test must be CMD or CMD-SHELL followed by a command");
     const uint64_t times[] = {h->interval_ms, h->timeout_ms, h->start_period_ms,
                               h->start_interval_ms};
     for (size_t i = 0; i < array_len(times); i++)
         if (times[i] > CHECK_TIME_MAX_MS)
-            return err_say(err, -EINVAL, "healthcheck: a time above a day");
+            return err_say(err, -EINVAL, "healthcheck: a duration exceeds one day");
     if (h->retries > CHECK_RETRIES_MAX)
         return err_say(err, -EINVAL, "healthcheck: %u retries; at most %d", h->retries,
                        CHECK_RETRIES_MAX);
@@ -366,9 +366,9 @@ static int check_health(const Orlop__Healthcheck *h, struct err *err) {
 static int check_update(const Orlop__UpdateConfig *u, const char *what, struct err *err) {
     if (!u) return 0;
     if (u->delay_ms > CHECK_TIME_MAX_MS || u->monitor_ms > CHECK_TIME_MAX_MS)
-        return err_say(err, -EINVAL, "%s: a time above a day", what);
+        return err_say(err, -EINVAL, "%s: a duration exceeds one day", what);
     if (u->max_failure_permille > 1000)
-        return err_say(err, -EINVAL, "%s: a failure ratio above 1", what);
+        return err_say(err, -EINVAL, "%s: the failure ratio exceeds 1", what);
     if (u->failure_action < ORLOP__UPDATE_CONFIG__ACTION__PAUSE ||
         u->failure_action > ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK)
         return err_say(err, -EINVAL, "%s: unknown failure action %d", what,
@@ -383,7 +383,7 @@ static int check_policy(const Orlop__Service *s, struct err *err) {
               p->delay_ms > CHECK_TIME_MAX_MS || p->window_ms > CHECK_TIME_MAX_MS))
         return err_say(err, -EINVAL, "restart policy out of range");
     if (s->stop_grace_ms > CHECK_TIME_MAX_MS || s->drain_ms > CHECK_TIME_MAX_MS)
-        return err_say(err, -EINVAL, "stop_grace_period or drain above a day");
+        return err_say(err, -EINVAL, "stop_grace_period or drain exceeds one day");
     if (*s->userns_mode && !str_eq(s->userns_mode, "private"))
         return err_say(err, -EINVAL, "userns_mode \"%.40s\" is not known", s->userns_mode);
     return check__logging(s->logging, err);
@@ -399,8 +399,8 @@ static int check_amounts(const Orlop__Service *s, struct err *err) {
     } amounts[] = {
         {"memory limit", r->memory_limit_bytes, CHECK_BYTES_MAX},
         {"memory reservation", r->memory_reservation_bytes, CHECK_BYTES_MAX},
-        {"CPU limit in thousandths", r->cpu_limit_millis, 1000000000},
-        {"CPU reservation in thousandths", r->cpu_reservation_millis, 1000000000},
+        {"CPU limit in millicores", r->cpu_limit_millis, 1000000000},
+        {"CPU reservation in millicores", r->cpu_reservation_millis, 1000000000},
         {"storage_opt: size", r->root_bytes, CHECK_BYTES_MAX},
         {"process limit", r->pids_limit, CHECK_PIDS_MAX},
         {"size of a log file", s->logging ? s->logging->max_size_bytes : 0, LIMIT_LOG_BYTES},
@@ -412,7 +412,7 @@ static int check_amounts(const Orlop__Service *s, struct err *err) {
                            (unsigned long long) amounts[i].max);
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->tmpfs_size_bytes > CHECK_BYTES_MAX)
-            return err_say(err, -EINVAL, "tmpfs %s: size %llu", s->mounts[i]->target,
+            return err_say(err, -EINVAL, "tmpfs %s: size %llu is too large", s->mounts[i]->target,
                            (unsigned long long) s->mounts[i]->tmpfs_size_bytes);
     return 0;
 }
@@ -455,7 +455,7 @@ static const char *confines_less(const Orlop__Service *s) {
         {*s->pid_mode, "the host's PID namespace"},
         {*s->ipc_mode, "the host's IPC namespace"},
         {s->host_cgroup, "the host's cgroup namespace"},
-        {s->host_uts, "the host's name"},
+        {s->host_uts, "the host's UTS namespace"},
         {str_eq(s->network_mode, "host"), "the host's network"},
         {s->n_devices + s->n_device_rules + s->n_device_requests, "devices"},
         {adds_capability(s), "cap_add beyond the default"},
@@ -481,8 +481,8 @@ const char *check_opens_node(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_ulimits; i++) /* no limit of the CPU holds for what has it */
         if (str_eq(s->ulimits[i]->name, "rtprio") && s->ulimits[i]->hard)
             return "real-time priority";
-    if (s->resources && s->resources->n_device_rates) return "limits of the node's devices";
-    if (s->logging && logging_sends(s->logging->driver)) return "a log that the node sends on";
+    if (s->resources && s->resources->n_device_rates) return "block device limits";
+    if (s->logging && logging_sends(s->logging->driver)) return "the syslog or journald logging driver";
     return confines_less(s);
 }
 
@@ -536,8 +536,7 @@ static bool has_low_port(const Orlop__Service *s) {
 static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
     if (*a->tenant && has_low_port(s))
         return err_say(err, -EINVAL,
-                       "tenant %s must not have a port below 1024: who asks there takes it for the "
-                       "machine itself; publish a higher one, as in \"8080:80\"",
+                       "tenant %s must not have a port below 1024; publish a higher one, as in \"8080:80\"",
                        a->tenant);
     const char *what = *a->tenant ? check_opens_node(s) : NULL;
     for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
@@ -546,10 +545,10 @@ static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err
     if (*a->tenant && !what && *s->pid_of) what = "a shared PID namespace";
     if (*a->tenant && !what) what = unsafe_sysctl(s);
     if (what)
-        return err_say(err, -EINVAL, "tenant %s must not have %s: it leads to the node", a->tenant,
+        return err_say(err, -EINVAL, "tenant %s must not have %s: it gives access to the node", a->tenant,
                        what);
     what = *a->tenant ? takes_of_all(s) : NULL;
-    return what ? err_say(err, -EINVAL, "tenant %s must not have %s: all on a node share that",
+    return what ? err_say(err, -EINVAL, "tenant %s must not have %s: the resource is shared by the whole node",
                           a->tenant, what)
                 : 0;
 }
@@ -562,13 +561,12 @@ static int check_disks(const struct check_refs *refs, const Orlop__Service *s, s
         if (s->mounts[i]->kind != ORLOP__MOUNT__KIND__VOLUME) continue;
         if (v && v->n_options)
             return err_say(err, -EINVAL,
-                           "volume %s has driver_opts: a micro-VM's volumes are disks of ours",
+                           "volume %s has driver_opts, which a micro-VM does not support",
                            s->mounts[i]->source);
         if (o)
             return err_say(
                 err, -EINVAL,
-                "volume %s is a disk in a micro-VM, and a folder in containers, as those "
-                "of service %s",
+                "volume %s cannot be used both by a micro-VM and by the containers of service %s",
                 s->mounts[i]->source, o->name);
     }
     return 0;
@@ -580,7 +578,7 @@ static int check_isolation(const struct check_refs *refs, const Orlop__Service *
     size_t at = 0;
     if (!*s->isolation || str_eq(s->isolation, "container")) return 0;
     if (!microvm_wanted(s))
-        return err_say(err, -EINVAL, "isolation is \"%.40s\": container or microvm", s->isolation);
+        return err_say(err, -EINVAL, "invalid isolation \"%.40s\": use container or microvm", s->isolation);
     if (microvm_refuses(s, &at, &no))
         return err_say(err, -EINVAL, "`%s` is not possible in a micro-VM: %s", no.key, no.why);
     return check_disks(refs, s, err);

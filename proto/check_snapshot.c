@@ -43,7 +43,7 @@ static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPoli
         return err_say(err, -EINVAL, "a snapshot has at most %d copies", SNAP_COPIES_MAX);
     for (size_t i = 0; i < p->n_copies; i++)
         if (!snap_copy_is_target(p->copies[i]))
-            return err_say(err, -EINVAL, "a copy goes to a node, or to " SNAP_COPY_STORE "SECRET");
+            return err_say(err, -EINVAL, "a snapshot copy target must be a node name or " SNAP_COPY_STORE "SECRET");
     return 0;
 }
 
@@ -58,12 +58,12 @@ int check__snapshot(const struct check_refs *refs, const Orlop__Service *s, stru
     r = schedule_parse(p->schedule, p->zone, &when, err);
     if (r < 0) return r;
     if (!p->keep_ms == !p->keep_count || p->keep_count > SCHEDULE_SNAPSHOTS_MAX)
-        return err_say(err, -EINVAL, "snapshots are kept for a time, or 1 to %d of them",
+        return err_say(err, -EINVAL, "snapshot `keep` must be a duration, or a count of 1 to %d",
                        SCHEDULE_SNAPSHOTS_MAX);
     if (refs->kept) return 0;
     if (*refs->app->tenant && when.every_s && when.every_s < SCHEDULE_TENANT_EVERY_S)
         return err_say(err, -EINVAL,
-                       "tenant %s must not have a snapshot more often than once a minute",
+                       "tenant %s must not take a snapshot more often than once a minute",
                        refs->app->tenant);
     return check_series(refs->app, s, err);
 }

@@ -47,8 +47,7 @@ static int check_named_services(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_mounts; i++) bad |= is_too_long(s->mounts[i]->of_service);
     if (!bad) return 0;
     return err_say(err, -EINVAL,
-                   "service %.80s names another one that cannot be: the name of a service has at "
-                   "most %d characters",
+                   "service %.80s refers to an invalid service name: a name has at most %d characters",
                    s->name, CHECK_NAME_MAX);
 }
 
@@ -64,9 +63,9 @@ static int check_sharers_of(const Orlop__App *a, const char *name, struct err *e
         sharers++;
         needs += s->n_mounts + (s->placement ? s->placement->n_constraints : 0);
     }
-    int r = check_count(a, "services in the namespaces of one", sharers, CHECK_TENANT_SHARERS, err);
+    int r = check_count(a, "services sharing one service's namespaces", sharers, CHECK_TENANT_SHARERS, err);
     return r ? r
-             : check_count(a, "mounts and constraints of services in the namespaces of one", needs,
+             : check_count(a, "mounts and constraints of services sharing one service's namespaces", needs,
                            CHECK_TENANT_SHARERS_NEEDS, err);
 }
 

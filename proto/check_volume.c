@@ -24,7 +24,7 @@ static int check_tmpfs(const Orlop__App *a, const Orlop__Volume *v, struct err *
         if (uses(a->services[i], v->key)) tasks += by_slot ? 1 : a->services[i]->replicas;
     return tasks <= 1
                ? 0
-               : err_say(err, -EINVAL, "a tmpfs is of one task, and %llu tasks use this volume",
+               : err_say(err, -EINVAL, "a tmpfs volume cannot be shared, but %llu replicas use it",
                          (unsigned long long) tasks);
 }
 
@@ -41,7 +41,7 @@ int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct er
                           : str_eq(kv->key, "o")      ? &o
                                                       : NULL;
         if (!to || **to)
-            return err_say(err, -EINVAL, "driver option \"%.60s\": type, device and o are known",
+            return err_say(err, -EINVAL, "unknown or repeated driver option \"%.60s\": use type, device and o",
                            kv->key);
         *to = kv->value;
     }
@@ -56,7 +56,6 @@ int check_volume(const Orlop__Volume *v, struct err *err) {
     for (size_t i = 0; i < v->n_options && !r; i++)
         if (str_eq(v->options[i]->key, "type") && str_eq(v->options[i]->value, "tmpfs"))
             r = err_say(err, -EINVAL,
-                        "a tmpfs is of one task: write it in the Compose file, as `tmpfs` of the "
-                        "service");
+                        "a tmpfs belongs to one container: declare it in the Compose file, as `tmpfs` of the service");
     return r;
 }

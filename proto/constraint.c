@@ -41,7 +41,7 @@ static int split(const char *text, struct constraint *ret, struct err *err) {
     *ret = (struct constraint){.differs = op && *op == '!'};
     if (!op || !take(text, op, ret->key) || !take(op + 2, text + strlen(text), ret->value))
         return err_say(err, -EINVAL,
-                       "\"%.80s\" is no constraint: write KEY == VALUE or KEY != VALUE", text);
+                       "invalid constraint \"%.80s\": write KEY == VALUE or KEY != VALUE", text);
     return 0;
 }
 
@@ -49,8 +49,7 @@ int constraint_parse(const char *text, struct constraint *ret, struct err *err) 
     int r = split(text, ret, err);
     if (r < 0 || is_known(ret->key)) return r;
     return err_say(err, -EINVAL,
-                   "\"%.80s\" is nothing of a node: id, hostname, role, platform.os, "
-                   "platform.arch and labels.NAME are",
+                   "unknown node attribute \"%.80s\": use id, hostname, role, platform.os, platform.arch or labels.NAME",
                    ret->key);
 }
 
@@ -63,7 +62,7 @@ int constraint_parse_leaning(const char *text, struct constraint *ret, struct er
     if (r < 0) return r;
     if (!constraint_is_service(ret)) return constraint_parse(text, ret, err);
     if (!ret->differs) return 0;
-    return err_say(err, -EINVAL, "write `service == %.63s`, in the other one of prefer and avoid",
+    return err_say(err, -EINVAL, "`service !=` is not supported: write `service == %.63s`, and swap prefer and avoid",
                    ret->value);
 }
 

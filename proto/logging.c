@@ -20,7 +20,7 @@ bool logging_sends(const char *driver) {
 static int unix_address(const char *path, struct logging_address *ret, struct err *err) {
     enum { PATH_SIZE = sizeof((struct sockaddr_un *) 0)->sun_path };
     if (*path != '/' || strlen(path) >= PATH_SIZE)
-        return err_say(err, -EINVAL, "\"%.120s\" is no absolute path of at most %d bytes", path,
+        return err_say(err, -EINVAL, "\"%.120s\" is not an absolute path of at most %d bytes", path,
                        PATH_SIZE - 1);
     ret->transport = LOGGING_UNIX;
     snprintf(ret->host, sizeof ret->host, "%s", path);
@@ -56,18 +56,17 @@ int logging_address(const char *s, struct logging_address *ret, struct err *err)
     *ret = (struct logging_address){0};
     if (!*s) return unix_address("/dev/log", ret, err);
     if (str_starts(s, "tcp+tls://"))
-        return err_say(err, -EINVAL, "TLS to a syslog server is not supported: tcp, udp, unix are");
+        return err_say(err, -EINVAL, "TLS to a syslog server is not supported: use tcp, udp or unix");
     for (size_t i = 0; i < array_len(known); i++) {
         if (!str_starts(s, known[i].scheme)) continue;
         const char *rest = s + strlen(known[i].scheme);
         ret->transport = known[i].transport;
         if (ret->transport == LOGGING_UNIX) return unix_address(rest, ret, err);
         if (host_and_port(rest, ret) == 0) return 0;
-        return err_say(err, -EINVAL, "\"%.120s\" is no host[:port]", rest);
+        return err_say(err, -EINVAL, "\"%.120s\" is not a valid host[:port]", rest);
     }
     return err_say(err, -EINVAL,
-                   "\"%.120s\" is no address of a syslog server: tcp://host:port, "
-                   "udp://host:port or unix:///path",
+                   "invalid syslog address \"%.120s\": use tcp://host:port, udp://host:port or unix:///path",
                    s);
 }
 
@@ -86,7 +85,7 @@ int logging_facility(const char *s, struct err *err) {
         if (str_eq(s, names[i])) return (int) i;
     return err_say(
         err, -EINVAL,
-        "\"%.40s\" is no syslog facility: daemon, user, local0 to local7, ... or 0 to 23", s);
+        "invalid syslog facility \"%.40s\": use daemon, user, local0 to local7, ... or 0 to 23", s);
 }
 
 int logging_format(const char *s, struct err *err) {
@@ -96,7 +95,7 @@ int logging_format(const char *s, struct err *err) {
                                         [LOGGING_RFC5424MICRO] = "rfc5424micro"};
     for (size_t i = 0; i < array_len(names); i++)
         if (str_eq(s, names[i])) return (int) i;
-    return err_say(err, -EINVAL, "\"%.40s\" is no syslog format: rfc3164, rfc5424 or rfc5424micro",
+    return err_say(err, -EINVAL, "invalid syslog format \"%.40s\": use rfc3164, rfc5424 or rfc5424micro",
                    s);
 }
 
@@ -132,12 +131,11 @@ int logging_tag(const char *s, const struct logging_names *names, char *ret, siz
             if (!value)
                 return err_say(
                     err, -EINVAL,
-                    "%.*s in a tag is not supported: {{.Name}}, {{.ID}}, {{.FullID}} and "
-                    "{{.ImageName}} are",
+                    "%.*s in a tag is not supported: use {{.Name}}, {{.ID}}, {{.FullID}} or {{.ImageName}}",
                     (int) (end - p < 80 ? end - p : 80), p);
             len = (int) strlen(value);
         } else if (*p <= ' ' || *p > '~') { /* a header ends there */
-            return err_say(err, -EINVAL, "a tag has letters, digits and signs, no blanks");
+            return err_say(err, -EINVAL, "a tag must be printable ASCII without spaces");
         }
         int n = snprintf(ret + used, size - used, "%.*s", len, value);
         used = used + (size_t) n < size ? used + (size_t) n : size - 1;

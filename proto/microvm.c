@@ -8,9 +8,9 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-#define NODE "a machine of its own has no part in the node's"
-#define JOINS "nobody can share the namespaces of a machine of its own"
-#define DEVICES "the node's devices are not in there"
+#define NODE "the guest cannot use the node's namespaces"
+#define JOINS "a guest cannot share namespaces with other containers"
+#define DEVICES "the guest cannot access the node's devices"
 #define SWAP "the guest has no swap"
 
 bool microvm_wanted(const Orlop__Service *s) {
@@ -58,14 +58,13 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
         {*s->pid_of, {"pid", JOINS}},
         {*s->ipc_of, {"ipc", JOINS}},
         {mounts_host(s),
-         {"volumes", "no folder of the node is shared with a guest: use configs, secrets or a "
-                     "named volume"}},
-        {docker_socket_wanted(s), {"volumes", "docker.sock: no socket leads out of a guest"}},
-        {borrows_volumes(s), {"volumes_from", "a disk is in one machine at a time"}},
+         {"volumes", "host directories are not shared with a guest: use configs, secrets or a named volume"}},
+        {docker_socket_wanted(s), {"volumes", "docker.sock cannot be mounted in a guest"}},
+        {borrows_volumes(s), {"volumes_from", "a disk is attached to one micro-VM at a time"}},
         {*s->apparmor, {"security_opt", "the guest's kernel has no AppArmor profile"}},
         {r->memory_swap_bytes, {"memswap_limit", SWAP}},
         {r->has_swappiness, {"mem_swappiness", SWAP}},
-        {r->oom_kill_disable, {"oom_kill_disable", "the guest has its memory, and no more"}},
+        {r->oom_kill_disable, {"oom_kill_disable", "the guest has a fixed amount of memory"}},
         {r->memory_limit_bytes && r->memory_limit_bytes < LIMIT_MICROVM_BYTES,
          {"mem_limit", "the guest's kernel needs 128 MiB to boot"}},
     };

@@ -91,8 +91,7 @@ static int check_one(const char *what, uint32_t subnet, uint32_t prefix_len, uin
                        what, text, least, most);
     if (is_private(subnet, prefix_len)) return 0;
     return err_say(err, -EINVAL,
-                   "%s: %s is in no range for private use (10.0.0.0/8, 172.16.0.0/12, "
-                   "192.168.0.0/16, 100.64.0.0/10, 198.18.0.0/15)",
+                   "%s: %s is not in a private range (10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 198.18.0.0/15)",
                    what, text);
 }
 
@@ -154,10 +153,9 @@ bool pools_meet(const struct pools *p, const struct reach *r, char ret[static PO
     bool networks = reach_meets(r, p->networks, p->networks_len);
     if (!networks && !reach_meets(r, p->vips, p->vips_len)) return false;
     snprintf(ret, POOLS_TEXT_MAX,
-             "reaches %s by %s, and this cluster has %s there (%s): its containers may not get to "
-             "who else is there",
+             "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to reach hosts there",
              pools_cidr(r->subnet, r->prefix_len, there), r->by,
-             networks ? "its networks" : "the virtual addresses of services",
+             networks ? "network pool" : "virtual IP pool",
              networks ? pools_cidr(p->networks, p->networks_len, here)
                       : pools_cidr(p->vips, p->vips_len, here));
     return true;

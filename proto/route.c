@@ -19,8 +19,7 @@ int route_check_host(const char *host, struct err *err) {
         good = good && *at == '.';
     }
     return err_say(err, -EINVAL,
-                   "\"%.80s\" is no name of a host: letters, digits and - between dots, without "
-                   "port or *",
+                   "invalid host name \"%.80s\": use letters, digits and - between dots, without port or *",
                    host);
 }
 
@@ -30,8 +29,7 @@ int route_check_path(const char *path, struct err *err) {
         (!path[n] && n <= ROUTE_PATH_MAX && path[n - 1] != '/' && check_is_abs_path(path)))
         return 0;
     return err_say(err, -EINVAL,
-                   "\"%.80s\" is no path of a route, as /api is: at most %d letters, digits and "
-                   "/._~@+=-, without .. or //",
+                   "invalid route path \"%.80s\": use a path such as /api, with at most %d letters, digits and /._~@+=-, without .. or //",
                    path, ROUTE_PATH_MAX);
 }
 
@@ -47,9 +45,9 @@ int route_check(const Orlop__Route *r, struct err *err) {
     int e = route_check_host(r->host, err);
     if (!e) e = route_check_path(r->path, err);
     if (e < 0) return e;
-    if (!r->port || r->port > UINT16_MAX) return err_say(err, -EINVAL, "%u is no port", r->port);
+    if (!r->port || r->port > UINT16_MAX) return err_say(err, -EINVAL, "invalid port %u", r->port);
     if (!*r->certificate != !*r->key)
-        return err_say(err, -EINVAL, "a route has both `certificate` and `key`, or neither");
+        return err_say(err, -EINVAL, "a route needs both `certificate` and `key`, or neither");
     if (*r->key && r->plain)
         return err_say(err, -EINVAL, "a route with `tls: false` takes no certificate");
     return 0;
@@ -64,9 +62,9 @@ static bool has_outer_network(const Orlop__App *a, const Orlop__Service *s) {
 }
 
 int route_check_target(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
-    if (s->schedule) return err_say(err, -EINVAL, "no route leads to a job");
+    if (s->schedule) return err_say(err, -EINVAL, "a job cannot have a route");
     if (*s->network_mode || *s->network_of)
-        return err_say(err, -EINVAL, "no route leads to a service with `network_mode`");
+        return err_say(err, -EINVAL, "a service with `network_mode` cannot have a route");
     if (has_outer_network(a, s)) return 0;
     return err_say(err, -EINVAL, "a route needs a network that is not `internal`");
 }
@@ -80,13 +78,13 @@ int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct
     if (s->n_routes > ROUTES_OF_SERVICE_MAX)
         return err_say(err, -EINVAL, "%zu routes; at most %d", s->n_routes, ROUTES_OF_SERVICE_MAX);
     if (strlen(s->unread_labels) > CHECK_TEXT_MAX)
-        return err_say(err, -EINVAL, "what is said of its labels is too long");
+        return err_say(err, -EINVAL, "the list of ignored route labels is too long");
     int r = 0;
     for (size_t i = 0; !r && i < s->n_routes; i++) r = route_check(s->routes[i], err);
     /* A route of labels is given up, not refused, when its certificate is bad: the log would have it unchecked. */
     for (size_t i = 0; !r && i < s->n_routes; i++)
         if (s->routes[0]->of_labels && *s->routes[i]->certificate)
-            r = err_say(err, -EINVAL, "a route of labels takes no certificate");
+            r = err_say(err, -EINVAL, "a route defined by labels cannot have a certificate");
     if (r || !s->n_routes || s->oneoff || refs->kept) return r; /* none leads to a one-off */
     return route_check_target(refs->app, s, err);
 }

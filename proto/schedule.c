@@ -72,8 +72,7 @@ static int field(const struct field *f, const char *text, uint64_t *ret, struct 
         if (*p != ',') break;
     }
     return err_say(err, -EINVAL,
-                   "\"%.40s\" is no %s: *, a number of %d to %d%s, a rising range as 1-5, a step "
-                   "as */2 (at most %d), or a list of these",
+                   "\"%.40s\" is not a valid %s: use *, a number from %d to %d%s, an ascending range like 1-5, a step like */2 (at most %d), or a list of these",
                    text, f->what, f->least, f->most,
                    *f->names ? " or the first three letters of its name" : "", f->most + 1);
 }
@@ -115,7 +114,7 @@ static int every(const char *p, struct schedule *s, struct err *err) {
         rest = ++p;
     }
     if (!*rest && s->every_s && s->every_s <= EVERY_MAX_S) return 0;
-    return err_say(err, -EINVAL, "@every takes a time as 30s, 10m or 1h30m, of a second to a year");
+    return err_say(err, -EINVAL, "@every takes a duration from one second to one year, such as 30s, 10m or 1h30m");
 }
 
 static int by_word(const char *text, struct schedule *s, struct err *err) {
@@ -127,7 +126,7 @@ static int by_word(const char *text, struct schedule *s, struct err *err) {
     for (size_t i = 0; i < array_len(words); i++)
         if (str_eq(text, words[i][0])) return five_fields(words[i][1], s, err);
     return err_say(err, -EINVAL,
-                   "there is no %.40s: @hourly, @daily, @weekly, @monthly, @yearly, @every TIME",
+                   "unknown schedule %.40s: use @hourly, @daily, @weekly, @monthly, @yearly or @every TIME",
                    text);
 }
 

@@ -21,7 +21,7 @@ void settings_copy_to_monitor(const Orlop__SandboxSpec *from, Orlop__SandboxSpec
 
 static int check_range(const char *key, int32_t v, int32_t min, int32_t max, struct err *err) {
     if (v >= min && v <= max) return 0;
-    return err_say(err, -EINVAL, "%s %d is not %d to %d", key, v, min, max);
+    return err_say(err, -EINVAL, "%s %d is not between %d and %d", key, v, min, max);
 }
 
 static int check_domain(const char *s, struct err *err) {

@@ -49,9 +49,9 @@ static bool is_bucket_url(const char *url) {
 
 static int check_bucket(const Orlop__Bucket *b, struct err *err) {
     if (!is_bucket_url(b->url))
-        return err_say(err, -EINVAL, "it needs a line as url=https://HOST/BUCKET/FOLDER");
+        return err_say(err, -EINVAL, "it needs a line like url=https://HOST/BUCKET/PREFIX");
     if (!is_made_of(b->region, WORD, BUCKET_REGION_MAX))
-        return err_say(err, -EINVAL, "it needs a line as region=eu-west-1");
+        return err_say(err, -EINVAL, "it needs a line like region=eu-west-1");
     if (!is_made_of(b->access_key, WORD "+=@", BUCKET_VALUE_MAX) || !*b->secret_key ||
         strlen(b->secret_key) > BUCKET_VALUE_MAX)
         return err_say(err, -EINVAL, "it needs the lines access_key=... and secret_key=...");
@@ -65,7 +65,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
     char **const values[] = {&b.url, &b.region, &b.access_key, &b.secret_key};
     char *rest = arena_strndup(a, len ? (const char *) data : "", len);
     if (!rest) return err_set(err, -ENOMEM, "read it");
-    if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is no text");
+    if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is not UTF-8 text");
     for (unsigned number = 1; rest; number++) {
         char *line = strsep(&rest, "\n");
         size_t k = 0;
@@ -75,7 +75,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
         if (k == array_len(keys))
             return err_say(
                 err, -EINVAL,
-                "its line %u is none of url=, region=, access_key= and secret_key=", number);
+                "line %u must start with url=, region=, access_key= or secret_key=", number);
         *values[k] = line + strlen(keys[k]);
     }
     int r = check_bucket(&b, err);

@@ -151,13 +151,13 @@ static const char *construct(struct cursor c) {
         {"|", "a pipeline"},      {"-", "trimming of white space"},
         {"$", "a variable"},      {"/*", "a comment"},
         {"\\", "an escape"},      {"`", "a raw string"},
-        {"(", "a parenthesis"},   {".", "a field of another name"},
+        {"(", "a parenthesis"},   {".", "this field"},
         {"}}", "an empty action"}};
     for (size_t i = 0; i < array_len(words); i++)
         if (take(&c, words[i])) return words[i];
     for (size_t i = 0; i < array_len(signs); i++)
         if (begins(&c, signs[i][0])) return signs[i][1];
-    return c.p == c.end ? "an action without end" : "this";
+    return c.p == c.end ? "an unclosed action" : "this";
 }
 
 static int refuse(const char *text, const struct cursor *c, struct err *err) {
@@ -166,8 +166,7 @@ static int refuse(const char *text, const struct cursor *c, struct err *err) {
     for (const char *p = text; p < c->p; p++)
         if (*p == '\n') line++, start = p + 1;
     return err_say(err, -EINVAL,
-                   "line %u, column %u: %s is not done in templates: .Service.Name, .Node.ID, "
-                   ".Node.Hostname, .Task.ID, .Task.Name, .Task.Slot, env, secret and config are",
+                   "line %u, column %u: %s is not supported in templates: use .Service.Name, .Node.ID, .Node.Hostname, .Task.ID, .Task.Name, .Task.Slot, env, secret or config",
                    line, (unsigned) (c->p - start) + 1, construct(*c));
 }
 

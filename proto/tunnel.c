@@ -105,7 +105,7 @@ static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
         Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
         m.data = (ProtobufCBinaryData){(size_t) n, (uint8_t *) piece->base};
         int r = bus_send_pb(t->stream, &m.base);
-        if (r < 0) give_up(t, r, "what was read cannot be sent on");
+        if (r < 0) give_up(t, r, "cannot forward data");
     }
     if (n >= 0) return;
     uv_read_stop(tcp);
@@ -123,7 +123,7 @@ static void tell_end(struct tunnel *t) {
     m.reset = t->broken;
     int r = bus_send_pb(t->stream, &m.base);
     if (r == -EAGAIN) return;
-    if (r < 0) give_up(t, r, "the end cannot be sent on");
+    if (r < 0) give_up(t, r, "cannot forward end of file");
     t->told_eof = true;
     t->told_reset = m.reset;
 }
@@ -195,9 +195,9 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         len <= TUNNEL_MESSAGE ? arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len)
                               : NULL;
     if (!m || (m->data.len && t->heard_eof)) {
-        give_up(t, -EBADMSG, "a piece does not decode, is too large, or follows the end");
+        give_up(t, -EBADMSG, "a message is malformed, too large, or follows end of file");
     } else if (m->data.len && buf_add(&t->next.buf, m->data.data, m->data.len) < 0) {
-        give_up(t, -ENOMEM, "no memory");
+        give_up(t, -ENOMEM, "out of memory");
     } else {
         if (m->data.len) bus_stream_hold(s);
         if (m->data.len) t->next.credit += len;
@@ -244,7 +244,7 @@ struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tu
     int r = uv_tcp_open(&t->tcp, fd);
     if (r < 0) fd_close(&fd);
     if (r == 0) r = uv_tcp_nodelay(&t->tcp, 1);
-    if (r < 0) give_up(t, r, "the socket is of no use");
+    if (r < 0) give_up(t, r, "cannot set up the socket");
     go_on(t);
     return t;
 }

@@ -24,7 +24,7 @@ static inline bool unsure_is(const struct err *err) {
 static inline void unsure_say(struct err *err) {
     if (err->code && !unsure_is(err))
         (void) err_wrap(err, err->code,
-                        "it is not known whether an earlier try was done; the last one failed");
+                        "an earlier attempt may have been applied; the last one failed");
 }
 
 #endif

@@ -49,7 +49,7 @@ int value_apparmor(const char *s, struct err *err) {
     size_t n = 0;
     while (s[n] > ' ' && s[n] < 127) n++;
     if (n > 0 && n <= LIMIT_APPARMOR_BYTES && !s[n]) return 0;
-    return err_say(err, -EINVAL, "\"%.80s\" is no name of an AppArmor profile", s);
+    return err_say(err, -EINVAL, "invalid AppArmor profile name \"%.80s\"", s);
 }
 
 int value_signal(const char *s, struct err *err) {
@@ -69,7 +69,7 @@ int value_ulimit(const char *s, struct err *err) {
 
 int value_variable(const char *s, struct err *err) {
     if (*s && !strchr(s, '=')) return 0;
-    return err_say(err, -EINVAL, "environment: \"%.80s\" is no variable's name", s);
+    return err_say(err, -EINVAL, "environment: invalid variable name \"%.80s\"", s);
 }
 
 /* --- names ----------------------------------------------------------------------------------- */
@@ -81,7 +81,7 @@ static bool is_alnum(char c) {
 static int name(const char *what, const char *s, size_t max, struct err *err) {
     if (check_is_name(s, max)) return 0;
     return err_say(err, -EINVAL,
-                   "%s \"%.80s\": letters, digits, - _ and ., at most %zu, a letter or digit first",
+                   "%s \"%.80s\": use at most %zu letters, digits, - _ and ., starting with a letter or digit",
                    what, s, max);
 }
 
@@ -103,7 +103,7 @@ int value_hostname(const char *s, struct err *err) {
     size_t n = 0;
     while (is_alnum(host[n]) || (host[n] && strchr("_.:-", host[n]))) n++;
     if (n > 0 && n <= CHECK_HOSTNAME_MAX && !host[n]) return 0;
-    return err_say(err, -EINVAL, "hostname \"%.80s\": letters, digits, - _ . and :, at most %d", s,
+    return err_say(err, -EINVAL, "hostname \"%.80s\": use at most %d letters, digits, - _ . and :", s,
                    CHECK_HOSTNAME_MAX);
 }
 
@@ -124,8 +124,7 @@ int value_volume(const char *s, struct err *err) {
         return value_resource(longest, err);
     return err_say(
         err, -EINVAL,
-        "name \"%.80s\": {{.Task.Slot}} and {{.Service.Name}} are done in names of volumes; "
-        "with another a container that is replaced would begin with a new one",
+        "name \"%.80s\": volume names support only {{.Task.Slot}} and {{.Service.Name}}; other placeholders would give a replacement container a new volume",
         s);
 }
 
@@ -143,13 +142,13 @@ int value_device_kind(const char *s, struct err *err) {
     if (vendor <= DNS_NAME_MAX && strlen(class) <= CHECK_NAME_MAX && is_label(s, vendor, "-_.") &&
         is_label(class, strlen(class), "-_."))
         return 0;
-    return err_say(err, -EINVAL, "\"%.80s\" is no kind of device: write for example vendor.com/gpu",
+    return err_say(err, -EINVAL, "invalid device kind \"%.80s\": write for example vendor.com/gpu",
                    s);
 }
 
 int value_device_name(const char *s, struct err *err) {
     if (strlen(s) <= CHECK_RESOURCE_NAME_MAX && is_label(s, strlen(s), "-_.:")) return 0;
-    return err_say(err, -EINVAL, "device name \"%.80s\": letters, digits, - _ . and :", s);
+    return err_say(err, -EINVAL, "device name \"%.80s\": use letters, digits, - _ . and :", s);
 }
 
 /* --- paths and addresses --------------------------------------------------------------------- */
@@ -174,13 +173,13 @@ int value_target(const char *s, struct err *err) {
 int value_address(const char *s, struct err *err) {
     unsigned char buf[sizeof(struct in6_addr)];
     if (inet_pton(AF_INET, s, buf) == 1 || inet_pton(AF_INET6, s, buf) == 1) return 0;
-    return err_say(err, -EINVAL, "\"%.80s\" is no IP address", s);
+    return err_say(err, -EINVAL, "\"%.80s\" is not an IP address", s);
 }
 
 int value_ipv4(const char *s, struct err *err) {
     uint32_t address;
     if (str_to_ipv4(s, &address) == 0) return 0;
-    return err_say(err, -EINVAL, "\"%.80s\" is no IPv4 address", s);
+    return err_say(err, -EINVAL, "\"%.80s\" is not an IPv4 address", s);
 }
 
 int value_subnet(const char *s, struct err *err) {
@@ -207,7 +206,7 @@ int value_mac(const char *s, struct err *err) {
     uint64_t mac;
     if (str_to_mac(s, &mac) == 0 && mac != 0 && !(mac >> 40 & 1)) return 0;
     return err_say(err, -EINVAL,
-                   "\"%.80s\" is no MAC address of a device (02:42:ac:11:00:02 is one)", s);
+                   "\"%.80s\" is not a unicast MAC address such as 02:42:ac:11:00:02", s);
 }
 
 int value_interface(const char *s, struct err *err) {
@@ -219,8 +218,7 @@ int value_interface(const char *s, struct err *err) {
         return 0;
     return err_say(
         err, -EINVAL,
-        "\"%.80s\" is no name for an interface: 1 to 15 letters, digits and _.-, not lo, "
-        "all or default",
+        "invalid interface name \"%.80s\": use 1 to 15 letters, digits and _.-, not lo, all or default",
         s);
 }
 
@@ -249,7 +247,7 @@ int value_seccomp_operator(const char *s, struct err *err) {
 int value_cpuset(const char *s, struct err *err) {
     size_t n = strlen(s);
     if (*s >= '0' && *s <= '9' && n < VALUE_CPUSET_MAX && strspn(s, "0123456789,-") == n) return 0;
-    return err_say(err, -EINVAL, "\"%.60s\" is no set of CPUs: write for example \"0-2,5\"", s);
+    return err_say(err, -EINVAL, "invalid CPU set \"%.60s\": write for example \"0-2,5\"", s);
 }
 
 static bool take_cpu(const char **s, unsigned long *ret) {
@@ -301,24 +299,24 @@ static int value_nfs_server(const char *o, struct err *err) {
             if (inet_pton(AF_INET, address, &ip) == 1 || inet_pton(AF_INET6, address, &ip) == 1)
                 return 0;
         }
-        return err_say(err, -EINVAL, "o: addr \"%.*s\" is no IP address of an NFS server",
+        return err_say(err, -EINVAL, "o: addr \"%.*s\" must be the IP address of an NFS server",
                        n < 80 ? n : 80, p + 5);
     }
-    return err_say(err, -EINVAL, "a volume of type nfs wants the server's IP address, o: addr=...");
+    return err_say(err, -EINVAL, "a volume of type nfs requires the server's IP address, o: addr=...");
 }
 
 int value_volume_options(const char *type, const char *device, const char *o, struct err *err) {
     bool bind = value_has_word(o, "bind") || value_has_word(o, "rbind");
     if (!*type || str_eq(type, "none")) {
         if (!bind)
-            return err_say(err, -EINVAL, "a volume of type none wants o: bind, not \"%.60s\"", o);
+            return err_say(err, -EINVAL, "a volume of type none requires o: bind, not \"%.60s\"", o);
         return check_is_abs_path(device)
                    ? 0
-                   : err_say(err, -EINVAL, "device \"%.200s\" is no absolute path", device);
+                   : err_say(err, -EINVAL, "device \"%.200s\" is not an absolute path", device);
     }
     if (!str_eq(type, "tmpfs") && !str_eq(type, "nfs") && !str_eq(type, "nfs4"))
         return err_say(err, -EINVAL,
-                       "volumes of type %.40s are not supported: none, tmpfs and nfs are", type);
-    if (!*device) return err_say(err, -EINVAL, "a volume of type %s wants a device", type);
+                       "volumes of type %.40s are not supported: use none, tmpfs or nfs", type);
+    if (!*device) return err_say(err, -EINVAL, "a volume of type %s requires a device", type);
     return str_eq(type, "tmpfs") ? 0 : value_nfs_server(o, err);
 }

@@ -37,7 +37,7 @@ uint8_t *conn__put(struct bus_conn *c, const struct frame *f, bool control) {
 }
 
 void conn__put_control(struct bus_conn *c, const struct frame *f) {
-    if (c->state == CONN_UP && !conn__put(c, f, true)) conn__break(c, -ENOMEM, "no memory to send");
+    if (c->state == CONN_UP && !conn__put(c, f, true)) conn__break(c, -ENOMEM, "out of memory while sending");
 }
 
 static void put_kind(struct bus_conn *c, Orlop__Envelope__Kind kind) {
@@ -213,13 +213,13 @@ static bool is_idle(const struct bus_conn *c) {
 void conn__beat(struct bus_conn *c) {
     if (c->state != CONN_UP) return;
     if (places__is_stranger(c) && ++c->age > STRANGER_BEATS) {
-        places__end(c, "without a certificate nobody stays");
+        places__end(c, "time limit reached for a connection without a certificate");
         return;
     }
     c->silent++; /* beats, not time: who was stopped does not take its own pause for the peer's */
     unsigned slow = is_idle(c) ? IDLE_SLOWER : 1;
     if (c->silent > SILENT_DEAD * slow)
-        conn__break(c, -ETIMEDOUT, "no answer for %u s", BUS_DEAD_MS / 1000 * slow);
+        conn__break(c, -ETIMEDOUT, "no response for %u s", BUS_DEAD_MS / 1000 * slow);
     else if (c->silent % (SILENT_PING * slow) == 0)
         conn__ping(c);
 }
@@ -326,7 +326,7 @@ void conn__tick(struct bus_conn *c) {
     if (c->state == CONN_UP) stream__run_blocked(c);
     if (c->state == CONN_UP) flush(c);
     if (c->state == CONN_UP && used_up && wire_receive(c->wire, need) < 0)
-        conn__break(c, -ENOMEM, "no memory to receive");
+        conn__break(c, -ENOMEM, "out of memory while receiving");
     if (c->state == CONN_UP && used_up) places__receives(c);
     if (!list_empty(&c->over)) return; /* by the last callbacks; conn__ready was called */
     if (c->state == CONN_BROKEN || c->state == CONN_GONE)

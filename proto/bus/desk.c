@@ -174,7 +174,7 @@ static void on_client(uv_poll_t *h, int status, int events) {
     (void) events;
     (void) uv_poll_stop(h);
     if (start_worker(d, &err) == 0) return;
-    log_warn("docker.worker", "of=%s err=\"%s\" next=\"again for the next client\"", d->path,
+    log_warn("docker.worker", "of=%s err=\"%s\" next=\"retry for the next client\"", d->path,
              err.text);
     rest(d);
 }

@@ -104,7 +104,7 @@ static void shake_go_on(struct shake *h) {
         return;
     }
     if (r == 0) r = wire_receive(h->wire, 0);
-    if (r < 0) shake_refuse(h, r, err.text[0] ? err.text : "no memory for TLS");
+    if (r < 0) shake_refuse(h, r, err.text[0] ? err.text : "out of memory for TLS");
 }
 
 static bool is_too_late(const struct shake *h) {
@@ -125,7 +125,7 @@ static void on_received(void *owner) {
     h->wire->recv_mail.overtakes = ++h->pieces <= SHAKE_PIECES;
     h->bytes += bytes_left(in);
     if (!h->refused && h->bytes > SHAKE_BYTES) {
-        on_broken(h, -EPROTO, "its handshake is too long");
+        on_broken(h, -EPROTO, "the peer's TLS handshake is too large");
         return;
     }
     if (h->refused) {
@@ -147,7 +147,7 @@ static void on_broken(void *owner, int code, const char *text) {
     shake_end(h);
     if (refused) return;
     tell_failure(e, code,
-                 code == -ECONNRESET ? "closed by the peer before it said who it is" : text);
+                 code == -ECONNRESET ? "closed by the peer during the TLS handshake" : text);
 }
 
 static const struct wire_ops shake_ops = {on_received, on_sent, on_broken};
@@ -170,7 +170,7 @@ static void shake_begin(struct endpoint *e, struct wire *w) {
     struct shake *h = mem_zalloc(sizeof *h);
     if (!h) {
         wire_close(w);
-        tell_failure(e, -ENOMEM, "no memory for TLS");
+        tell_failure(e, -ENOMEM, "out of memory for TLS");
         return;
     }
     if (e->listens) w->recv_mail.lane = mailbox_lane_of_address(e->pool->mailbox, wire_peer_ip(w));
@@ -222,7 +222,7 @@ static void take_stream(struct endpoint *e, nng_stream *stream) {
     struct tls *tls = e->tls ? tls_new(&e->pool->tls, e->listens) : NULL;
     if (e->tls && !tls) {
         nng_stream_free(stream);
-        e->made(e->owner, NULL, -ENOMEM, "no memory");
+        e->made(e->owner, NULL, -ENOMEM, "out of memory");
         return;
     }
     if (e->to_node) tls_expect_node(tls);
@@ -231,7 +231,7 @@ static void take_stream(struct endpoint *e, nng_stream *stream) {
     if (w && tls)
         shake_begin(e, w);
     else
-        e->made(e->owner, w, w ? 0 : -ENOMEM, "no memory");
+        e->made(e->owner, w, w ? 0 : -ENOMEM, "out of memory");
 }
 
 static void deliver_made(struct mail *m) {
@@ -314,17 +314,17 @@ static void accept_free(struct maker *k) {
 /* Somebody listens: -EADDRINUSE. Nobody does: the file that the last one left is removed. */
 static int clear_socket(const char *path, struct err *err) {
     struct stat st;
-    if (lstat(path, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "look at %s", path);
+    if (lstat(path, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "stat %s", path);
     if (!S_ISSOCK(st.st_mode))
-        return err_say(err, -EEXIST, "%s is in the way: it is no socket", path);
+        return err_say(err, -EEXIST, "%s exists and is not a socket", path);
     struct sockaddr_un addr = {.sun_family = AF_UNIX};
     size_t n = strlen(path);
     if (n >= sizeof addr.sun_path) return err_set(err, -ENAMETOOLONG, "socket '%s'", path);
     memcpy(addr.sun_path, path, n);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0) return err_set(err, -errno, "make a socket");
+    if (fd < 0) return err_set(err, -errno, "create a socket");
     if (connect(fd, (struct sockaddr *) &addr, sizeof addr) == 0 || errno != ECONNREFUSED)
-        return err_say(err, -EADDRINUSE, "somebody listens on %s already", path);
+        return err_say(err, -EADDRINUSE, "another process is already listening on %s", path);
     if (unlink(path) < 0 && errno != ENOENT) return err_set(err, -errno, "remove the old %s", path);
     return 0;
 }

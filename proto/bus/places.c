@@ -100,7 +100,7 @@ static void end_receiving(struct bus_group *g) {
     list_each (it, &g->conns) {
         struct bus_conn *c = list_entry(it, struct bus_conn, place);
         if (!c->receiving) continue;
-        places__end(c, "too many large requests are under way at once");
+        places__end(c, "too many concurrent large requests");
         return;
     }
 }
@@ -145,7 +145,7 @@ void places__take(struct bus_conn *c) {
     if (!c->wire || !c->wire->tls) return;
     struct bus_group *g = group_of(c);
     if (!g) {
-        conn__break(c, -ENOMEM, "no memory for another connection");
+        conn__break(c, -ENOMEM, "out of memory for another connection");
         return;
     }
     list_add_tail(&g->conns, &c->place);
@@ -154,13 +154,13 @@ void places__take(struct bus_conn *c) {
     g->n++;
     c->wire->recv_mail.lane = lane_of(c);
     if (g->n > g->max && g == &c->listener->strangers)
-        places__end(stranger_to_go(c->listener), "others without a certificate came");
+        places__end(stranger_to_go(c->listener), "too many connections without a certificate");
     else if (g->n > g->max)
         places__end(list_entry(g->conns.next, struct bus_conn, place),
-                    "others with the same certificate came");
+                    "too many connections with the same certificate");
     else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
              (g = largest_of_tenants(c->listener, false)))
-        places__end(list_entry(g->conns.next, struct bus_conn, place), "other tenants came");
+        places__end(list_entry(g->conns.next, struct bus_conn, place), "too many tenant connections");
 }
 
 void bus_conn_disown(struct bus_conn *c) {

@@ -78,7 +78,7 @@ static void end_hoarders(struct bus *b) {
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
         if (waits(c) && is_shared(c) && !places__is_trusted(c) && c->group->held > MOST)
-            conn__break(c, -EBUSY, "does not read, and %d MiB wait for it", MOST >> 20);
+            conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it", MOST >> 20);
     }
 }
 
@@ -94,7 +94,7 @@ void queues__keep_bounded(struct bus *b) {
             if (waits(c) && is_shared(c) == shared && (!first || goes_before(c, first))) first = c;
         }
         if (!first) return;
-        conn__break(first, -EBUSY, "does not read, and %d MiB wait to be read by all",
+        conn__break(first, -EBUSY, "the peer is not reading, and %d MiB are queued in total",
                     (shared ? SHARED_BYTES : BUS_QUEUE_BYTES) >> 20);
     }
 }

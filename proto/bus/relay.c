@@ -115,7 +115,7 @@ static void keep_bounded(struct bus *b) {
         if (!n.most) return;
         fail_both(
             n.most, -EBUSY,
-            "read too slowly, as others are: there is no room for more that waits to be read");
+            "the stream is read too slowly, and the forwarding buffers are full");
     }
 }
 
@@ -132,7 +132,7 @@ void relay__data(struct bus_stream *s, const uint8_t *body, size_t len) {
         return;
     }
     if (r == -EAGAIN) r = append(to, body, len);
-    if (r < 0) fail_both(s, r, "cannot pass a message on");
+    if (r < 0) fail_both(s, r, "cannot forward a message");
     keep_bounded(s->conn->bus);
 }
 
@@ -144,7 +144,7 @@ void relay__writable(struct bus_stream *s) {
         int r = stream__send(s, q->bytes.p + q->bytes.at + PREFIX, n);
         if (r == -EAGAIN) return;
         if (r < 0) {
-            fail_both(s, r, "cannot pass a message on");
+            fail_both(s, r, "cannot forward a message");
             return;
         }
         q->bytes.at += PREFIX + n;

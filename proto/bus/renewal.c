@@ -93,7 +93,7 @@ static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
     int e = identity_save(r->dir, m->cas, m->cert, r->key, &err);
     if (e == 0) e = reload(r, &err);
     if (e < 0) {
-        log_warn("identity.renew", "error=\"%s\" next=\"again later\"", err.text);
+        log_warn("identity.renew", "error=\"%s\" next=\"retry later\"", err.text);
         return;
     }
     /* Reconnecting would only start the next renewal, without end. */
@@ -137,7 +137,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         return;
     }
     if (err->code && err->code != -ECONNRESET && err->code != r->refused)
-        log_info("identity.renew", "error=\"%s\" next=\"again later\"", err->text);
+        log_info("identity.renew", "error=\"%s\" next=\"retry later\"", err->text);
     if (err->code != -ECONNRESET) r->refused = err->code;
     if (err->code == -EAGAIN) /* nobody leads: this one cannot sign now */
         (void) uv_timer_start(&r->timer, on_timer, SOON_MS, RENEWAL_ASK_MS);
@@ -177,7 +177,7 @@ static void ask(struct renewal *r, enum step step) {
 static void look(struct renewal *r) {
     struct err err = {0};
     if (reload(r, &err) < 0)
-        log_warn("identity.load", "error=\"%s\" next=\"the present one stays\"", err.text);
+        log_warn("identity.load", "error=\"%s\" next=\"keep the current certificate\"", err.text);
     if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) ask(r, ASK);
 }
 

@@ -271,17 +271,17 @@ void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     if (s->over || s->local_end) return;
     size_t len = protobuf_c_message_get_packed_size(m);
     if (len > BUS_FRAME_MAX) {
-        bus_fail(s, -EFBIG, "the answer has %zu bytes, more than the %d of a message", len,
+        bus_fail(s, -EFBIG, "the response has %zu bytes; the limit is %d", len,
                  BUS_FRAME_MAX);
         return;
     }
     if (!queues__take_answer(s->conn, len)) {
-        bus_fail(s, -EAGAIN, "too many answers wait to be read: ask again");
+        bus_fail(s, -EAGAIN, "too many unread responses; retry");
         return;
     }
     uint8_t *p = put_data(s, len, true);
     if (!p) {
-        bus_fail(s, -ENOMEM, "no memory for the answer");
+        bus_fail(s, -ENOMEM, "out of memory for the response");
         return;
     }
     pack(m, p);
@@ -378,12 +378,12 @@ static void on_open(struct bus_conn *c, const struct frame *f) {
         return;
     }
     if (!c->ops->request) {
-        stream__refuse(c, f->stream, ENOSYS, "no requests are taken on this connection");
+        stream__refuse(c, f->stream, ENOSYS, "this connection does not accept requests");
         return;
     }
     struct bus_stream *s = stream_new(c, f->stream, false);
     if (!s) {
-        stream__refuse(c, f->stream, ENOMEM, "no memory for a stream");
+        stream__refuse(c, f->stream, ENOMEM, "out of memory for a stream");
         return;
     }
     c->ops->request(c->ctx, c, s, f->method, f->body, f->len);

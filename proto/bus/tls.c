@@ -30,22 +30,22 @@ static const struct {
     const char *text;
 } alerts[] = {
     {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, -EACCES,
-     "it says that this machine's certificate has expired: is the clock right?"},
+     "the peer reports that the local certificate has expired; check the clock"},
     {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, -EACCES,
-     "it refuses this machine's certificate: is the clock right?"},
+     "the peer rejects the local certificate; check the clock"},
     {SSL_R_TLSV1_ALERT_UNKNOWN_CA, -EACCES,
-     "it does not know this machine's certificate: it belongs to another cluster"},
-    {SSL_R_WRONG_VERSION_NUMBER, -EPROTO, "no scheduler answers there, but something else"},
-    {SSL_R_UNSUPPORTED_PROTOCOL, -EPROTO, "no scheduler answers there, but something else"},
+     "the peer does not trust the local certificate: it belongs to another cluster"},
+    {SSL_R_WRONG_VERSION_NUMBER, -EPROTO, "the server at this address is not a scheduler"},
+    {SSL_R_UNSUPPORTED_PROTOCOL, -EPROTO, "the server at this address is not a scheduler"},
 };
 
 static int no_trust(const SSL *ssl, struct err *err) {
     long why = SSL_get_verify_result(ssl);
     if (why == X509_V_ERR_CERT_HAS_EXPIRED)
         return err_say(err, -EACCES,
-                       "the certificate there is expired: is this machine's clock right?");
+                       "the peer's certificate has expired; check the local clock");
     if (why == X509_V_ERR_INVALID_PURPOSE || why == X509_V_ERR_APPLICATION_VERIFICATION)
-        return err_say(err, -EACCES, "what answers there is no scheduler");
+        return err_say(err, -EACCES, "the peer is not a scheduler");
     return err_say(err, -EACCES, "the scheduler there belongs to another cluster");
 }
 
@@ -296,10 +296,10 @@ int tls_contexts_init_public(struct tls_contexts *c, const char *chain, const ch
                              struct err *err) {
     uv_once(&once, init_once);
     *c = (struct tls_contexts){.listen = bio_method ? context_new() : NULL};
-    const char *fault = !c->listen                          ? "no memory"
-                        : !show_pem_chain(c->listen, chain) ? "there is no certificate in PEM"
+    const char *fault = !c->listen                          ? "out of memory"
+                        : !show_pem_chain(c->listen, chain) ? "no PEM certificate found"
                         : !use_pem_key(c->listen, key)
-                            ? "the key is not the certificate's, in PEM without a password"
+                            ? "the key must match the certificate, and be in PEM without a password"
                             : NULL;
     ERR_clear_error();
     if (!fault) return 0;
@@ -385,7 +385,7 @@ int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err) {
         bool idle =
             why == SSL_ERROR_WANT_READ && bytes_left(&t->in) > 0; /* there is another record */
         if ((idle || r == 1) && !is_patient(t, n))
-            return err_say(err, -EPROTO, "the peer demands new keys all the time");
+            return err_say(err, -EPROTO, "the peer requests too many TLS key updates");
         if (idle || r == 1) continue;
         t->dry = why == SSL_ERROR_WANT_READ;
         if (t->dry || rx->len > before) break; /* what came before an error counts */

@@ -210,7 +210,7 @@ static void read_records(struct wire *w) {
     if (r > 0)
         w->ops->received(w->owner);
     else if (r < 0)
-        w->ops->broken(w->owner, r, err.text[0] ? err.text : "no memory to receive");
+        w->ops->broken(w->owner, r, err.text[0] ? err.text : "out of memory while receiving");
 }
 
 static void take(struct wire *w, size_t n) {

@@ -60,7 +60,7 @@ int guest_channel_next(struct guest_channel *c, const ProtobufCMessageDescriptor
         return err_say(err, -EMSGSIZE, "a frame of %zu bytes, more than %zu", n, c->frame_max);
     if (have - GUEST_PREFIX < n) return 0;
     void *m = arena_unpack(a, desc, at + GUEST_PREFIX, n);
-    if (!m) return err_say(err, -EBADMSG, "a frame that is no %s", desc->short_name);
+    if (!m) return err_say(err, -EBADMSG, "malformed %s frame", desc->short_name);
     c->taken += GUEST_PREFIX + n;
     memcpy(ret, &m, sizeof m);
     return 1;

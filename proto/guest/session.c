@@ -35,7 +35,7 @@ static int add(struct guest_session *s, uint64_t number, struct err *err) {
 
 static int give(uint32_t *credit, uint32_t more, struct err *err) {
     if (more == 0 || more > GUEST_CREDIT_MAX - *credit)
-        return err_say(err, -EPROTO, "a credit of %u bytes beside %u", more, *credit);
+        return err_say(err, -EPROTO, "invalid credit of %u bytes with %u outstanding", more, *credit);
     *credit += more;
     return 0;
 }
@@ -44,7 +44,7 @@ static int give(uint32_t *credit, uint32_t more, struct err *err) {
 
 static int start(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->process != 0 || s->asked || !m->start->spec)
-        return err_say(err, -EPROTO, "a second start, or none");
+        return err_say(err, -EPROTO, "duplicate or invalid start request");
     int r = add(s, 0, err);
     s->asked = r == 0;
     return r;
@@ -53,15 +53,15 @@ static int start(struct guest_session *s, const Orlop__GuestDown *m, struct err 
 static int begin_exec(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     const struct guest_process *workload = find(s, 0);
     if (!workload || !workload->started) return err_say(err, -ESRCH, "the workload is not running");
-    if (m->process <= s->last_exec) return err_say(err, -EPROTO, "an exec's number comes again");
+    if (m->process <= s->last_exec) return err_say(err, -EPROTO, "exec number reused");
     int r = add(s, m->process, err);
     if (r == 0) s->last_exec = m->process;
     return r;
 }
 
 static int put_input(struct guest_process *p, size_t n, struct err *err) {
-    if (p->input_ended) return err_say(err, -EPROTO, "input after its end");
-    if (n > GUEST_DATA_MAX) return err_say(err, -EPROTO, "%zu bytes of input at once", n);
+    if (p->input_ended) return err_say(err, -EPROTO, "input after end of file");
+    if (n > GUEST_DATA_MAX) return err_say(err, -EPROTO, "input frame of %zu bytes is too large", n);
     if (n > p->input) return err_say(err, -EAGAIN, "input without credit");
     p->input -= (uint32_t) n;
     p->input_ended = n == 0;
@@ -70,19 +70,19 @@ static int put_input(struct guest_process *p, size_t n, struct err *err) {
 
 static int check_size(const Orlop__GuestSize *z, struct err *err) {
     if (z->rows <= TERMINAL_MAX && z->cols <= TERMINAL_MAX) return 0;
-    return err_say(err, -EPROTO, "a terminal of %u by %u", z->rows, z->cols);
+    return err_say(err, -EPROTO, "invalid terminal size %u by %u", z->rows, z->cols);
 }
 
 static int to_process(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     struct guest_process *p = find(s, m->process);
     bool was = m->process ? m->process <= s->last_exec : s->asked;
-    if (!p) return err_say(err, was ? -ESRCH : -EPROTO, "there is no such process");
+    if (!p) return err_say(err, was ? -ESRCH : -EPROTO, "no such process");
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_INPUT) return put_input(p, m->input.len, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CREDIT) return give(&p->output, m->credit, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESIZE) return check_size(m->resize, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_SIGNAL && m->signal >= 1 && m->signal <= SIGNAL_MAX)
         return 0;
-    return err_say(err, -EPROTO, "a frame of no known kind, or a signal of no known number");
+    return err_say(err, -EPROTO, "unknown frame type or signal number");
 }
 
 /* To a copy of a machine, which knows of no workload yet. */
@@ -100,7 +100,7 @@ static int resume(struct guest_session *s, const Orlop__GuestDown *m, struct err
 }
 
 static int ask_still(struct guest_session *s, struct err *err) {
-    if (!s->asked) return err_say(err, -EPROTO, "no workload that could stand still");
+    if (!s->asked) return err_say(err, -EPROTO, "no workload to freeze");
     s->stills++;
     return 0;
 }
@@ -120,9 +120,9 @@ int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struc
 static int greet(struct guest_session *s, const Orlop__GuestHello *h, struct err *err) {
     if (s->greeted) return err_say(err, -EPROTO, "a second hello");
     if (h->version != GUEST_VERSION)
-        return err_say(err, -EPROTO, "its init speaks version %u, not %d", h->version,
+        return err_say(err, -EPROTO, "the guest init uses protocol version %u, not %d", h->version,
                        GUEST_VERSION);
-    if (strlen(h->kernel) > KERNEL_MAX) return err_say(err, -EPROTO, "a kernel without a name");
+    if (strlen(h->kernel) > KERNEL_MAX) return err_say(err, -EPROTO, "the guest's kernel version is too long");
     s->greeted = true;
     return 0;
 }
@@ -136,7 +136,7 @@ static int take_output(struct guest_process *p, size_t n, struct err *err) {
 
 static int take_end(struct guest_process *p, const Orlop__GuestEnd *e, struct err *err) {
     if (!WIFEXITED(e->wait_status) && !WIFSIGNALED(e->wait_status))
-        return err_say(err, -EPROTO, "an end that is none: %d", e->wait_status);
+        return err_say(err, -EPROTO, "invalid wait status %d", e->wait_status);
     p->used = false;
     return 0;
 }
@@ -144,7 +144,7 @@ static int take_end(struct guest_process *p, const Orlop__GuestEnd *e, struct er
 static int take_failure(struct guest_process *p, const Orlop__KeeperFailure *f, struct err *err) {
     if (f->error <= 0 || f->error > ERRNO_MAX || strlen(f->phase) > PHASE_MAX ||
         strlen(f->text) >= ERR_TEXT_MAX)
-        return err_say(err, -EPROTO, "a failure that says nothing");
+        return err_say(err, -EPROTO, "malformed failure report");
     p->used = false;
     return 0;
 }
@@ -154,11 +154,11 @@ static int of_started(struct guest_process *p, const Orlop__GuestUp *m, struct e
     if (m->what_case == ORLOP__GUEST_UP__WHAT_ERRORS) return take_output(p, m->errors.len, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_ENDED) return take_end(p, m->ended, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_CREDIT) return give(&p->input, m->credit, err);
-    return err_say(err, -EPROTO, "a frame that does not belong to a running process");
+    return err_say(err, -EPROTO, "unexpected frame for a running process");
 }
 
 static int take_still(struct guest_session *s, struct err *err) {
-    if (!s->stills) return err_say(err, -EPROTO, "it stands still, and was not asked to");
+    if (!s->stills) return err_say(err, -EPROTO, "unexpected freeze acknowledgement");
     s->stills--;
     return 0;
 }
@@ -167,11 +167,11 @@ int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct er
     if (m->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return greet(s, m->hello, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_STILL) return take_still(s, err);
     struct guest_process *p = find(s, m->process);
-    if (!p) return err_say(err, -EPROTO, "a frame about a process that is not there");
+    if (!p) return err_say(err, -EPROTO, "frame for an unknown process");
     if (p->started) return of_started(p, m, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_FAILED) return take_failure(p, m->failed, err);
     if (m->what_case != ORLOP__GUEST_UP__WHAT_STARTED || m->started == 0)
-        return err_say(err, -EPROTO, "a frame that does not belong to a start");
+        return err_say(err, -EPROTO, "unexpected frame for a starting process");
     p->started = true;
     return 0;
 }

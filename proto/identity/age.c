@@ -97,7 +97,7 @@ int age_begin(const struct age_who *w, int (*out)(void *ctx, const uint8_t *data
                 buf_add(&head, nonce, sizeof nonce) == 0;
     OPENSSL_cleanse(file_key, sizeof file_key);
     int r = good ? out(ctx, (const uint8_t *) head.data, head.len)
-                 : err_say(err, -ENOMEM, "there is no memory to encrypt, or a key is none");
+                 : err_say(err, -ENOMEM, "cannot encrypt: out of memory, or invalid key");
     buf_fini(&head);
     if (r < 0)
         age_free(a);
@@ -225,7 +225,7 @@ static bool try_one(struct lines *l, const char *line, size_t len, const struct 
 }
 
 static int damaged(struct err *err) {
-    return err_say(err, -EBADMSG, "it is damaged, cut short, or was changed");
+    return err_say(err, -EBADMSG, "the file is damaged, truncated or modified");
 }
 
 /* L comes to stand behind the head. */
@@ -244,7 +244,7 @@ static int open_head(struct lines *l, const char *begin, const struct age_who *w
     }
     if (!opened)
         return err_say(err, -EACCES,
-                       w->passphrase ? "the passphrase is wrong" : "it is for another key");
+                       w->passphrase ? "the passphrase is wrong" : "the file is encrypted for another key");
     if (len < 4 || line[3] != ' ' || !age__get_base64(line + 4, len - 4, want, sizeof want) ||
         !age__mac_of(file_key, begin, (size_t) (line + 3 - begin), mac) ||
         CRYPTO_memcmp(mac, want, sizeof mac) != 0)

@@ -70,12 +70,12 @@ static bool get_key(const char *text, const char *prefix, bool upper, uint8_t *r
 
 int age_add_public(struct age_who *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
-        return err_say(err, -ENOSPC, "a file is for at most %d keys", AGE_KEYS_MAX);
+        return err_say(err, -ENOSPC, "a file can be encrypted for at most %d keys", AGE_KEYS_MAX);
     if (strncasecmp(text, "age-secret-key-", 15) == 0) /* and is not repeated */
         return err_say(err, -EINVAL,
-                       "this is a private key: a backup is made for the public one (age1...)");
+                       "this is a private key: encrypt the backup with the public key (age1...)");
     if (!get_key(text, "age", false, w->keys[w->n_keys]))
-        return err_say(err, -EINVAL, "'%.80s' is no public key as 'age-keygen' prints it (age1...)",
+        return err_say(err, -EINVAL, "'%.80s' is not an age public key (age1...); 'age-keygen' creates one",
                        text);
     w->n_keys++;
     return 0;
@@ -85,7 +85,7 @@ int age_add_private(struct age_who *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "at most %d keys are tried", AGE_KEYS_MAX);
     if (!get_key(text, "age-secret-key-", true, w->keys[w->n_keys]))
-        return err_say(err, -EINVAL, "this is no private key of age (AGE-SECRET-KEY-1...)");
+        return err_say(err, -EINVAL, "this is not an age private key (AGE-SECRET-KEY-1...)");
     w->n_keys++;
     return 0;
 }

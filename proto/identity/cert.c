@@ -109,7 +109,7 @@ int cert__write_key(const EVP_PKEY *k, char **ret_key, struct err *err) {
 
 int cert_new_key(char **ret_key, struct err *err) {
     auto_key EVP_PKEY *k = EVP_EC_gen("P-256");
-    return k ? cert__write_key(k, ret_key, err) : failed(err, "make a key");
+    return k ? cert__write_key(k, ret_key, err) : failed(err, "generate a key");
 }
 
 void cert_forget_key(char *key) {
@@ -171,14 +171,14 @@ static bool end_ca(X509 *x, X509 *issuer, EVP_PKEY *issuer_key) {
 
 int cert_new_ca(const char *key, char **ret_cert, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
-    if (!k) return err_say(err, -EBADMSG, "make a CA: its key is damaged");
+    if (!k) return err_say(err, -EBADMSG, "create a CA: its key is damaged");
     auto_x509 X509 *x = begin_ca(k);
     char name[CERT_NAME_MAX + 1];
     uint32_t id;
-    if (!x || RAND_bytes((unsigned char *) &id, sizeof id) != 1) return failed(err, "make a CA");
+    if (!x || RAND_bytes((unsigned char *) &id, sizeof id) != 1) return failed(err, "create a CA");
     snprintf(name, sizeof name, "Orlop CA %08x", id);
     if (!add_name(X509_get_subject_name(x), "CN", name) || !end_ca(x, x, k))
-        return failed(err, "make a CA");
+        return failed(err, "create a CA");
     return write_cert(x, ret_cert, err);
 }
 
@@ -186,7 +186,7 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
                     struct err *err) {
     auto_x509 X509 *of = cert__parse(cert), *by = cert__parse(by_cert);
     auto_key EVP_PKEY *by_k = cert__parse_key(by_key);
-    if (!of || !by || !by_k) return err_say(err, -EBADMSG, "sign a CA: one of the two is damaged");
+    if (!of || !by || !by_k) return err_say(err, -EBADMSG, "cross-sign a CA: a certificate or key is damaged");
     auto_x509 X509 *x = begin_ca(X509_get0_pubkey(of));
     if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !end_ca(x, by, by_k))
         return failed(err, "sign a CA");
@@ -195,10 +195,10 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
 
 int cert_request(const char *key, char **ret_request, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
-    if (!k) return err_say(err, -EBADMSG, "ask for a certificate: the key is damaged");
+    if (!k) return err_say(err, -EBADMSG, "create a certificate request: the key is damaged");
     auto_req X509_REQ *r = X509_REQ_new();
     if (!r || X509_REQ_set_pubkey(r, k) != 1 || X509_REQ_sign(r, k, EVP_sha256()) <= 0)
-        return failed(err, "ask for a certificate");
+        return failed(err, "create a certificate request");
     BIO *out = BIO_new(BIO_s_mem());
     return text_of(out, out && PEM_write_bio_X509_REQ(out, r) == 1, ret_request, err);
 }

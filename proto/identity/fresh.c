@@ -20,7 +20,7 @@ static const struct {
 
 int fresh_mark(const char *path, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     for (size_t i = 0; i < array_len(parts) && !r; i++)
@@ -39,7 +39,7 @@ int fresh_begin(const struct paths *p, const char *who, struct err *err) {
         if (r == 0 && parts[i].key && unlinkat(state, parts[i].key, 0) < 0 && errno != ENOENT)
             r = -errno;
         if (r == 0 && (fsync(state) < 0 || unlinkat(state, mark, 0) < 0)) r = -errno;
-        if (r < 0) return err_set(err, r, "forget %s/%s", p->state, parts[i].store);
+        if (r < 0) return err_set(err, r, "discard %s/%s", p->state, parts[i].store);
     }
     return 0;
 }

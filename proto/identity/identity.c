@@ -15,7 +15,7 @@ static int fill(struct identity *id, const char *cas, const char *cert, const ch
                 struct err *err) {
     id->cas = cert__parse_all(cas);
     if (!id->cas) return err_set(err, -ENOMEM, "read the CAs");
-    if (sk_X509_num(id->cas) == 0) return err_say(err, -EBADMSG, "there is no CA's certificate");
+    if (sk_X509_num(id->cas) == 0) return err_say(err, -EBADMSG, "no CA certificate found");
     if (!cert) return 0;
     id->certs = cert__parse_all(cert);
     id->key = cert__parse_key(key);
@@ -45,7 +45,7 @@ int identity_new(const char *cas, const char *cert, const char *key, struct iden
 int identity_new_pinned(const uint8_t pin[static CERT_PIN_LEN], struct identity **ret,
                         struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
-    if (!id) return err_set(err, -ENOMEM, "make an identity");
+    if (!id) return err_set(err, -ENOMEM, "create an identity");
     memcpy(id->pin, pin, sizeof id->pin);
     id->pinned = true;
     *ret = id;
@@ -95,7 +95,7 @@ int identity_load(const char *path, struct identity **ret, struct err *err) {
 int identity_save(const char *path, const char *cas, const char *cert, const char *key,
                   struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     r = fd_replace_file(dir, "ca.pem", cas, strlen(cas), 0600);

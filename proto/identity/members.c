@@ -25,7 +25,7 @@ int members_save(const char *path, const Orlop__Members *m, struct err *err) {
     auto_free uint8_t *data = pb_pack(&m->base, &n);
     if (!data) return err_set(err, -ENOMEM, "write %s/members", path);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     r = fd_replace_file(dir, "members", data, n, 0600);

@@ -58,7 +58,7 @@ static bool knows(const struct seal *s, const uint8_t *key) {
 /* For MORE keys behind those that there are. No copy of them stays in what is freed. */
 static int make_room(struct seal *s, size_t more, struct err *err) {
     void *keys = mem_array(s->n + more, SEAL_KEY_LEN);
-    if (!keys) return err_set(err, -ENOMEM, "keep the keys of the log");
+    if (!keys) return err_set(err, -ENOMEM, "store the Raft log keys");
     if (s->n) memcpy(keys, s->keys, s->n * SEAL_KEY_LEN);
     if (s->n) OPENSSL_cleanse(s->keys, s->n * SEAL_KEY_LEN);
     mem_free(s->keys);
@@ -103,7 +103,7 @@ static int load_key(struct seal *s, struct err *err) {
 static int save(const char *path, const char *name, const uint8_t *data, size_t len,
                 struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     r = fd_replace_file(dir, name, data, len, 0600);
@@ -121,7 +121,7 @@ int seal_save_others(const char *path, const uint8_t *keys, size_t len, struct e
 static int need_key(struct seal *s, struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     if (s->n) return 0;
-    if (getrandom(key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "make a key");
+    if (getrandom(key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "generate a key");
     int r = seal_save_key(s->dir, key, err);
     if (r == 0) memcpy(s->keys[s->n++], key, sizeof key);
     OPENSSL_cleanse(key, sizeof key);
@@ -130,10 +130,10 @@ static int need_key(struct seal *s, struct err *err) {
 
 int seal_new(const char *dir, struct seal **ret, struct err *err) {
     struct seal *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "read the key of the log");
+    if (!s) return err_set(err, -ENOMEM, "read the Raft log key");
     snprintf(s->dir, sizeof s->dir, "%s", dir);
     s->ctx = EVP_CIPHER_CTX_new();
-    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "read the key of the log");
+    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "read the Raft log key");
     if (!r) r = load_key(s, err);
     if (r < 0)
         seal_free(s);
@@ -179,7 +179,7 @@ int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err 
 int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     size_t i = find(s, name);
-    if (i == s->n) return err_say(err, -ENOKEY, "this machine does not have the log's new key");
+    if (i == s->n) return err_say(err, -ENOKEY, "this node does not have the new Raft log key");
     if (i == 0) return 0;
     memcpy(key, s->keys[i], sizeof key);
     int r = seal_save_others(s->dir, (const uint8_t *) s->keys, s->n * SEAL_KEY_LEN, err);
@@ -206,12 +206,12 @@ int seal_close(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     struct head h = {.version = VERSION};
     int r = need_key(s, err);
     if (r < 0) return r;
-    if (*len > INT_MAX - sizeof h) return err_say(err, -EFBIG, "it is too long to be sealed");
+    if (*len > INT_MAX - sizeof h) return err_say(err, -EFBIG, "the data is too large to encrypt");
     if (getrandom(h.nonce, sizeof h.nonce, 0) != sizeof h.nonce)
-        return err_set(err, -EIO, "seal %zu bytes", *len);
+        return err_set(err, -EIO, "encrypt %zu bytes", *len);
     bool ready = EVP_EncryptInit_ex(s->ctx, EVP_aes_256_gcm(), NULL, s->keys[0], h.nonce) == 1;
     uint8_t *p = ready ? mem_resize(*data, *len + sizeof h, 1) : NULL;
-    if (!p) return err_set(err, -ENOMEM, "seal %zu bytes", *len);
+    if (!p) return err_set(err, -ENOMEM, "encrypt %zu bytes", *len);
     *data = p;
     seal_name(s->keys[0], h.name);
     memmove(p + sizeof h, p, *len);
@@ -233,9 +233,8 @@ static bool decrypt(struct seal *s, const uint8_t *key, struct head *h, const ui
 static int refuse_key(const struct seal *s, struct err *err) {
     return err_say(
         err, -ENOKEY,
-        "it was sealed with a key that %s/key %s: put the right one there, from a backup "
-        "or from another scheduler",
-        s->dir, s->n ? "is not" : "had, and that is gone");
+        "cannot decrypt: %s/key %s; restore it from a backup or from another scheduler",
+        s->dir, s->n ? "is the wrong key" : "is missing");
 }
 
 int seal_expect_key(const struct seal *s, struct err *err) {
@@ -246,7 +245,7 @@ int seal_expect_key(const struct seal *s, struct err *err) {
 static int find_key(const struct seal *s, const struct head *h, const uint8_t **ret,
                     struct err *err) {
     if (h->version != VERSION)
-        return err_say(err, -ENOTSUP, "it was sealed by a newer version of Orlop");
+        return err_say(err, -ENOTSUP, "the data was encrypted by a newer version of Orlop");
     size_t i = find(s, h->name);
     if (i == s->n) return refuse_key(s, err);
     *ret = s->keys[i];
@@ -258,17 +257,17 @@ int seal_open(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret, si
     struct head h;
     *ret = NULL;
     if (len == 0 || data[0] != 0) return 0;
-    if (len < sizeof h || len > INT_MAX) return err_say(err, -EBADMSG, "it was cut short");
+    if (len < sizeof h || len > INT_MAX) return err_say(err, -EBADMSG, "the encrypted data is truncated");
     memcpy(&h, data, sizeof h);
     const uint8_t *key = NULL;
     int r = find_key(s, &h, &key, err);
     if (r < 0) return r;
     size_t n = len - sizeof h;
     uint8_t *p = mem_alloc(n + 1);
-    if (!p) return err_set(err, -ENOMEM, "open %zu bytes", n);
+    if (!p) return err_set(err, -ENOMEM, "decrypt %zu bytes", n);
     if (!decrypt(s, key, &h, data + sizeof h, p, (int) n)) {
         mem_free(p);
-        return err_say(err, -EBADMSG, "it was changed since it was sealed");
+        return err_say(err, -EBADMSG, "the encrypted data is damaged or was modified");
     }
     *ret = p;
     *ret_len = n;

@@ -44,7 +44,7 @@ int site_look(const void *pem, size_t len, const char *host, struct site_times *
                        ROUTE_PEM_MAX >> 10);
     auto_bio BIO *in = reader(pem, len);
     auto_x509 X509 *x = next_certificate(in);
-    if (!x) return err_say(err, -EINVAL, "there is no certificate in PEM");
+    if (!x) return err_say(err, -EINVAL, "no PEM certificate found");
     bool fits = X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
     *ret =
         (struct site_times){seconds_of(X509_get0_notBefore(x)), seconds_of(X509_get0_notAfter(x))};
@@ -68,10 +68,10 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
         if (n == SITE_CHAIN_MAX)
             return err_say(err, -EINVAL, "a chain has at most %d certificates", SITE_CHAIN_MAX);
         if (n == 0 && X509_check_private_key(x, key) != 1)
-            return err_say(err, -EINVAL, "the key is not that of the first certificate");
+            return err_say(err, -EINVAL, "the key does not match the first certificate");
         if (!is_strong(x))
             return err_say(err, -EINVAL,
-                           "a certificate is too weak: RSA needs 2048 bits, and SHA-1 signs none");
+                           "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
         if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
     }
 }
@@ -141,13 +141,13 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     if (open && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
     OPENSSL_clear_free(der, (size_t) len);
     OPENSSL_free(kind);
-    if (!open) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
+    if (!open) return err_say(err, -EINVAL, "no PEM key found, or it has a passphrase");
     if (own_curve)
-        return err_say(err, -EINVAL, "an ECDSA key names its curve: P-256, P-384 or P-521");
+        return err_say(err, -EINVAL, "an ECDSA key must use a named curve: P-256, P-384 or P-521");
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
     if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
-    if (!rsa) return err_say(err, -EINVAL, "an ECDSA key is of P-256, P-384 or P-521");
-    return err_say(err, -EINVAL, "an RSA key has two primes, and at most %d bits", MOST_RSA_BITS);
+    if (!rsa) return err_say(err, -EINVAL, "an ECDSA key must use P-256, P-384 or P-521");
+    return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits", MOST_RSA_BITS);
 }
 
 static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
@@ -176,7 +176,7 @@ int site_read(const void *pem, size_t len, const char *host, struct site_times *
 int site_check_root(const char *pem, struct err *err) {
     auto_x509 X509 *x = cert__parse(pem);
     if (strstr(pem, "PRIVATE KEY")) return err_say(err, -EINVAL, "it has a private key");
-    return x ? 0 : err_say(err, -EINVAL, "there is no certificate in PEM");
+    return x ? 0 : err_say(err, -EINVAL, "no PEM certificate found");
 }
 
 void site_base64url(struct buf *out, const void *data, size_t len) {

@@ -13,7 +13,7 @@ static const char prefix[] = "orlop-";
 
 int token_new(struct token *t, struct err *err) {
     if (getrandom(t->secret, sizeof t->secret, 0) == sizeof t->secret) return 0;
-    return err_set(err, -EIO, "make a token");
+    return err_set(err, -EIO, "generate a token");
 }
 
 static char *put_hex(char *p, const uint8_t *bytes, size_t n) {
@@ -56,7 +56,7 @@ int token_parse(const char *typed, struct token *ret, struct err *err) {
     p = p && *p == '-' ? take_hex(p + 1, t.secret, sizeof t.secret) : NULL;
     if (!p || *p)
         return err_say(err, -EINVAL,
-                       "this is no whole token: it looks like %s<32 digits>-<32 digits>", prefix);
+                       "invalid or incomplete token: expected %s<32 digits>-<32 digits>", prefix);
     *ret = t;
     return 0;
 }

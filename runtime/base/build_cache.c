@@ -23,7 +23,7 @@ int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *e
     *ret_freed = 0;
     if (lock < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", path);
     if (flock(lock, LOCK_EX | LOCK_NB) < 0)
-        return err_say(err, -EBUSY, "a build runs: its cache is removed after it");
+        return err_say(err, -EBUSY, "a build is running; remove the build cache after it finishes");
     uint64_t before = build_cache_bytes(p);
     for (size_t i = 0; i < array_len(parts); i++) {
         int r = fd_remove_tree(AT_FDCWD, paths_state(p, parts[i], path));

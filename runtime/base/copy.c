@@ -114,7 +114,7 @@ int copy_folder(int root, const char *path, int to, struct err *err) {
     if (from == -ENOENT || from == -ENOTDIR || from == -ELOOP) return 0;
     if (from < 0) return err_set(err, from, "open %s of the image", path);
     struct stat st;
-    if (fstat(from, &st) < 0) return err_set(err, -errno, "look at %s of the image", path);
+    if (fstat(from, &st) < 0) return err_set(err, -errno, "stat %s of the image", path);
     int r = copy_dir(from, to, 0);
     if (r < 0) return err_set(err, r, "copy the image's content into a volume");
     r = copy_attributes(from, to, &st);

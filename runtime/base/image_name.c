@@ -23,10 +23,10 @@ int image_digest_parse(const char *text, char ret_hex[static IMAGE_HEX_MAX], str
     static const char prefix[] = "sha256:";
     const char *hex = text + sizeof prefix - 1;
     if (!str_starts(text, prefix))
-        return err_set(err, -EINVAL, "\"%.80s\" is no sha256 digest; others are not supported",
+        return err_set(err, -EINVAL, "\"%.80s\" is not a sha256 digest; other algorithms are not supported",
                        text);
     if (strlen(hex) != IMAGE_HEX_LEN || !image_is_hex(hex, IMAGE_HEX_LEN))
-        return err_set(err, -EINVAL, "\"%.80s\" is no digest: 64 hexadecimal digits are needed",
+        return err_set(err, -EINVAL, "\"%.80s\" is not a valid digest: 64 hexadecimal digits are needed",
                        text);
     memcpy(ret_hex, hex, IMAGE_HEX_MAX);
     return 0;
@@ -101,7 +101,7 @@ static size_t registry_len(const char *s, size_t n) {
 }
 
 static int bad(const char *text, const char *why, struct err *err) {
-    return err_set(err, -EINVAL, "\"%.100s\" is no image name: %s", text, why);
+    return err_set(err, -EINVAL, "\"%.100s\" is not a valid image name: %s", text, why);
 }
 
 /* NAME is what stands before the tag: registry and path. */
@@ -139,7 +139,7 @@ int image_name_parse(const char *text, char **ret, char *ret_hex, struct err *er
         tag_n = n - name_n - 1;
     }
     size_t reg = registry_len(text, name_n);
-    if (!tag_ok(tag, tag_n)) return bad(text, "the tag behind ':' is not valid", err);
+    if (!tag_ok(tag, tag_n)) return bad(text, "the tag after ':' is not valid", err);
     if (reg && !registry_ok(text, reg)) return bad(text, "the registry is not valid", err);
     size_t skip = reg ? reg + 1 : 0;
     if (!path_ok(text + skip, name_n - skip))

@@ -47,7 +47,7 @@ int paths_init(struct paths *p, const char *state, const char *run, struct err *
 
 int paths_check_state(const struct paths *p, struct err *err) {
     struct statfs fs;
-    if (statfs(p->state, &fs) < 0) return err_set(err, -errno, "look at %s", p->state);
+    if (statfs(p->state, &fs) < 0) return err_set(err, -errno, "stat %s", p->state);
     if (fs.f_type != OVERLAYFS_SUPER_MAGIC) return 0;
     return err_say(
         err, -EOPNOTSUPP,

@@ -121,7 +121,7 @@ static void look_at_resolvers(struct reaches *l, const char *path) {
 int reach_look(struct reaches *ret, struct err *err) {
     *ret = (struct reaches){0};
     int r = look_at_routes(ret);
-    if (r < 0) return err_set(err, r, "list the routes of this machine");
+    if (r < 0) return err_set(err, r, "list this node's IP routes");
     look_at_resolvers(ret, "/etc/resolv.conf");
     look_at_resolvers(ret, "/run/systemd/resolve/resolv.conf"); /* behind 127.0.0.53 */
     return 0;

@@ -104,7 +104,7 @@ static int load(struct storelog *l, const char *file, size_t size, storelog_cb c
     }
     if (r == 0) return 0;
     return err_say(err, -EBADMSG, "%s is %s at byte %zu", l->name,
-                   r == -ENODATA ? "cut off" : "damaged", at);
+                   r == -ENODATA ? "truncated" : "damaged", at);
 }
 
 static int write_at(int fd, const void *data, size_t len, uint64_t at) {
@@ -146,7 +146,7 @@ static int make_new(int dirfd, const char *name) {
 static int open_file(int dirfd, const char *name, int *ret, struct err *err) {
     int r = faccessat(dirfd, name, F_OK, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
     if (r == -ENOENT) r = make_new(dirfd, name);
-    if (r < 0) return err_set(err, r, "make %s", name);
+    if (r < 0) return err_set(err, r, "create %s", name);
     *ret = openat(dirfd, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     return *ret < 0 ? err_set(err, -errno, "open %s", name) : 0;
 }
@@ -166,7 +166,7 @@ int storelog_open(struct storelog *l, int dirfd, const char *name, storelog_cb c
     new.fd = fd;
     new.stale = *ret_torn;
     if (*ret_torn && (r = clear_end(&new)) < 0)
-        return err_set(err, r, "undo the torn end of %s", name);
+        return err_set(err, r, "discard the incomplete last record of %s", name);
     /* A writer that was killed may not have synced what was just read, or the file's name. */
     if (fsync(fd) < 0 || fsync(dirfd) < 0) return err_set(err, -errno, "sync %s", name);
     fd = -1;

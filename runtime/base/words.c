@@ -32,7 +32,7 @@ int words_signal(const char *name, struct err *err) {
         return SIGRTMIN + (int) n;
     if (strncasecmp(bare, "RTMAX-", 6) == 0 && str_to_u32(bare + 6, span, &n) == 0)
         return SIGRTMAX - (int) n;
-    return err_say(err, -EINVAL, "there is no signal \"%.64s\"", name);
+    return err_say(err, -EINVAL, "unknown signal \"%.64s\"", name);
 }
 
 /* --- capabilities --- */
@@ -104,7 +104,7 @@ int words_capability(const char *name, uint64_t *ret, struct err *err) {
         *ret = UINT64_C(1) << i;
         return 0;
     }
-    return err_say(err, -EINVAL, "there is no capability \"%.64s\"", name);
+    return err_say(err, -EINVAL, "unknown capability \"%.64s\"", name);
 }
 
 /* --- resource limits --- */
@@ -126,7 +126,7 @@ const char *words_of_rlimit(unsigned resource) {
 int words_rlimit(const char *name, struct err *err) {
     for (unsigned i = 0; i < RLIM_NLIMITS; i++)
         if (str_eq(name, words_of_rlimit(i))) return (int) i;
-    return err_say(err, -EINVAL, "there is no resource limit \"%.64s\"", name);
+    return err_say(err, -EINVAL, "unknown resource limit \"%.64s\"", name);
 }
 
 /* --- users --- */

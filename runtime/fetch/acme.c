@@ -26,7 +26,7 @@ static bool await_change(struct acme_talk *t, const char *url, const char *busy)
         if (!acme_post(t, url, NULL)) return false;
         if (!status_is(t, busy)) return true;
     }
-    return acme_fail(t, "the ACME server does not get further than \"%s\"", busy);
+    return acme_fail(t, "timed out waiting for the ACME server: the status is still \"%s\"", busy);
 }
 
 /* One that is there already is found by its key, and may have another address. */
@@ -55,7 +55,7 @@ static bool authorize(struct acme_talk *t, const char *url) {
     if (!acme_post(t, url, NULL)) return false;
     if (status_is(t, "pending")) {
         const json_t *challenge = http_challenge(t->json);
-        if (!challenge) return acme_fail(t, "the ACME server offers no challenge by HTTP");
+        if (!challenge) return acme_fail(t, "the ACME server offers no http-01 challenge");
         if (!acme_post(t, acme_text(challenge, "url"), json_object()) ||
             !await_change(t, url, "pending"))
             return false;
@@ -87,7 +87,7 @@ static bool write_signing_request(const char *pem, const char *host, struct buf 
 static bool finalize(struct acme_talk *t, const char *order_url, const char *key) {
     struct buf request;
     buf_init(&request, ACME_REQUEST_MAX);
-    bool ok = write_signing_request(key, t->order->host, &request) || acme_fail(t, "no memory");
+    bool ok = write_signing_request(key, t->order->host, &request) || acme_fail(t, "out of memory");
     ok = ok && await_change(t, order_url, "pending") &&
          acme_post(t, acme_text(t->json, "finalize"), json_pack("{ss}", "csr", request.data));
     buf_fini(&request);

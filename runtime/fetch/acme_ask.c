@@ -77,11 +77,10 @@ static bool exchange(struct acme_talk *t, const char *url, const char *body) {
     json_decref(steal_ptr(&t->json));
     if (code == CURLE_PEER_FAILED_VERIFICATION)
         return acme_fail(t,
-                         "the ACME server's own certificate is not trusted (%s): `orlop route set "
-                         "--acme-root` names its root",
+                         "the ACME server's own certificate is not trusted (%s): set its CA with `orlop route set --acme-root`",
                          why);
     if (code != CURLE_OK)
-        return acme_fail(t, "the ACME server does not answer: %s",
+        return acme_fail(t, "the ACME server does not respond: %s",
                          *why ? why : curl_easy_strerror(code));
     (void) curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &t->status);
     keep_header(t, "Replay-Nonce", t->nonce);
@@ -96,7 +95,7 @@ static bool is_granted(struct acme_talk *t) {
 
 static bool keep_url(struct acme_talk *t, const char *url, char ret[static ACME_URL_MAX]) {
     if (!str_empty(url) && snprintf(ret, ACME_URL_MAX, "%s", url) < ACME_URL_MAX) return true;
-    return acme_fail(t, "the server does not speak ACME: an answer lacks an address");
+    return acme_fail(t, "invalid ACME response: a URL is missing");
 }
 
 bool acme_fetch(struct acme_talk *t, const char *url) {
@@ -189,7 +188,7 @@ bool acme_open(struct acme_talk *t, const struct acme_order *order, char *refusa
     *t = (struct acme_talk){.order = order, .curl = curl_easy_init()};
     t->refusal = refusal;
     buf_init(&t->body, ACME_BODY_MAX);
-    return t->curl || acme_fail(t, "no memory");
+    return t->curl || acme_fail(t, "out of memory");
 }
 
 void acme_close(struct acme_talk *t) {

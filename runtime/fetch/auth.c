@@ -62,13 +62,13 @@ static bool is_plain(const char *s) {
 int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
     auto_json json_t *doc = NULL;
     const char *token = NULL;
-    int r = image__doc_load(text, n, "the token server's answer", &doc, err);
+    int r = image__doc_load(text, n, "the token server's response", &doc, err);
     if (r < 0) return r;
     if (json_is_object(doc)) r = image__doc_string(doc, "token", &token, err);
     if (r == 0 && str_empty(token)) r = image__doc_string(doc, "access_token", &token, err);
     if (r < 0) return r;
     if (str_empty(token) || strlen(token) > TOKEN_MAX || !is_plain(token))
-        return err_say(err, -EBADMSG, "the token server's answer has no token");
+        return err_say(err, -EBADMSG, "the token server's response has no token");
     *ret = mem_strdup(token);
     return *ret ? 0 : err_set(err, -ENOMEM, "token");
 }
@@ -77,7 +77,7 @@ static int on_token(void *ctx, const struct http_answer *a, const char *data, si
                     struct err *err) {
     (void) a;
     if (buf_add(ctx, data, n) == 0) return 0;
-    return err_say(err, -EBADMSG, "the token server's answer does not end");
+    return err_say(err, -EBADMSG, "the token server's response is too large");
 }
 
 /* service=...&scope=..., for a query or a FORM, which has one scope with blanks in it. */
@@ -110,15 +110,14 @@ static bool has_login(const struct auth *a) {
 static int check_realm(const struct auth *a, const struct http_answer *refused,
                        const struct fetch_challenge *c, struct err *err) {
     if (!str_starts(c->realm, "https://") && !str_starts(c->realm, "http://"))
-        return err_say(err, -EBADMSG, "%s wants a token, but names no server that gives one",
+        return err_say(err, -EBADMSG, "%s requires a token, but names no token server",
                        refused->host);
     /* On loopback nobody listens in; for an insecure registry the machine's owner has said so. */
     bool clear = str_starts(c->realm, "http://") && !http_is_loopback(c->realm) && !a->in_clear;
     if (clear && has_login(a))
         return err_say(
             err, -EACCES,
-            "%s wants its login sent to %.80s, which anybody could read: its address for "
-            "tokens is set wrong",
+            "%s asks for credentials to be sent unencrypted to %.80s; fix the registry's token URL",
             refused->host, c->realm);
     return 0;
 }
@@ -168,7 +167,7 @@ static int take_token(struct auth *a, struct http *h, const struct http_answer *
         r = ask(a, h, c, answer, &body, err);
     }
     if (r == 0 && is_busy(answer->status))
-        r = err_say(err, -EIO, "%s, which gives the tokens for %s, answers with HTTP %ld",
+        r = err_say(err, -EIO, "%s, the token server of %s, returned HTTP %ld",
                     answer->host, refused->host, answer->status);
     if (r == 0 && answer->status != 200) r = -EACCES;
     if (r == 0) r = auth_read_token(buf_str(&body), body.len, &token, err);

@@ -38,7 +38,7 @@ static int restart(struct load *l, struct err *err) {
 /* What an earlier pull has left. */
 static int take_up(struct load *l, struct err *err) {
     struct stat st;
-    if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "look at a layer");
+    if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "stat a layer");
     int r = image__hash_init(&l->hash);
     if (r < 0) return err_set(err, r, "hash a layer");
     if ((uint64_t) st.st_size > l->blob->size) return restart(l, err);
@@ -71,7 +71,7 @@ static int begin_answer(struct load *l, const struct http_answer *a, struct err 
     l->begun = true;
     l->skip = a->status == 200 ? l->from : 0;
     if (a->status != 206 || a->from == l->from) return 0;
-    return err_say(err, -EBADMSG, "%s gives another part of a layer than it was asked for",
+    return err_say(err, -EBADMSG, "%s returned the wrong byte range of a layer",
                    a->host);
 }
 
@@ -98,7 +98,7 @@ static int on_bytes(void *ctx, const struct http_answer *a, const char *data, si
     data += skip;
     n -= skip;
     if (n > l->blob->size - l->done)
-        return err_say(err, -EBADMSG, "%s sends more of layer %.12s than the %llu bytes it has",
+        return err_say(err, -EBADMSG, "%s sent more of layer %.12s than the expected %llu bytes",
                        a->host, l->blob->hex, (unsigned long long) l->blob->size);
     r = write_all(l->fd, data, n, l->done, err);
     if (r == 0) r = image__hash_add(&l->hash, data, n);
@@ -123,7 +123,7 @@ static int ask(struct load *l, struct registry_line *line, struct err *err) {
     l->begun = false;
     int r = registry_ask(line, what, &call, err);
     if (r == 0 && l->done < l->blob->size)
-        r = err_say(err, -ECONNRESET, "%s ends layer %.12s after %llu of %llu bytes",
+        r = err_say(err, -ECONNRESET, "%s truncated layer %.12s after %llu of %llu bytes",
                     line->answer.host, l->blob->hex, (unsigned long long) l->done,
                     (unsigned long long) l->blob->size);
     return r;
@@ -152,7 +152,7 @@ static int check(struct load *l, struct err *err) {
     int r = image__hash_end(&l->hash, hex);
     if (r < 0) return err_set(err, r, "hash a layer");
     if (str_eq(hex, l->blob->hex)) return 0;
-    return err_say(err, -EBADMSG, "layer sha256:%.12s came damaged: its content is sha256:%.12s",
+    return err_say(err, -EBADMSG, "layer sha256:%.12s is damaged: its digest is sha256:%.12s",
                    l->blob->hex, hex);
 }
 

@@ -39,7 +39,7 @@ static int judge_answer(const struct http_answer *a, struct err *err) {
     char code[64] = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
     bool has_code = bucket_element(a->text, "Code", code, sizeof code);
-    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s refuses it: %s%sHTTP %ld", a->host,
+    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s rejected the upload: %s%sHTTP %ld", a->host,
                    code, has_code ? ", " : "", a->status);
 }
 
@@ -50,7 +50,7 @@ static int ask_bucket(struct upload *u, const char *query, struct http_call call
     char own_hex[IMAGE_HEX_MAX];
     auto_free char *url = mem_printf("%s?%s%s", u->object->url, query, u->id ? u->id : "");
     if (!url || (!hex && image__hash_bytes(call.text, call.size, own_hex) < 0))
-        return err_set(err, -ENOMEM, "ask the store");
+        return err_set(err, -ENOMEM, "build an S3 request");
     const struct http_signer signer = {u->object->region, u->object->login.user,
                                        u->object->login.password, hex ? hex : own_hex};
     call.url = url;
@@ -75,22 +75,22 @@ static int begin_upload(struct upload *u, struct err *err) {
     int r = ask_bucket(u, "uploads=", call, NULL, err);
     if (r < 0) return r;
     if (!bucket_element(u->line.answer.text, "UploadId", id, sizeof id))
-        return err_say(err, -EBADMSG, "%s does not answer as S3 does", u->line.answer.host);
+        return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
     u->id = http_escape(id);
     buf_puts(&u->parts, "<CompleteMultipartUpload>");
-    return u->id ? 0 : err_set(err, -ENOMEM, "ask the store");
+    return u->id ? 0 : err_set(err, -ENOMEM, "build an S3 request");
 }
 
 static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct err *err) {
     char query[48];
     const char *tag = u->line.answer.etag;
-    if (++u->n_parts > FETCH_PARTS_MAX) return err_say(err, -EFBIG, "it has too many parts");
+    if (++u->n_parts > FETCH_PARTS_MAX) return err_say(err, -EFBIG, "the upload has too many parts");
     (void) snprintf(query, sizeof query, "partNumber=%u&uploadId=", u->n_parts);
     int r = ask_bucket(u, query, (struct http_call){.method = "PUT", .body = fd, .size = b->size},
                        b->hex, err);
     if (r < 0) return r;
     if (!*tag || tag[strspn(tag, TAG_LETTERS)])
-        return err_say(err, -EBADMSG, "%s does not answer as S3 does", u->line.answer.host);
+        return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
     buf_printf(&u->parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", u->n_parts,
                tag);
     return 0;
@@ -98,12 +98,12 @@ static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct
 
 static int complete_upload(struct upload *u, struct err *err) {
     if (buf_puts(&u->parts, "</CompleteMultipartUpload>") < 0)
-        return err_set(err, buf_error(&u->parts), "ask the store");
+        return err_set(err, buf_error(&u->parts), "build an S3 request");
     const struct http_call call = {
         .method = "POST", .text = u->parts.data, .size = u->parts.len, .type = "application/xml"};
     int r = ask_bucket(u, "uploadId=", call, NULL, err);
     if (r < 0 || strstr(u->line.answer.text, "<CompleteMultipartUploadResult")) return r;
-    return err_say(err, -EBADMSG, "%s does not say that it has all of it", u->line.answer.host);
+    return err_say(err, -EBADMSG, "%s did not confirm that the upload is complete", u->line.answer.host);
 }
 
 /* 1: it is complete. */
@@ -111,7 +111,7 @@ static int take_order(struct upload *u, int control, struct err *err) {
     struct fetch_blob b;
     auto_fd int fd = -1;
     if (fetch_receive(control, &b, sizeof b, &fd) <= 0)
-        return err_say(err, -ECANCELED, "it was called off");
+        return err_say(err, -ECANCELED, "the upload was cancelled");
     if (b.size) return put_part(u, &b, fd, err);
     int r = complete_upload(u, err);
     return r < 0 ? r : 1;

@@ -32,20 +32,18 @@ static int refused(const struct http_answer *a, const struct fetch_image *i, enu
     switch (login) {
     case CAUSE_NO_LOGIN:
         return err_say(err, -EACCES,
-                       "%s shows %s to nobody without a login, or has no such image: `orlop login "
-                       "%s`%s",
+                       "%s requires credentials for %s, or has no such image: `orlop login %s`%s",
                        i->registry, i->repository, i->registry, why);
     case CAUSE_LOGIN_REFUSED:
         return err_say(
             err, -EACCES,
-            "%s refuses the login for %s: it is wrong or has run out: `orlop login %s`%s",
+            "%s rejected the credentials for %s: they are wrong or expired: `orlop login %s`%s",
             i->registry, i->repository, i->registry, why);
     case CAUSE_LOGIN:
         break;
     }
     return err_say(err, -EACCES,
-                   "%s has no %s, or the login that is used may not read it or has run out: `orlop "
-                   "login %s`%s",
+                   "%s has no %s, or the credentials lack access or have expired: `orlop login %s`%s",
                    i->registry, i->repository, i->registry, why);
 }
 
@@ -60,35 +58,34 @@ static int missing(const struct http_answer *a, const struct fetch_image *i, str
 
 static int limited(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
                    struct err *err) {
-    char when[64] = "for some hours at most";
+    char when[64] = "for up to a few hours";
     if (a->retry_after_s > 0)
         (void) snprintf(when, sizeof when, "for %lld minutes",
                         (long long) (a->retry_after_s + 59) / 60);
-    return err_say(err, -EDQUOT, "%s gives this machine's address no more images %s%s%s%s",
-                   i->registry, when, login == CAUSE_NO_LOGIN ? ": with `orlop login " : "",
+    return err_say(err, -EDQUOT, "%s is rate limiting pulls from this node's address %s%s%s%s",
+                   i->registry, when, login == CAUSE_NO_LOGIN ? ": `orlop login " : "",
                    login == CAUSE_NO_LOGIN ? i->registry : "",
-                   login == CAUSE_NO_LOGIN ? "` the limit is a higher one" : "");
+                   login == CAUSE_NO_LOGIN ? "` raises the limit" : "");
 }
 
 int fetch_cause(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
                 struct err *err) {
     char why[SAID_MAX];
     if (a->elsewhere)
-        return err_say(err, -EIO, "%s, where %s keeps its images, answers with HTTP %ld", a->host,
+        return err_say(err, -EIO, "%s, where %s stores its images, returned HTTP %ld", a->host,
                        i->registry, a->status);
     if (a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html")))
         return refused(a, i, login, err);
     if (a->status == 407)
-        return err_say(err, -EACCES, "the proxy of HTTPS_PROXY wants a login, or another one");
+        return err_say(err, -EACCES, "the proxy in HTTPS_PROXY requires valid credentials");
     if (str_starts(a->type, "text/html") && a->status < 500)
         return err_say(err, -EBADMSG,
-                       "%s answers with a web page (HTTP %ld): it is no registry, or something on "
-                       "the way answers in its place",
+                       "%s returned a web page (HTTP %ld): it is not a registry, or a proxy intercepted the request",
                        a->host, a->status);
     if (a->status == 404) return missing(a, i, err);
     if (a->status == 429) return limited(a, i, login, err);
     said(a, why);
-    return err_say(err, -EIO, "%s answers with HTTP %ld%s", a->host, a->status, why);
+    return err_say(err, -EIO, "%s returned HTTP %ld%s", a->host, a->status, why);
 }
 
 int fetch_cause_push(const struct http_answer *a, const struct fetch_image *i,
@@ -97,13 +94,13 @@ int fetch_cause_push(const struct http_answer *a, const struct fetch_image *i,
     bool refused = a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html"));
     said(a, why);
     if (refused && login == CAUSE_NO_LOGIN)
-        return err_say(err, -EACCES, "%s wants a login: `orlop login %s`", i->registry,
+        return err_say(err, -EACCES, "%s requires credentials: `orlop login %s`", i->registry,
                        i->registry);
     if (refused)
-        return err_say(err, -EACCES, "%s does not let this login write to %s%s", i->registry,
+        return err_say(err, -EACCES, "%s denies these credentials write access to %s%s", i->registry,
                        *i->repository ? i->repository : "it", why);
     if (a->status == 404)
-        return err_say(err, -ENOENT, "%s has no repository %s: some want it made there first%s",
+        return err_say(err, -ENOENT, "%s has no repository %s: you may need to create it first%s",
                        i->registry, i->repository, why);
     return fetch_cause(a, i, login, err);
 }

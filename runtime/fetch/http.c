@@ -288,7 +288,7 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off
     }
     bool works = !h->looked && h->given == h->call->size;
     if (since <= (works ? p->wait_ms : p->stall_s * 1000)) return 0;
-    return err_say(&h->err, -ETIMEDOUT, "%s has stopped answering", h->answer->host);
+    return err_say(&h->err, -ETIMEDOUT, "%s has stopped responding", h->answer->host);
 }
 
 static void set_callbacks(struct http *h) {
@@ -314,7 +314,7 @@ static size_t on_read(char *to, size_t one, size_t n, void *ctx) {
     else if (want)
         got = pread(h->call->body, to, want, (off_t) h->given);
     if (got < 0 || (want && got == 0)) {
-        (void) err_set(&h->err, got < 0 ? -errno : -EIO, "read what is to be sent");
+        (void) err_set(&h->err, got < 0 ? -errno : -EIO, "read the data to upload");
         return CURL_READFUNC_ABORT;
     }
     h->given += (uint64_t) got;
@@ -401,21 +401,18 @@ static int say_refused(const struct http *h, const char *host, struct err *err) 
     if (h->barred && !h->elsewhere && h->o->foreign)
         return err_say(
             err, -EACCES,
-            "tenants have registries on the internet, and those that the machine's settings "
-            "name: %s is neither. A folder /etc/docker/certs.d/%s, also an empty one, "
-            "names it",
+            "tenants may use only public registries and those configured on the node: %s is neither; to allow it, create the directory /etc/docker/certs.d/%s",
             host, host);
     if (h->barred)
-        return err_say(err, -EACCES, "%s sends us to %s, which %s: refused", h->o->host, host,
-                       h->o->foreign ? "is not on the internet" : "only this machine can reach");
-    const char *why = os ? err_text((int) os) : "there is no way to it";
+        return err_say(err, -EACCES, "%s redirects to %s, which %s: refused", h->o->host, host,
+                       h->o->foreign ? "is not a public address" : "is local to this node");
+    const char *why = os ? err_text((int) os) : "unreachable";
     if (h->proxied)
         return err_say(
             err, -ECONNREFUSED,
-            "the proxy of HTTPS_PROXY or HTTP_PROXY, through which %s is asked, does not "
-            "answer: %s",
+            "the proxy for %s (HTTPS_PROXY or HTTP_PROXY) does not respond: %s",
             host, why);
-    return err_say(err, -ECONNREFUSED, "%s does not answer: %s", host, why);
+    return err_say(err, -ECONNREFUSED, "%s does not respond: %s", host, why);
 }
 
 static int say_untrusted(const struct http *h, const char *host, struct err *err) {
@@ -423,17 +420,15 @@ static int say_untrusted(const struct http *h, const char *host, struct err *err
     if (*missing)
         return err_say(
             err, -EKEYREJECTED,
-            "the certificate of %s cannot be checked: there is no %.80s, which the package "
-            "ca-certificates makes",
+            "the certificate of %s cannot be checked: %.80s is missing; install ca-certificates",
             host, missing);
     const char *empty = h->o->trust.empty_ca;
     if (*empty)
         return err_say(err, -EKEYREJECTED,
-                       "the certificate of %s is not trusted, and %.150s has none in PEM", host,
+                       "the certificate of %s is not trusted, and %.150s has no PEM certificate", host,
                        empty);
     return err_say(err, -EKEYREJECTED,
-                   "the certificate of %s is not trusted (%.80s): its CA belongs into "
-                   "/etc/docker/certs.d/%s/ca.crt",
+                   "the certificate of %s is not trusted (%.80s): put its CA in /etc/docker/certs.d/%s/ca.crt",
                    host, h->why, h->o->host);
 }
 
@@ -442,9 +437,9 @@ static int say_broken(const struct http *h, CURLcode code, const char *host, str
     long status = 0;
     (void) curl_easy_getinfo(h->curl, CURLINFO_HTTP_CONNECTCODE, &status);
     if (status == 407)
-        return err_say(err, -EACCES, "the proxy of HTTPS_PROXY wants a login, or another one");
+        return err_say(err, -EACCES, "the proxy in HTTPS_PROXY requires valid credentials");
     if (status >= 400 && status < 500)
-        return err_say(err, -EACCES, "the proxy of HTTPS_PROXY does not let us to %s (HTTP %ld)",
+        return err_say(err, -EACCES, "the proxy in HTTPS_PROXY denies access to %s (HTTP %ld)",
                        host, status);
     return err_say(err, -ECONNRESET, "the connection to %s broke: %.100s", host,
                    *h->why ? h->why : curl_easy_strerror(code));
@@ -454,25 +449,24 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
     switch ((int) code) {
     case CURLE_COULDNT_RESOLVE_HOST:
         return err_say(err, -EHOSTUNREACH,
-                       "there is no host %s, or no name server that answers: is the network up?",
+                       "cannot resolve host %s; check the name, DNS and the network",
                        host);
     case CURLE_COULDNT_RESOLVE_PROXY:
-        return err_say(err, -EHOSTUNREACH, "the proxy of HTTPS_PROXY or HTTP_PROXY is not found");
+        return err_say(err, -EHOSTUNREACH, "cannot resolve the proxy in HTTPS_PROXY or HTTP_PROXY");
     case CURLE_COULDNT_CONNECT:
         return say_refused(h, host, err);
     case CURLE_OPERATION_TIMEDOUT:
-        return err_say(err, -ETIMEDOUT, "%s has stopped answering", host);
+        return err_say(err, -ETIMEDOUT, "%s has stopped responding", host);
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_SSL_ISSUER_ERROR:
         return say_untrusted(h, host, err);
     case CURLE_SSL_CONNECT_ERROR:
-        return err_say(err, -EPROTO, "%s does not speak TLS as it should: %.80s%s", host, h->why,
+        return err_say(err, -EPROTO, "TLS handshake with %s failed: %.80s%s", host, h->why,
                        h->o->insecure ? ""
-                                      : ": one without TLS belongs into insecure-registries of "
-                                        "/etc/orlop/registries.json");
+                                      : "; if it has no TLS, add it to insecure-registries in /etc/orlop/registries.json");
     case CURLE_OUT_OF_MEMORY:
-        return err_set(err, -ENOMEM, "ask %s", host);
+        return err_set(err, -ENOMEM, "send a request to %s", host);
     default: /* cut off, in one of many ways */
         return say_broken(h, code, host, err);
     }
@@ -525,10 +519,10 @@ static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place 
     if (r == 0) r = parse_place(url, p);
     if (r == -ENOMEM) return err_set(err, r, "follow a redirect");
     if (r < 0 || !(str_eq(p->scheme, "https") || str_eq(p->scheme, "http")))
-        return err_say(err, -EBADMSG, "%s sends us to an address that is none of the web",
+        return err_say(err, -EBADMSG, "%s redirects to an invalid or non-HTTP URL",
                        before.shown);
     if (str_eq(before.scheme, "https") && str_eq(p->scheme, "http"))
-        return err_say(err, -EBADMSG, "%s sends us from https to http, to %s: refused", before.host,
+        return err_say(err, -EBADMSG, "%s redirects from https to http, to %s: refused", before.host,
                        p->host);
     return !same_place(&before, p);
 }
@@ -542,10 +536,10 @@ int http_do(struct http *h, const struct http_call *c, struct http_answer *ret, 
     struct place p = {0};
     bool login = true;
     auto_free char *url = mem_alloc(HTTP_URL_MAX);
-    if (!url) return err_set(err, -ENOMEM, "ask a registry");
+    if (!url) return err_set(err, -ENOMEM, "send a registry request");
     if ((size_t) snprintf(url, HTTP_URL_MAX, "%s", c->url) >= HTTP_URL_MAX ||
         parse_place(url, &p) < 0)
-        return err_say(err, -EBADMSG, "%s gives an address that is none", h->o->host);
+        return err_say(err, -EBADMSG, "invalid URL for %s", h->o->host);
     h->call = c;
     h->answer = ret;
     for (int i = 0; i <= HTTP_REDIRECTS_MAX; i++) {
@@ -556,10 +550,10 @@ int http_do(struct http *h, const struct http_call *c, struct http_answer *ret, 
         if (r < 0) return r;
         login = login && r == 0;
         if (r && c->form) /* a refresh token */
-            return err_say(err, -EACCES, "%s sends a login on to another host: refused",
+            return err_say(err, -EACCES, "%s redirects credentials to another host: refused",
                            h->o->host);
     }
-    return err_say(err, -ELOOP, "%s sends us in a circle: more than %d redirects", h->o->host,
+    return err_say(err, -ELOOP, "redirect loop at %s: more than %d redirects", h->o->host,
                    HTTP_REDIRECTS_MAX);
 }
 

@@ -20,7 +20,7 @@ static const char accepted[] = IMAGE_TYPE_INDEX
 static int on_document(void *ctx, const struct http_answer *a, const char *data, size_t n,
                        struct err *err) {
     if (buf_add(ctx, data, n) == 0) return 0;
-    return err_say(err, -EFBIG, "%s gives a manifest of more than %d MiB: that is none", a->host,
+    return err_say(err, -EFBIG, "%s returned a manifest of more than %d MiB", a->host,
                    IMAGE_JSON_MAX >> 20);
 }
 
@@ -43,7 +43,7 @@ static int check(const struct registry_line *l, const struct buf *text, const ch
     if (r < 0) return err_set(err, r, "hash a manifest");
     const char *said = str_starts(a->digest, "sha256:") ? a->digest + 7 : ret_hex;
     if (str_eq(ret_hex, *want ? want : said)) return 0;
-    return err_say(err, -EBADMSG, "%s gives another manifest than sha256:%.12s, which it names",
+    return err_say(err, -EBADMSG, "%s returned a manifest that does not match sha256:%.12s",
                    a->host, *want ? want : said);
 }
 

@@ -42,7 +42,7 @@ static int take_location(struct push *p, struct err *err) {
     const char *to = p->line->answer.location;
     int r = *to ? http_follow(p->url, to) : 0;
     return r < 0
-               ? err_say(err, r, "%s names a place for a layer that is none", p->line->answer.host)
+               ? err_say(err, r, "%s returned an invalid upload location", p->line->answer.host)
                : 0;
 }
 
@@ -64,7 +64,7 @@ static int begin(struct push *p, const char *query, struct err *err) {
     int e = send_step(p, p->url, &post, err);
     if (e < 0 || (*query && p->line->answer.status == 201)) return e;
     if (!*p->line->answer.location)
-        return err_say(err, -EBADMSG, "%s names no place for a layer", p->line->answer.host);
+        return err_say(err, -EBADMSG, "%s returned no upload location", p->line->answer.host);
     return take_location(p, err);
 }
 
@@ -137,7 +137,7 @@ static int push_as_docker(struct push *p, struct err *err) {
     auto_free char *docker = NULL;
     if (!text) return err_set(err, -ENOMEM, "push a manifest");
     if (pread(p->fd, text, p->blob->size, 0) != (ssize_t) p->blob->size)
-        return err_set(err, -EIO, "read what is to be sent");
+        return err_set(err, -EIO, "read the data to upload");
     int r = image__manifest_to_docker(text, p->blob->size, &docker, err);
     if (r < 0) return r;
     struct http_call put = {

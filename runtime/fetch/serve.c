@@ -124,7 +124,7 @@ static void wait_for_threads(struct server *s) {
 static int find(struct server *s, int manifest, struct fetch_answer *ret, struct err *err) {
     auto_free struct registry_line *l = mem_zalloc(sizeof *l);
     int r = l ? registry_line_init(l, s->registry) : -ENOMEM;
-    if (r < 0) return err_set(err, r, "ask a registry");
+    if (r < 0) return err_set(err, r, "send a registry request");
     ret->kind = FETCH_FOUND;
     r = s->registry->image->mode == FETCH_PULL ? fetch_manifest(l, manifest, ret, err)
                                                : registry_greet(l, err);

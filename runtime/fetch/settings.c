@@ -39,7 +39,7 @@ static int check_mirror(const char *one, struct err *err) {
     if (!str_starts(one, "https://") && !str_starts(one, "http://"))
         return err_set(err, -EINVAL, "mirror \"%.80s\" does not begin with https://", one);
     if (strpbrk(one, "?#@")) /* it may be a password: it is not said */
-        return err_set(err, -EINVAL, "a mirror has more than a host and a path");
+        return err_set(err, -EINVAL, "a mirror URL must have only a host and a path");
     if (strlen(one) >= FETCH_HOST_MAX)
         return err_set(err, -EINVAL, "mirror \"%.80s...\" is too long", one);
     return 0;
@@ -68,7 +68,7 @@ static int read_mirrors(struct fetch_settings *s, const json_t *doc, struct err 
     if (r < 0) return r;
     json_object_foreach(map, registry, value) {
         if (strchr(registry, '/'))
-            return err_set(err, -EINVAL, "mirrors: \"%.80s\" is no registry: ghcr.io is one",
+            return err_set(err, -EINVAL, "mirrors: \"%.80s\" is not a registry name such as ghcr.io",
                            registry);
         r = add_mirrors(s, registry, map, registry, err);
         if (r < 0) return r;
@@ -101,8 +101,7 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
                    *host = scheme ? scheme + 3 : one; /* Docker takes it, too */
         if (!is_host(host) && fetch_network_has(host, "") < 0)
             r = err_set(err, -EINVAL,
-                        "insecure-registries: \"%.80s\" is none: \"host\", \"host:5000\" and "
-                        "\"10.0.0.0/8\" are",
+                        "insecure-registries: \"%.80s\" is invalid: use \"host\", \"host:5000\" or \"10.0.0.0/8\"",
                         one);
         else if (strv_add(&s->insecure, host) < 0)
             r = err_set(err, -ENOMEM, "insecure-registries");
@@ -161,8 +160,7 @@ static int check_keys(json_t *doc, struct err *err) {
         for (size_t i = 0; i < array_len(known); i++) is |= str_eq(key, known[i]);
         if (!is)
             return err_set(err, -EINVAL,
-                           "\"%.60s\" is not known here: registry-mirrors, insecure-registries, "
-                           "mirrors and auths are",
+                           "unknown key \"%.60s\": use registry-mirrors, insecure-registries, mirrors or auths",
                            key);
     }
     return 0;
@@ -183,7 +181,7 @@ int fetch_settings_parse(char **text, size_t n, const char *path, struct fetch_s
     if (strspn(*text, " \t\r\n") == n) return 0;
     auto_json json_t *doc = json_loadb(*text, n, JSON_DECODE_ANY, &e);
     if (!doc) /* without a word of it: there may be passwords */
-        return err_set(err, -EINVAL, "%s is no JSON: see line %d, column %d", path, e.line,
+        return err_set(err, -EINVAL, "%s is not valid JSON: see line %d, column %d", path, e.line,
                        e.column);
     int r = json_is_null(doc) ? 0 : read_all(&s, doc, err);
     if (r < 0) {
@@ -208,7 +206,7 @@ int fetch_settings_read(struct fetch_settings *ret, struct err *err) {
     explicit_bzero(text, strlen(text));
     mem_free(text);
     if (r == 0 && ret->n_logins && stat(path, &st) == 0 && st.st_mode & S_IROTH)
-        return err_say(err, -EINVAL, "%s has passwords, and everybody may read it: chmod 600",
+        return err_say(err, -EINVAL, "%s has passwords and is world-readable: run chmod 600",
                        path);
     return r;
 }

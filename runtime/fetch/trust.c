@@ -94,7 +94,7 @@ int fetch_furnish(int root, const struct fetch_endpoint *e, size_t n, struct fet
                   struct err *err) {
     static const char *const names[] = {"etc/hosts", "etc/resolv.conf", "etc/nsswitch.conf",
                                         "etc/gai.conf"};
-    if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "make etc");
+    if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "create etc");
     int old = AT_FDCWD, r = 0;
     for (size_t i = 0; r == 0 && i < array_len(names); i++) {
         auto_free char *from = mem_printf("/%s", names[i]);

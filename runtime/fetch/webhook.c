@@ -19,7 +19,7 @@ static void post_once(struct http *h, const struct webhook_post *p, struct webho
                                    .stays = true};
     int r = http_do(h, &call, &answer, &ret->err);
     if (r == -EPROTO) /* without the advice that is for registries */
-        (void) err_say(&ret->err, r, "%s does not speak TLS as it should", answer.host);
+        (void) err_say(&ret->err, r, "TLS handshake with %s failed", answer.host);
     if (r < 0) return;
     ret->status = (int32_t) answer.status;
     ret->retry_after_s = answer.retry_after_s;

@@ -55,13 +55,13 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     struct source *s = &c->sources[c->n_sources++];
     struct statfs fs;
     s->folder = openat(from->folder, ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (s->folder < 0 || fstatfs(s->folder, &fs) < 0) return err_set(err, -errno, "open a folder");
+    if (s->folder < 0 || fstatfs(s->folder, &fs) < 0) return err_set(err, -errno, "open a directory");
     s->honest_times = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
                       fs.f_type == BTRFS_SUPER_MAGIC;
     if (!from->only) return 0;
-    if (!listing_is_name(from->only)) return err_say(err, -EINVAL, "that is no name of a file");
+    if (!listing_is_name(from->only)) return err_say(err, -EINVAL, "invalid file name");
     s->only = mem_strdup(from->only);
-    return s->only ? 0 : err_set(err, -ENOMEM, "open a folder");
+    return s->only ? 0 : err_set(err, -ENOMEM, "open a directory");
 }
 
 static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
@@ -69,7 +69,7 @@ static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
     if (r == 0 && mkdirat(c->shelf.work, c->reflinks_name, 0700) < 0) r = -errno;
     if (r == 0) c->reflinks = openat(c->shelf.work, c->reflinks_name, O_PATH | O_CLOEXEC);
     if (r == 0 && c->reflinks < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "write to the store of snapshots") : 0;
+    return r < 0 ? err_set(err, r, "write to the snapshot store") : 0;
 }
 
 static int estimate(struct snapstore_capture *c, struct err *err) {

@@ -134,11 +134,11 @@ static int load(struct chunks *c) {
 
 int chunks_open(const struct shelf *s, struct chunks **ret, struct err *err) {
     auto_chunks struct chunks *c = mem_zalloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "read the store of snapshots");
+    if (!c) return err_set(err, -ENOMEM, "read the snapshot store");
     *c = (struct chunks){.shelf = s, .lock = PTHREAD_MUTEX_INITIALIZER, .new_fd = -1};
     int r = getrandom(&c->salt, sizeof c->salt, 0) < 0 ? -errno : grow(c);
     if (r == 0) r = load(c);
-    if (r < 0) return err_set(err, r, "read the store of snapshots");
+    if (r < 0) return err_set(err, r, "read the snapshot store");
     c->first_new = c->n;
     *ret = steal_ptr(&c);
     return 0;
@@ -176,8 +176,8 @@ int chunks_read(const struct chunks *c, struct hand *h, uint32_t number, struct 
     struct snapstore_id id;
     int r = number == CHUNK_NONE ? -EBADMSG : fetch(c, h, &c->all[number], &id);
     if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
-    if (r == -EBADMSG) return err_say(err, r, "the store of snapshots on this node is damaged");
-    return r < 0 ? err_set(err, r, "read the store of snapshots") : 0;
+    if (r == -EBADMSG) return err_say(err, r, "the snapshot store on this node is damaged");
+    return r < 0 ? err_set(err, r, "read the snapshot store") : 0;
 }
 
 /* ---- new ones ---- */
@@ -197,12 +197,11 @@ static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struc
     uint64_t most = c->shelf->options.most_written_bytes;
     if (most && c->new_bytes + is->len > most)
         return err_say(err, -EDQUOT,
-                       "the snapshot grows beyond what the tenant's snapshots may hold: `orlop "
-                       "snapshot rm` makes room");
+                       "the snapshot exceeds the tenant's snapshot quota: free space with `orlop snapshot rm`");
     int r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
     if (r == 0) r = append(c, is, has_id);
-    if (r < 0) return err_set(err, r, "add to the store of snapshots");
+    if (r < 0) return err_set(err, r, "add to the snapshot store");
     c->new_bytes = is->at + is->len;
     return 0;
 }
@@ -214,7 +213,7 @@ static int write_chunk(const struct chunks *c, const struct hand *h, const struc
     int r = crosses ? shelf_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
     if (r < 0) return r;
     r = shelf_pwrite(c->new_fd, h->data, is->len, is->at);
-    if (r < 0) return err_set(err, r, "write to the store of snapshots");
+    if (r < 0) return err_set(err, r, "write to the snapshot store");
     if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
         (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,
                                SYNC_FILE_RANGE_WRITE);
@@ -225,7 +224,7 @@ int chunks_add(struct chunks *c, struct hand *h, uint32_t len, bool hurry, uint3
                struct err *err) {
     struct chunk_record is = {.len = len};
     int r = printer_print(&h->printer, h->data, len, &is.print);
-    if (r < 0) return err_set(err, r, "add to the store of snapshots");
+    if (r < 0) return err_set(err, r, "add to the snapshot store");
     pthread_mutex_lock(&c->lock);
     uint32_t number = *place_of_print(c, &is.print);
     bool is_new = number == CHUNK_NONE;
@@ -249,7 +248,7 @@ int chunks_give_id(struct chunks *c, struct hand *h, uint32_t number, struct err
     struct chunk *k = &c->all[number];
     int r = fetch(c, h, k, &k->is.id);
     k->has_id = r == 0;
-    return r < 0 ? err_set(err, r, "read back from the store of snapshots") : 0;
+    return r < 0 ? err_set(err, r, "read back from the snapshot store") : 0;
 }
 
 int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
@@ -264,7 +263,7 @@ int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
 int chunks_fill(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
     struct chunk_record *is = &c->all[number].is;
     int r = printer_print(&h->printer, h->data, is->len, &is->print);
-    return r < 0 ? err_set(err, r, "add to the store of snapshots")
+    return r < 0 ? err_set(err, r, "add to the snapshot store")
                  : write_chunk(c, h, is, false, err);
 }
 
@@ -322,11 +321,10 @@ static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
             bytes += (uint64_t) st.st_blocks * 512;
     }
     strv_fini(&names);
-    if (r < 0) return err_set(err, r, "read the store of snapshots");
+    if (r < 0) return err_set(err, r, "read the snapshot store");
     if (n <= most + bytes / SMALL_BYTES) return 0;
     return err_say(err, -EDQUOT,
-                   "the tenant's snapshots would have too many small files on a node: `orlop "
-                   "snapshot rm` makes room");
+                   "the tenant's snapshots would have too many small files on a node: remove some with `orlop snapshot rm`");
 }
 
 int chunks_commit(struct chunks *c, struct err *err) {
@@ -345,7 +343,7 @@ int chunks_commit(struct chunks *c, struct err *err) {
     }
     /* Also with nothing new: we may count on an index whose writer has not come this far. */
     if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "write to the store of snapshots") : 0;
+    return r < 0 ? err_set(err, r, "write to the snapshot store") : 0;
 }
 
 static uint32_t end_of_segment(const struct chunks *c, uint32_t from) {
@@ -408,5 +406,5 @@ int chunks_prune(struct chunks *c, struct err *err) {
         to = end_of_segment(c, from);
         r = thin_out(c, from, to);
     }
-    return r < 0 ? err_set(err, r, "sweep the store of snapshots") : 0;
+    return r < 0 ? err_set(err, r, "clean up the snapshot store") : 0;
 }

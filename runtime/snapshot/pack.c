@@ -10,7 +10,7 @@
 static int read_fd(void *ctx, void *data, size_t n, struct err *err) {
     ssize_t got = fd_read_full(*(int *) ctx, data, n);
     if (got < 0) return err_set(err, (int) got, "read the snapshot");
-    return (size_t) got < n ? err_say(err, -ENODATA, "the snapshot ends too early") : 0;
+    return (size_t) got < n ? err_say(err, -ENODATA, "the snapshot is truncated") : 0;
 }
 
 static int write_fd(void *ctx, const void *data, size_t n, struct err *err) {
@@ -110,7 +110,7 @@ static int check_digest(const struct packer *p, const void *data, size_t len,
     int r = snapstore__digest(data, len, &found);
     if (r < 0) return err_set(p->err, r, "check the snapshot");
     if (snapstore_id_eq(&found, id)) return 0;
-    return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged on its way");
+    return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
 }
 
 /* Memory grows with what has come, not with what is announced. */
@@ -120,7 +120,7 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
     buf_init(&b, LISTING_MAX);
     int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
     if (r == 0 && (!len || len > LISTING_MAX || (most && len > most)))
-        r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged on its way");
+        r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
     while (r == 0 && b.len < len) {
         uint32_t n = listing_piece_len(len - b.len, 0);
         r = p->pipe->read(p->pipe->ctx, p->hand.data, n, p->err);
@@ -175,7 +175,7 @@ static int receive_tree(struct packer *p, size_t i) {
     forget_marks(p);
     int r = receive_listing(p, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
-        r = err_say(p->err, -EBADMSG, "the snapshot has more than was said when it was taken");
+        r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
     if (r == 0) r = receive_chunks(p, &l);
     if (r == 0) r = chunks_commit(p->chunks, p->err);
     return r < 0 ? r : shelf_put_tree(&p->shelf, id, l.data, l.len, p->err);

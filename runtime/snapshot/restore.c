@@ -205,7 +205,7 @@ static int check_empty(const struct restore *t) {
     struct strv names = {0};
     int r = shelf_names(t->top, 0, &names);
     strv_fini(&names);
-    return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "restore into a folder") : 0;
+    return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "restore into a directory") : 0;
 }
 
 static int prepare(struct restore *t, const struct snapstore *s,
@@ -220,7 +220,7 @@ static int prepare(struct restore *t, const struct snapstore *s,
     if (r == 0) r = crew_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
     if (r < 0) return r;
     t->touched = mem_array(t->to.n, sizeof *t->touched);
-    return t->touched ? 0 : err_set(t->err, -ENOMEM, "restore a folder");
+    return t->touched ? 0 : err_set(t->err, -ENOMEM, "restore a directory");
 }
 
 static int write_all(struct restore *t) {
@@ -243,7 +243,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
                       struct err *err) {
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
     auto_fd int disk = top < 0 ? top : open_disk(top);
-    if (disk < 0) return err_set(err, disk, "restore into a folder");
+    if (disk < 0) return err_set(err, disk, "restore into a directory");
     struct restore t = {.shelf = SHELF_CLOSED, .top = top, .disk = disk, .err = err};
     int r = prepare(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);

@@ -73,13 +73,13 @@ static int fail_at(const struct scan *w, int code, const char *name) {
 }
 
 static int too_much(const struct scan *w) {
-    return err_say(w->err, -EFBIG, "a folder has more than a snapshot takes: %d files, or 800 GiB",
+    return err_say(w->err, -EFBIG, "a directory exceeds the snapshot limit of %d files or 800 GiB",
                    LISTING_ENTRIES_MAX);
 }
 
 static int too_many(struct err *err) {
     return err_say(err, -EDQUOT,
-                   "a node has more files of it than a tenant's snapshots take at a time");
+                   "too many files on one node for a tenant's snapshots in progress");
 }
 
 int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err) {
@@ -253,7 +253,7 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) 
     int r = shelf_go_on(&w->capture->shelf, w->err);
     if (r < 0) return r;
     if (depth > SNAPSTORE_DEPTH_MAX)
-        return err_say(w->err, -ELOOP, "folders are more than %d deep", SNAPSTORE_DEPTH_MAX);
+        return err_say(w->err, -ELOOP, "directories are nested more than %d deep", SNAPSTORE_DEPTH_MAX);
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0) {
         struct inode *i = map_get(&w->source->inodes, key_of(st.st_dev, st.st_ino, key));
         if (i && is_unchanged(i, &st))
@@ -267,7 +267,7 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) 
 
 int scan_source(struct snapstore_capture *c, struct source *s, struct err *err) {
     auto_free char *space = mem_alloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
-    if (!space) return err_set(err, -ENOMEM, "read a folder");
+    if (!space) return err_set(err, -ENOMEM, "read a directory");
     struct scan w = {
         .capture = c, .source = s, .names = space, .value = space + XATTR_LIST_MAX, .err = err};
     forget_names(s);

@@ -16,17 +16,17 @@
 
 int shelf_go_on(const struct shelf *s, struct err *err) {
     bool cancelled = s->options.cancel && atomic_load(s->options.cancel);
-    return cancelled ? err_say(err, -ECANCELED, "it was cancelled") : 0;
+    return cancelled ? err_say(err, -ECANCELED, "the operation was cancelled") : 0;
 }
 
 int shelf_fits(const struct shelf *s, int fd, uint64_t bytes, struct err *err) {
     struct statvfs v;
-    if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "ask how full the disk is");
+    if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "check free disk space");
     uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->options.keep_free_bytes;
     if (free_bytes >= keep && free_bytes - keep >= bytes) return 0;
     return err_say(
         err, -ENOSPC,
-        "the disk is too full: %llu MiB are needed, %llu are free, and %llu must stay so",
+        "the disk is too full: %llu MiB are needed, %llu are free, and %llu must stay free",
         (unsigned long long) (bytes >> 20) + 1, (unsigned long long) free_bytes >> 20,
         (unsigned long long) keep >> 20);
 }
@@ -154,7 +154,7 @@ int shelf_open(struct shelf *s, const struct snapstore *options, enum shelf_use 
     if (r == 0) r = open_folder(s->top, "work", make, &s->work);
     if (r == 0 && make) r = make_key(s);
     if (r == 0) r = read_key(s);
-    return r < 0 ? err_set(err, r, "open the store of snapshots %s", options->path) : 0;
+    return r < 0 ? err_set(err, r, "open the snapshot store %s", options->path) : 0;
 }
 
 void shelf_close(struct shelf *s) {
@@ -173,7 +173,7 @@ int shelf_read_tree(const struct shelf *s, const struct snapstore_id *id, struct
     size_t len;
     struct snapstore_id found;
     int r = fd_read_file(s->trees, snapstore_id_hex(id, hex), LISTING_MAX, &data, &len);
-    if (r == -ENOENT) return err_say(err, r, "the files %.12s are not on this node", hex);
+    if (r == -ENOENT) return err_say(err, r, "snapshot data %.12s is not on this node", hex);
     if (r == 0) r = snapstore__digest(data, len, &found);
     if (r < 0) return err_set(err, r, "read the list of files %.12s", hex);
     if (!snapstore_id_eq(id, &found))

@@ -108,7 +108,7 @@ static int put_entries(struct packer *p, DIR *d, size_t len, dev_t mount, unsign
 static int put_folder(struct packer *p, int top, const struct stat *st, size_t len, dev_t mount,
                       unsigned depth) {
     if (depth > TREE_DEPTH_MAX)
-        return err_say(p->err, -ELOOP, "%s: folders are more than %d deep", p->m.path,
+        return err_say(p->err, -ELOOP, "%s: directories are nested more than %d deep", p->m.path,
                        TREE_DEPTH_MAX);
     p->m.path[len++] = '/';
     p->m.path[len] = 0;
@@ -125,7 +125,7 @@ static int put_folder(struct packer *p, int top, const struct stat *st, size_t l
 
 static int put_one(struct packer *p, int top, size_t len, dev_t mount, unsigned depth) {
     struct stat st;
-    if (fstat(top, &st) < 0) return say(p, -errno, "look at");
+    if (fstat(top, &st) < 0) return say(p, -errno, "stat");
     if (S_ISREG(st.st_mode)) return put_file(p, top, &st);
     if (S_ISLNK(st.st_mode)) return put_symlink(p, top, &st);
     if (S_ISDIR(st.st_mode)) return put_folder(p, top, &st, len, mount, depth);
@@ -143,13 +143,13 @@ int tree_pack(const struct tree_pack *how, size_t *ret_left_out, struct err *err
     struct stat st;
     size_t len = strlen(how->name);
     if (len == 0 || len + 2 > TAR_PATH_MAX)
-        return err_say(err, -EINVAL, "there is no name to copy");
-    if (fstat(how->top, &st) < 0) return err_set(err, -errno, "look at %s", how->name);
+        return err_say(err, -EINVAL, "the name to copy is empty or too long");
+    if (fstat(how->top, &st) < 0) return err_set(err, -errno, "stat %s", how->name);
     if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode) && !S_ISDIR(st.st_mode))
         return err_say(err, -EINVAL, "%s is a device, a pipe or a socket: those are not copied",
                        how->name);
     if (is_kernels(how->top)) /* whose answer depends on who asks */
-        return err_say(err, -EINVAL, "%s is the kernel's and on no disk: read it by `cat`",
+        return err_say(err, -EINVAL, "%s is on a kernel pseudo file system: read it with `cat`",
                        how->name);
     struct packer *p = mem_zalloc(sizeof *p);
     if (!p) return err_set(err, -ENOMEM, "copy");

@@ -64,14 +64,14 @@ static int take_member(struct tree_sieve *s, struct buf *out, struct err *err) {
     bool is_plain = m->type == '0' || (!m->size && (is_folder || m->type == '2'));
     if (!is_plain || slash != is_folder || !has_place(s, at, end) ||
         (is_folder && map_get(&s->links, key)))
-        return err_say(err, -EBADMSG, "'%.100s' has come, which was not asked for", m->path);
+        return err_say(err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", m->path);
     if (m->type == '2' && map_len(&s->links) == LINKS_MAX)
-        return err_say(err, -EFBIG, "it has more than %d symlinks", LINKS_MAX);
+        return err_say(err, -EFBIG, "the tar archive has more than %d symlinks", LINKS_MAX);
     snprintf(s->folder, sizeof s->folder, "%.*s", (int) (is_folder ? len : at), m->path);
     s->content = m->size + tar_padding(m->size);
     int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
     if (r == 0) r = tar_put(out, m);
-    return r < 0 ? err_set(err, r, "pass the tar on") : 0;
+    return r < 0 ? err_set(err, r, "forward the tar archive") : 0;
 }
 
 /* HEAD has what was wanted. */
@@ -86,7 +86,7 @@ static int take_head(struct tree_sieve *s, struct buf *out, struct err *err) {
     }
     bool is_extra = strchr("xgLK", s->m.type) != NULL;
     if (is_extra && s->m.size > TAR_EXTRA_MAX)
-        return err_say(err, -EBADMSG, "a header is too long");
+        return err_say(err, -EBADMSG, "a tar header is too long");
     size_t len = is_extra ? (size_t) s->m.size : 0;
     s->want = TAR_BLOCK + len + tar_padding(len);
     if (s->have < s->want) return 0;
@@ -114,7 +114,7 @@ int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf 
         int r = s->have == s->want ? take_head(s, out, err) : 0;
         if (r < 0) return r;
     }
-    return buf_error(out) < 0 ? err_set(err, buf_error(out), "pass the tar on") : s->ended;
+    return buf_error(out) < 0 ? err_set(err, buf_error(out), "forward the tar archive") : s->ended;
 }
 
 /* To the end of IN: who sends may not be done with the tar. */
@@ -124,13 +124,13 @@ static int pass_all(struct tree_sieve *s, int in, int out, struct buf *passed, s
     for (;;) {
         ssize_t n = read(in, chunk, CHUNK);
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return err_set(err, -errno, "read the tar");
-        if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar ends too early");
+        if (n < 0) return err_set(err, -errno, "read the tar archive");
+        if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar archive is truncated");
         buf_reset(passed);
         int r = tree_sieve_add(s, chunk, (size_t) n, passed, err);
         if (r < 0) return r;
         r = fd_write_all(out, buf_str(passed), passed->len);
-        if (r < 0) return err_set(err, r, "pass the tar on");
+        if (r < 0) return err_set(err, r, "forward the tar archive");
     }
 }
 

@@ -138,7 +138,7 @@ int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret, struc
     uint64_t sum, mode, mtime;
     if (memcmp(block, zeros, sizeof zeros) == 0) return 0;
     if (!get_number(block + SUM, 8, &sum) || sum != sum_of(block))
-        return err_say(err, -EBADMSG, "that is no tar, or it is damaged");
+        return err_say(err, -EBADMSG, "invalid or damaged tar archive");
     *ret = (struct tar_member){.type = (char) block[TYPE]};
     if (!ret->type || ret->type == '7') ret->type = '0';
     get_path(block, ret);
@@ -227,7 +227,7 @@ int tar_learn(struct tar_extra *x, char type, const char *data, size_t len, stru
     if (type == 'L') ok = take_path(x->path, &x->has_path, data, strnlen(data, len));
     if (type == 'K') ok = take_path(x->link, &x->has_link, data, strnlen(data, len));
     if (type == 'x') ok = take_records(x, data, len);
-    return ok ? 0 : err_say(err, -EBADMSG, "an extended header is damaged, or of a sparse file");
+    return ok ? 0 : err_say(err, -EBADMSG, "an extended header is damaged, or describes a sparse file");
 }
 
 void tar_apply(struct tar_extra *x, struct tar_member *m) {

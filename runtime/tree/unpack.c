@@ -71,12 +71,12 @@ static int place_as(struct unpacker *u, const char *to) {
     memcpy(u->top, to + at, len - at);
     u->top[len - at] = 0;
     if (str_eq(u->top, "") || str_eq(u->top, ".") || str_eq(u->top, ".."))
-        return err_say(u->err, -ENOENT, "there is no folder %s", to);
+        return err_say(u->err, -ENOENT, "no such directory: %s", to);
     memcpy(u->base, to, at);
     u->base[at] = 0;
     if (!at) memcpy(u->base, ".", 2);
     u->dir = open_at(u, u->base, O_PATH | O_DIRECTORY);
-    return u->dir < 0 ? err_set(u->err, u->dir, "open folder %s", u->base) : 0;
+    return u->dir < 0 ? err_set(u->err, u->dir, "open directory %s", u->base) : 0;
 }
 
 /* As `cp` has it: the first member decides with what there is. */
@@ -87,7 +87,7 @@ static int place(struct unpacker *u) {
     auto_fd int fd = open_at(u, to, O_PATH);
     struct stat st = {0};
     if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "open %s", to);
-    if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "look at %s", to);
+    if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "stat %s", to);
     if (S_ISDIR(st.st_mode)) {
         if (strlen(to) >= sizeof u->base)
             return err_say(u->err, -ENAMETOOLONG, "the path is too long");
@@ -96,8 +96,8 @@ static int place(struct unpacker *u) {
         return 0;
     }
     if (u->how->into || (slash && !folder))
-        return err_say(u->err, -ENOTDIR, "there is no folder %s", to);
-    if (fd >= 0 && folder) return err_say(u->err, -EEXIST, "%s is a file, not a folder", to);
+        return err_say(u->err, -ENOTDIR, "no such directory: %s", to);
+    if (fd >= 0 && folder) return err_say(u->err, -EEXIST, "%s is a file, not a directory", to);
     return place_as(u, to);
 }
 
@@ -105,7 +105,7 @@ static int place(struct unpacker *u) {
 static int find_place(struct unpacker *u, const char *name, char ret[static TAR_PATH_MAX]) {
     char own[TAR_PATH_MAX];
     if (!clean(name, own))
-        return err_say(u->err, -EBADMSG, "'%.200s' leads out of where it belongs", name);
+        return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", name);
     const char *rest = own + strcspn(own, "/");
     bool whole = !u->top[0]; /* names stay as they are */
     bool contents = str_starts(name, "./") || str_eq(name, ".");
@@ -162,11 +162,10 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
     if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
         if (fd >= 0) fd_close(&fd);
         return err_say(u->err, -EPERM,
-                       "%s would be in a tmpfs, which a tenant's container fills by itself: send "
-                       "it to `orlop exec ... tar x`",
+                       "cannot copy %s into a tmpfs of a tenant's container: pipe it to `orlop exec ... tar x`",
                        path);
     }
-    return fd < 0 ? err_set(u->err, fd, "open the folder of %s", path) : fd;
+    return fd < 0 ? err_set(u->err, fd, "open the directory of %s", path) : fd;
 }
 
 /* --- what it is ------------------------------------------------------------------------------ */
@@ -177,8 +176,8 @@ static int say(struct unpacker *u, int code, const char *what) {
 
 static int read_all(struct unpacker *u, void *to, size_t n) {
     ssize_t got = fd_read_full(u->how->in, to, n);
-    if (got < 0) return err_set(u->err, (int) got, "read the tar");
-    return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar ends too early");
+    if (got < 0) return err_set(u->err, (int) got, "read the tar archive");
+    return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar archive is truncated");
 }
 
 /* OUT -1: it is passed over. */
@@ -202,7 +201,7 @@ static uint32_t mode_of(const struct unpacker *u) {
 static int finish(struct unpacker *u, int fd) {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
                                       {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "give away");
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "set the owner of");
     if (fchmod(fd, mode_of(u)) < 0) return say(u, -errno, "set the mode of");
     if (u->m.mtime) (void) futimens(fd, times); /* it is as good without */
     return 0;
@@ -211,11 +210,11 @@ static int finish(struct unpacker *u, int fd) {
 static int make_file(struct unpacker *u, int folder, const char *name) {
     struct stat st;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode))
-        return err_say(u->err, -EISDIR, "%s is a folder, not a file", u->path);
+        return err_say(u->err, -EISDIR, "%s is a directory, not a file", u->path);
     (void) unlinkat(folder, name, 0); /* else the next line says why */
     auto_fd int fd =
         openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return say(u, -errno, "make");
+    if (fd < 0) return say(u, -errno, "create");
     int r = take_content(u, fd);
     return r < 0 ? r : finish(u, fd);
 }
@@ -224,20 +223,20 @@ static int make_file(struct unpacker *u, int folder, const char *name) {
 static int make_folder(struct unpacker *u, int folder, const char *name) {
     if (!*name) return 0;
     bool made = mkdirat(folder, name, 0700) == 0;
-    if (!made && errno != EEXIST) return say(u, -errno, "make folder");
+    if (!made && errno != EEXIST) return say(u, -errno, "create directory");
     auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && u->how->root >= 0 && !made) return 0; /* a symlink to one: looked at when used */
-    if (fd < 0) return say(u, -errno, "open folder");
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "give away");
+    if (fd < 0) return say(u, -errno, "open directory");
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
     return ours && fchmod(fd, mode_of(u) | 0700) < 0 ? say(u, -errno, "set the mode of") : 0;
 }
 
 static int make_symlink(struct unpacker *u, int folder, const char *name) {
     (void) unlinkat(folder, name, 0);
-    if (symlinkat(u->m.link, folder, name) < 0) return say(u, -errno, "make symlink");
+    if (symlinkat(u->m.link, folder, name) < 0) return say(u, -errno, "create symlink");
     if (u->how->owners && fchownat(folder, name, u->m.uid, u->m.gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return say(u, -errno, "give away");
+        return say(u, -errno, "set the owner of");
     return 0;
 }
 
@@ -267,7 +266,7 @@ static int take_member(struct unpacker *u) {
     if (r == 0) r = find_place(u, u->m.path, u->path);
     if (r < 0) return r;
     if (u->m.type == 'S')
-        return err_say(u->err, -EBADMSG, "%s is packed without its holes: use tar without --sparse",
+        return err_say(u->err, -EBADMSG, "%s is a sparse entry: use tar without --sparse",
                        u->path);
     if (!strchr("0125", u->m.type)) {
         u->left_out++;
@@ -278,9 +277,9 @@ static int take_member(struct unpacker *u) {
     if (u->how->changes && str_starts(name, WHITEOUT)) {
         const char *gone = name + sizeof WHITEOUT - 1;
         if (str_eq(gone, ".") || str_eq(gone, ".."))
-            return err_say(u->err, -EBADMSG, "'%.200s' leads out of where it belongs", u->path);
+            return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", u->path);
         r = fd_remove_tree(folder, gone);
-        return r < 0 && r != -ENOENT ? say(u, r, "remove what is meant by") : take_content(u, -1);
+        return r < 0 && r != -ENOENT ? say(u, r, "apply whiteout") : take_content(u, -1);
     }
     if (u->m.type == '5') r = make_folder(u, folder, name);
     if (u->m.type != '5' && !*name) return err_say(u->err, -EBADMSG, "a file has no name");
@@ -291,7 +290,7 @@ static int take_member(struct unpacker *u) {
 }
 
 static int learn(struct unpacker *u) {
-    if (u->m.size > TAR_EXTRA_MAX) return err_say(u->err, -EBADMSG, "a header is too long");
+    if (u->m.size > TAR_EXTRA_MAX) return err_say(u->err, -EBADMSG, "a tar header is too long");
     size_t n = (size_t) u->m.size;
     int r = read_all(u, u->chunk, n + tar_padding(n));
     u->chunk[n] = 0;
@@ -304,7 +303,7 @@ static int check_asked(struct unpacker *u, const char *path) {
     char own[TAR_PATH_MAX];
     if (!name || str_eq(name, ".")) return 0;
     if (clean(path, own) && strcspn(own, "/") == strlen(name) && str_starts(own, name)) return 0;
-    return err_say(u->err, -EBADMSG, "'%.100s' has come, which was not asked for", path);
+    return err_say(u->err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", path);
 }
 
 static int take_asked(struct unpacker *u) {
@@ -317,10 +316,10 @@ static int take_asked(struct unpacker *u) {
 static int next(struct unpacker *u) {
     uint8_t block[TAR_BLOCK];
     ssize_t n = fd_read_full(u->how->in, block, sizeof block);
-    int r = n < 0 ? err_set(u->err, (int) n, "read the tar") : 0;
-    if (n == 0 && !u->placed) return err_say(u->err, -ENODATA, "there is no tar");
+    int r = n < 0 ? err_set(u->err, (int) n, "read the tar archive") : 0;
+    if (n == 0 && !u->placed) return err_say(u->err, -ENODATA, "the tar archive is empty");
     if (r == 0 && (size_t) n < sizeof block)
-        r = err_say(u->err, -ENODATA, "the tar ends too early");
+        r = err_say(u->err, -ENODATA, "the tar archive is truncated");
     if (r == 0) r = tar_get(block, &u->m, u->err);
     if (r <= 0) return r;
     if (strchr("xgLK", u->m.type)) {
