@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/acme.h - what the scheduler and its `orlop-fetch acme` say to each other.
- *
- * Way      descriptor 3 is a SOCK_SEQPACKET socket: one order, one result. Both are of one build.
- * Secrets  keys go this way alone: no argument, no environment.
- */
+/* Protocol between the scheduler and its `orlop-fetch acme` helper, which must be of the same build.
+ * Descriptor 3 is a SOCK_SEQPACKET socket that carries one order and one result. Keys are passed only over this
+ * socket, never in arguments or the environment. */
 #ifndef ORLOP_PROTO_ACME_H
 #define ORLOP_PROTO_ACME_H
 
@@ -11,12 +9,12 @@
 
 enum {
     ACME_CONTROL = 3,
-    ACME_URL_MAX = 1024, /* these with their NUL */
+    ACME_URL_MAX = 1024, /* sizes include the NUL */
     ACME_ROOT_MAX = 16 << 10,
     ACME_EMAIL_MAX = 256,
     ACME_KEY_MAX = 512,
     ACME_REFUSAL_MAX = 600,
-    ACME_ORDER_MS = 180000, /* for all of it */
+    ACME_ORDER_MS = 180000, /* timeout of the whole order */
 };
 
 struct acme_order {
@@ -26,8 +24,8 @@ struct acme_order {
 };
 
 struct acme_result {
-    char pem[ROUTE_PEM_MAX];        /* the certificates and their key, or ... */
-    char refusal[ACME_REFUSAL_MAX]; /* ... why not */
+    char pem[ROUTE_PEM_MAX];        /* on success: certificate chain and key */
+    char refusal[ACME_REFUSAL_MAX]; /* on failure: the reason */
 };
 
 #endif

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/arena.h - decode protobuf from outside within a byte budget.
- *
- * Role     the ProtobufCAllocator of every decode: memory comes from chunks that are freed
- *          together, never more than the budget, so that hostile bytes cannot amplify (protobuf-c
- *          has no limit of its own; 2 MB of input can ask for 178 MB).
- * Thread   one owner.
- */
+/* Arena allocator for decoding untrusted protobuf messages within a memory budget. protobuf-c has no limit of its
+ * own: 2 MB of input can allocate 178 MB. All memory is freed together. Not thread-safe. */
 #ifndef ORLOP_PROTO_ARENA_H
 #define ORLOP_PROTO_ARENA_H
 
@@ -21,8 +16,8 @@ struct arena {
     struct arena_chunk *chunks;
     size_t used;
     size_t budget;
-    bool exhausted; /* an allocation failed: a NULL from arena_unpack is no verdict on the bytes */
-    bool over;      /* and so it does everywhere: it was over the budget */
+    bool exhausted; /* an allocation failed, so the input may still be valid */
+    bool over;      /* the budget was exceeded, which is deterministic */
 };
 
 void arena_init(struct arena *a, size_t budget_bytes);
@@ -38,24 +33,24 @@ must_use char *arena_strndup(struct arena *a, const char *s, size_t n); /* all N
 must_use void *arena_unpack(struct arena *a, const ProtobufCMessageDescriptor *desc,
                             const void *data, size_t len);
 
-/* A copy of the list V and its texts, with a NULL at the end; NULL = no memory. */
+/* Deep-copies V into a NULL-terminated array. NULL: out of memory. */
 must_use char **arena_copy_words(struct arena *a, char *const *v, size_t n);
 
 /* Deep copy into A by packing and unpacking. */
 must_use void *arena_copy(struct arena *a, const ProtobufCMessage *m);
 
-/* Why A has given nothing: -ENOMEM, or what is the same on every machine and so may decide what becomes of an
- * entry of the log: -E2BIG, over the budget; -EBADMSG, malformed. WHAT: "the login". */
+/* Explains a failed decode of WHAT. -E2BIG (over budget) and -EBADMSG (malformed) are the same on every node, so
+ * they may decide the outcome of a Raft log entry; -ENOMEM may not. */
 int arena_error(const struct arena *a, const char *what, struct err *err);
 
-/* M, and all below it, without fields that this version does not know. */
+/* Drops unknown fields from M, recursively. */
 void pb_forget_unknown(ProtobufCMessage *m);
 
-/* The messages, items of lists of texts, and unknown fields in M and below it. Packed, one may be two bytes; unpacked, it takes
- * some dozens. */
+/* Counts messages, repeated strings and unknown fields in M, recursively. Each can take two bytes packed but dozens
+ * unpacked. */
 size_t pb_count_items(const ProtobufCMessage *m);
 
-/* Pack M into memory of its own (mem_free). NULL = no memory. */
+/* The caller frees the result with mem_free. NULL: out of memory. */
 must_use uint8_t *pb_pack(const ProtobufCMessage *m, size_t *ret_len);
 
 #endif

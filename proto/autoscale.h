@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/autoscale.h - what Service.autoscale comes to; pure.
- *
- * Role     `replicas` of such a service is its most: so every limit and quota is asked of that, once, and no step can
- *          break one. How many there are now is the scheduler's (scheduler/state/scale.h).
- */
+/* Computes autoscaling targets from Service.autoscale.
+ * `replicas` of an autoscaled service holds its maximum, so limits and quotas are checked once and no scaling step
+ * can exceed them. The scheduler tracks the current count (scheduler/state/scale.h). */
 #ifndef ORLOP_PROTO_AUTOSCALE_H
 #define ORLOP_PROTO_AUTOSCALE_H
 
@@ -15,13 +13,13 @@ enum {
     AUTOSCALE_PERCENT_MAX = 10000, /* a replica may take many times its reservation */
 };
 
-/* N, or the nearest number of replicas that S may have. */
+/* Clamps N to the replica range of S. */
 static inline uint32_t autoscale_within(const Orlop__Service *s, uint32_t n) {
     if (n < s->autoscale->min) n = s->autoscale->min;
     return n < s->autoscale->max ? n : s->autoscale->max;
 }
 
-/* What 100% are; of memory 0: nothing says it. */
+/* The amount that corresponds to 100%. For memory, 0 means undefined. */
 static inline uint64_t autoscale_whole_cpu_millis(const Orlop__Resources *r) {
     if (r && r->cpu_reservation_millis) return r->cpu_reservation_millis;
     return r && r->cpu_limit_millis ? r->cpu_limit_millis : 1000;
@@ -32,7 +30,7 @@ static inline uint64_t autoscale_whole_memory_bytes(const Orlop__Resources *r) {
     return r->memory_reservation_bytes ? r->memory_reservation_bytes : r->memory_limit_bytes;
 }
 
-/* What each replica is to take; 0: that does not count. */
+/* Target usage per replica; 0: no target. */
 static inline double autoscale_cpu_millis(const Orlop__Service *s) {
     return (double) autoscale_whole_cpu_millis(s->resources) * s->autoscale->cpu_percent / 100;
 }
@@ -42,7 +40,7 @@ static inline double autoscale_memory_bytes(const Orlop__Service *s) {
     return (double) autoscale_whole_memory_bytes(s->resources) * s->autoscale->memory_percent / 100;
 }
 
-/* A figure within a tenth of its aim asks for nothing. */
+/* A metric within 10% of its target causes no scaling. */
 #define AUTOSCALE_TOLERANCE 0.1
 
 #endif

@@ -20,8 +20,8 @@
 
 int check_node_label(const char *name, const char *value, struct err *err) {
     if (!check_is_name(name, CHECK_LABEL_MAX))
-        return err_say(err, -EINVAL,
-                       "invalid label name \"%.100s\": use letters, digits and _.-", name);
+        return err_say(err, -EINVAL, "invalid label name \"%.100s\": use letters, digits and _.-",
+                       name);
     size_t n = strlen(value);
     for (size_t i = 0; i < n; i++)
         if ((unsigned char) value[i] < ' ' || value[i] == 127) n = CHECK_LABEL_MAX + 1;
@@ -43,10 +43,8 @@ static int check_ranges(const Orlop__Network *n, struct err *err) {
     uint32_t subnet, len, range, range_len, address;
     if (!*n->ip_range && !n->n_aux_addresses) return 0;
     if (str_to_cidr4(n->subnet, &subnet, &len) < 0)
-        return err_say(
-            err, -EINVAL,
-            "network %s: ip_range and aux_addresses require a subnet",
-            n->key);
+        return err_say(err, -EINVAL, "network %s: ip_range and aux_addresses require a subnet",
+                       n->key);
     if (*n->ip_range && (str_to_cidr4(n->ip_range, &range, &range_len) < 0 || range_len < len ||
                          !value_subnets_meet(subnet, len, range, range_len)))
         return err_say(err, -EINVAL, "network %s: ip_range \"%.40s\" is not within %s", n->key,
@@ -71,7 +69,8 @@ int check_network(const Orlop__Network *n, struct err *err) {
     r = check_ranges(n, err);
     if (r < 0 || !*n->gateway) return r;
     if (str_to_cidr4(n->subnet, &subnet, &prefix_len) < 0 || str_to_ipv4(n->gateway, &gateway) < 0)
-        return err_say(err, -EINVAL, "network %s: the gateway must be an address in its subnet", n->key);
+        return err_say(err, -EINVAL, "network %s: the gateway must be an address in its subnet",
+                       n->key);
     uint32_t hosts = UINT32_MAX >> prefix_len;
     if ((gateway & ~hosts) != subnet || (gateway & hosts) == 0 || (gateway & hosts) == hosts)
         return err_say(err, -EINVAL, "network %s: gateway %s is not in %s", n->key, n->gateway,
@@ -184,8 +183,9 @@ static int enter(struct graph *g, const char *name, size_t *depth, const char *f
     unsigned char *m = map_get(&g->index, name);
     if (!m || *m == DONE) return 0; /* optional and missing; or seen */
     if (*m == OPEN)
-        return err_say(err, -EINVAL, "dependency cycle: service %s depends on %s, which depends on it",
-                       from, name);
+        return err_say(err, -EINVAL,
+                       "dependency cycle: service %s depends on %s, which depends on it", from,
+                       name);
     *m = OPEN;
     g->stack[*depth] = (uint32_t) (m - g->marks);
     g->next[(*depth)++] = 0;
@@ -231,10 +231,10 @@ int check_app_targets(const Orlop__App *a, struct err *err) {
     uint64_t n = 0;
     for (size_t i = 0; i < a->n_services; i++) n += count_targets(a->services[i]);
     if (n <= LIMIT_TARGETS) return 0;
-    return err_say(
-        err, -EINVAL,
-        "the app has %llu network targets (each replica counts once per network, published port and route); at most %d",
-        (unsigned long long) n, LIMIT_TARGETS);
+    return err_say(err, -EINVAL,
+                   "the app has %llu network targets (each replica counts once per network, "
+                   "published port and route); at most %d",
+                   (unsigned long long) n, LIMIT_TARGETS);
 }
 
 /* Of the next replica: the search for it goes on where that for BEFORE has ended. */
@@ -297,7 +297,8 @@ static int check(const Orlop__App *a, enum origin from, size_t *ret_service, str
     *ret_service = SIZE_MAX;
     if (!check_is_app_name(a->name))
         return err_say(err, -EINVAL,
-                       "app name \"%.80s\": use at most %d lower-case letters, digits, - and _, starting with a letter or digit",
+                       "app name \"%.80s\": use at most %d lower-case letters, digits, - and _, "
+                       "starting with a letter or digit",
                        a->name, CHECK_NAME_MAX);
     if (*a->tenant && !check_is_app_name(a->tenant))
         return err_say(err, -EINVAL, "tenant \"%.80s\" is not a valid name", a->tenant);

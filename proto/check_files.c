@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a service finds in its file system: mounts, secrets, configs. */
+/* Validates a service's mounts, secrets and configs. */
 #include "check_service.h"
 
 #include <errno.h>
@@ -27,22 +27,24 @@ static int check_bind(const Orlop__Mount *m, struct err *err) {
     while (r < array_len(recursive) && !str_eq(m->recursive, recursive[r])) r++;
     while (p < array_len(spread) && !str_eq(m->propagation, spread[p])) p++;
     if (r == array_len(recursive) || p == array_len(spread))
-        return err_say(err, -EINVAL, "bind mount %s: invalid recursive \"%.20s\" or propagation \"%.20s\"",
+        return err_say(err, -EINVAL,
+                       "bind mount %s: invalid recursive \"%.20s\" or propagation \"%.20s\"",
                        m->target, m->recursive, m->propagation);
     return m->read_only || !str_eq(m->recursive, "readonly")
                ? 0
-               : err_say(err, -EINVAL, "bind mount %s: recursive: readonly requires read_only: true",
-                         m->target);
+               : err_say(err, -EINVAL,
+                         "bind mount %s: recursive: readonly requires read_only: true", m->target);
 }
 
 static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, struct err *err) {
     int r = value_target(m->target, err);
     if (r < 0) return err_wrap(err, r, "mount target");
     if (*m->subpath && !is_subpath(m->subpath))
-        return err_say(err, -EINVAL, "mount %s: subpath \"%.200s\" is not a relative path", m->target,
-                       m->subpath);
+        return err_say(err, -EINVAL, "mount %s: subpath \"%.200s\" is not a relative path",
+                       m->target, m->subpath);
     if (*m->image_digest && m->kind != ORLOP__MOUNT__KIND__IMAGE && !refs->kept)
-        return err_say(err, -EINVAL, "mount %s has an image digest but is not an image mount", m->target);
+        return err_say(err, -EINVAL, "mount %s has an image digest but is not an image mount",
+                       m->target);
     switch (m->kind) {
     case ORLOP__MOUNT__KIND__VOLUME:
         if (*m->source && !map_get(&refs->volumes, m->source))
@@ -50,7 +52,8 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
         return 0;
     case ORLOP__MOUNT__KIND__BIND:
         if (!check_is_abs_path(m->source))
-            return err_say(err, -EINVAL, "bind source \"%.200s\" is not an absolute path", m->source);
+            return err_say(err, -EINVAL, "bind source \"%.200s\" is not an absolute path",
+                           m->source);
         return check_bind(m, err);
     case ORLOP__MOUNT__KIND__TMPFS:
         if (m->tmpfs_mode > 07777)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* post_start and pre_stop. */
+/* Validates post_start and pre_stop hooks. */
 #include <errno.h>
 
 #include "check.h"

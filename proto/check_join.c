@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Is who shares namespaces with whom possible? */
+/* Validates namespace sharing between services. */
 #include <errno.h>
 
 #include "autoscale.h"
@@ -21,7 +21,8 @@ static int check_one(const struct check_refs *refs, const Orlop__Service *s, con
     const Orlop__Service *o = map_get(&refs->services, other);
     if (!*other) return 0;
     if (!o)
-        return err_say(err, -EINVAL, "it shares the %s of %.80s, which is not a defined service", what, other);
+        return err_say(err, -EINVAL, "it shares the %s of %.80s, which is not a defined service",
+                       what, other);
     if (!needs(s, other))
         return err_say(err, -EINVAL, "it shares the %s of %s, but does not depend on it", what,
                        other);
@@ -55,7 +56,8 @@ static int check_tracers(const struct check_refs *refs, const Orlop__Service *s,
         bool before = o != s || (s->update && s->update->start_first);
         if (there && before)
             return err_say(err, -EINVAL,
-                           "%s has SYS_PTRACE in the shared PID namespace, and could hijack this container as it starts",
+                           "%s has SYS_PTRACE in the shared PID namespace, and could hijack this "
+                           "container as it starts",
                            name);
     }
     return 0;
@@ -79,6 +81,7 @@ int check__joins(const struct check_refs *refs, const Orlop__Service *s, struct 
     /* Whose namespace it is has one of its own: the way there is one step. */
     if ((net && (*net->network_of || *net->network_mode)) ||
         (pid && (*pid->pid_of || *pid->pid_mode)) || (ipc && (*ipc->ipc_of || *ipc->ipc_mode)))
-        return err_say(err, -EINVAL, "cannot share the namespace of a service that has none of its own");
+        return err_say(err, -EINVAL,
+                       "cannot share the namespace of a service that has none of its own");
     return 0;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* logging. */
+/* Validates logging options. */
 #include <errno.h>
 
 #include "check.h"

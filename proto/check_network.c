@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A service's ports and networks. */
+/* Validates a service's ports and networks. */
 #include "check_service.h"
 
 #include <errno.h>
@@ -19,7 +19,8 @@ static int check_port_range(const Orlop__Service *s, size_t first, struct err *e
     const Orlop__Port *p = s->ports[first];
     uint32_t n = 0;
     if (p->first < 1 || p->last > 65535 || p->last < p->first)
-        return err_say(err, -EINVAL, "port %u: invalid range %u to %u", p->target, p->first, p->last);
+        return err_say(err, -EINVAL, "port %u: invalid range %u to %u", p->target, p->first,
+                       p->last);
     while (first + n < s->n_ports && s->ports[first + n]->slot == n + 1) n++;
     if (p->slot > 1 || n >= s->replicas) return 0;
     return err_say(err, -EINVAL, "port %u: %u to %u has ports for %u replicas, not for %u",
@@ -37,14 +38,16 @@ int check__ports(const Orlop__Service *s, struct err *err) {
         if (p->target < 1 || p->target > 65535)
             return err_say(err, -EINVAL, "port %u is not between 1 and 65535", p->target);
         if (p->published > 65535)
-            return err_say(err, -EINVAL, "published port %u is not between 1 and 65535", p->published);
+            return err_say(err, -EINVAL, "published port %u is not between 1 and 65535",
+                           p->published);
         int r = check__unless_empty(p->host_ip, value_address, err);
         if (r < 0) return err_wrap(err, r, "port %u", p->target);
     }
     for (size_t i = 0; i < s->n_expose; i++)
         if (!is_protocol(s->expose[i]->protocol) || s->expose[i]->port < 1 ||
             s->expose[i]->port > 65535)
-            return err_say(err, -EINVAL, "exposed port %u is not between 1 and 65535", s->expose[i]->port);
+            return err_say(err, -EINVAL, "exposed port %u is not between 1 and 65535",
+                           s->expose[i]->port);
     return 0;
 }
 
@@ -53,9 +56,10 @@ int check__own_ports(const Orlop__Service *s, struct err *err) {
         const Orlop__Port *p = s->ports[i]; /* of a range another one is chosen, if there is one */
         uint32_t first = p->slot ? p->first : p->published, last = p->slot ? p->last : first;
         if (default_is_own_port(first) && default_is_own_port(last))
-            return err_say(err, -EINVAL,
-                           "port %u cannot be published: ports %d to %d are reserved for cluster traffic",
-                           first, DEFAULT_PORT, DEFAULT_WIREGUARD_PORT);
+            return err_say(
+                err, -EINVAL,
+                "port %u cannot be published: ports %d to %d are reserved for cluster traffic",
+                first, DEFAULT_PORT, DEFAULT_WIREGUARD_PORT);
     }
     return 0;
 }
@@ -76,8 +80,8 @@ static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n
     uint32_t hosts = UINT32_MAX >> prefix_len, host = address & hosts, gateway;
     if (str_to_ipv4(def->gateway, &gateway) < 0) gateway = subnet + 1;
     if ((address & ~hosts) != subnet || host == 0 || host == hosts || address == gateway)
-        return err_say(err, -EINVAL, "ipv4_address %s is not a usable address in %s", n->ipv4_address,
-                       def->subnet);
+        return err_say(err, -EINVAL, "ipv4_address %s is not a usable address in %s",
+                       n->ipv4_address, def->subnet);
     for (size_t i = 0; i < def->n_aux_addresses; i++)
         if (str_eq(def->aux_addresses[i], n->ipv4_address))
             return err_say(err, -EINVAL, "ipv4_address %s is one of the aux_addresses of %s",

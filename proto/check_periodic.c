@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Services that run by a schedule, and those that scale by themselves. */
+/* Validates scheduled jobs and autoscaling. */
 #include <errno.h>
 
 #include "autoscale.h"
@@ -28,10 +28,7 @@ static int check_schedule(const struct check_refs *refs, const Orlop__Service *s
     int r = schedule_parse(def->text, def->zone, &when, err);
     if (r < 0) return r;
     const char *unfit = unfit_for_runs(s);
-    if (unfit)
-        return err_say(
-            err, -EINVAL,
-            "a scheduled job cannot have %s", unfit);
+    if (unfit) return err_say(err, -EINVAL, "a scheduled job cannot have %s", unfit);
     if ((unsigned) def->overlap > ORLOP__SCHEDULE__OVERLAP__REPLACE || !def->keep ||
         def->keep > SCHEDULE_KEEP_MAX || def->deadline_ms > CHECK_TIME_MAX_MS ||
         def->timeout_ms > CHECK_TIME_MAX_MS)
@@ -47,37 +44,37 @@ static int check_aims(const Orlop__Service *s, struct err *err) {
     const Orlop__Resources *r = s->resources;
     double above = 1 + AUTOSCALE_TOLERANCE;
     if (!a->cpu_percent && !a->memory_percent && !a->memory_bytes && !a->requests)
-        return err_say(err, -EINVAL,
-                       "x-orlop.scale needs a target: cpu, memory or requests");
+        return err_say(err, -EINVAL, "x-orlop.scale needs a target: cpu, memory or requests");
     if (a->memory_percent && !autoscale_whole_memory_bytes(r))
         return err_say(err, -EINVAL,
-                       "x-orlop.scale.memory as a percentage needs a memory reservation or limit; set one, or give a size");
+                       "x-orlop.scale.memory as a percentage needs a memory reservation or limit; "
+                       "set one, or give a size");
     bool cpu =
         r && r->cpu_limit_millis && autoscale_cpu_millis(s) * above >= (double) r->cpu_limit_millis;
     if (cpu || (r && r->memory_limit_bytes &&
                 autoscale_memory_bytes(s) * above >= (double) r->memory_limit_bytes))
-        return err_say(
-            err, -EINVAL,
-            "x-orlop.scale.%s: the limit must be more than 10%% above the target, or the service never scales up",
-            cpu ? "cpu" : "memory");
+        return err_say(err, -EINVAL,
+                       "x-orlop.scale.%s: the limit must be more than 10%% above the target, or "
+                       "the service never scales up",
+                       cpu ? "cpu" : "memory");
     if (a->requests && (*s->network_mode || *s->network_of || microvm_wanted(s)))
-        return err_say(
-            err, -EINVAL,
-            "x-orlop.scale.requests cannot be used with network_mode or in a micro-VM");
+        return err_say(err, -EINVAL,
+                       "x-orlop.scale.requests cannot be used with network_mode or in a micro-VM");
     return 0;
 }
 
 static int check_autoscale(const Orlop__Service *s, struct err *err) {
     const Orlop__Autoscale *a = s->autoscale;
     if (!a->min || a->min > a->max)
-        return err_say(err, -EINVAL, "x-orlop.scale: min is %u; it must be between 1 and max (%u)", a->min,
-                       a->max);
+        return err_say(err, -EINVAL, "x-orlop.scale: min is %u; it must be between 1 and max (%u)",
+                       a->min, a->max);
     if (s->mode != ORLOP__SERVICE__MODE__REPLICATED || s->oneoff)
         return err_say(err, -EINVAL, "x-orlop.scale requires the mode `replicated`");
     if (s->replicas != a->max) return check_may_scale(s, err);
     if (a->cpu_percent > AUTOSCALE_PERCENT_MAX || a->memory_percent > AUTOSCALE_PERCENT_MAX ||
         a->up_after_ms > CHECK_TIME_MAX_MS || a->down_after_ms > CHECK_TIME_MAX_MS)
-        return err_say(err, -EINVAL, "x-orlop.scale: targets are limited to %d%%, and delays to one day",
+        return err_say(err, -EINVAL,
+                       "x-orlop.scale: targets are limited to %d%%, and delays to one day",
                        AUTOSCALE_PERCENT_MAX);
     return check_aims(s, err);
 }
@@ -87,9 +84,7 @@ static int check_awaited(const struct check_refs *refs, const Orlop__Service *s,
         const Orlop__Dependency *d = s->depends_on[i];
         const Orlop__Service *of = map_get(&refs->services, d->service);
         if (of && of->schedule)
-            return err_say(err, -EINVAL,
-                           "cannot depend on %s, which is a scheduled job",
-                           of->name);
+            return err_say(err, -EINVAL, "cannot depend on %s, which is a scheduled job", of->name);
         if (of && of->autoscale && d->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
             return err_say(err, -EINVAL, "cannot wait for %s to complete: it is autoscaled",
                            of->name);
@@ -109,8 +104,7 @@ int check_may_scale(const Orlop__Service *s, struct err *err) {
                        "%s is a scheduled job and has no replicas: `orlop job run %s` runs it now",
                        s->name, s->name);
     if (!s->autoscale) return 0;
-    return err_say(
-        err, -EINVAL,
-        "%s is autoscaled from %u to %u replicas: change min and max of x-orlop.scale", s->name,
-        s->autoscale->min, s->autoscale->max);
+    return err_say(err, -EINVAL,
+                   "%s is autoscaled from %u to %u replicas: change min and max of x-orlop.scale",
+                   s->name, s->autoscale->min, s->autoscale->max);
 }

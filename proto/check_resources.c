@@ -20,7 +20,8 @@ static bool is_io_weight(uint64_t w) {
 
 static int check_devices(const Orlop__Resources *r, struct err *err) {
     if (r->io_weight && !is_io_weight(r->io_weight))
-        return err_say(err, -EINVAL, "blkio_config: weight %u is not between 10 and 1000", r->io_weight);
+        return err_say(err, -EINVAL, "blkio_config: weight %u is not between 10 and 1000",
+                       r->io_weight);
     if (r->n_device_rates > LIMIT_LIST)
         return err_say(err, -EINVAL, "blkio_config: more than %d limits", LIMIT_LIST);
     for (size_t i = 0; i < r->n_device_rates; i++) {
@@ -43,15 +44,17 @@ int check__resources(const Orlop__Resources *r, struct err *err) {
     int e = *r->cpuset ? value_cpuset(r->cpuset, err) : 0;
     if (e < 0) return err_wrap(err, e, "cpuset");
     if (r->memory_limit_bytes && r->memory_limit_bytes < MEMORY_LIMIT_MIN)
-        return err_say(err, -EINVAL,
-                       "a memory limit of %llu bytes is too low: starting a container needs up to 1 MiB",
-                       (unsigned long long) r->memory_limit_bytes);
+        return err_say(
+            err, -EINVAL,
+            "a memory limit of %llu bytes is too low: starting a container needs up to 1 MiB",
+            (unsigned long long) r->memory_limit_bytes);
     if (r->memory_swap_bytes < -1 || r->memory_swap_bytes > (int64_t) CHECK_BYTES_MAX)
         return err_say(err, -EINVAL, "memswap_limit is out of range");
     if (r->memory_swap_bytes > 0 &&
         (!r->memory_limit_bytes || (uint64_t) r->memory_swap_bytes < r->memory_limit_bytes))
         return err_say(err, -EINVAL,
-                       "memswap_limit is memory plus swap: it requires a memory limit, and must not be below it");
+                       "memswap_limit is memory plus swap: it requires a memory limit, and must "
+                       "not be below it");
     if (r->swappiness > 100)
         return err_say(err, -EINVAL, "mem_swappiness %u is not between 0 and 100", r->swappiness);
     return check_devices(r, err);

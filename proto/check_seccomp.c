@@ -41,7 +41,8 @@ int check__seccomp(const Orlop__SeccompProfile *p, struct err *err) {
     if (!p) return 0;
     int r = value_seccomp_action(p->default_action, err);
     if (r == 0 && (p->n_rules > LIMIT_LIST || p->default_errno > CHECK_SECCOMP_ERRNO_MAX))
-        r = err_say(err, -EINVAL, "seccomp: more than %d rules, or an invalid default errno", LIMIT_LIST);
+        r = err_say(err, -EINVAL, "seccomp: more than %d rules, or an invalid default errno",
+                    LIMIT_LIST);
     for (size_t i = 0; i < p->n_rules && r == 0; i++)
         r = check_seccomp_rule(p->rules[i], &total, err);
     return r;

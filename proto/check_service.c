@@ -211,8 +211,7 @@ static int check_nameservers(const Orlop__Service *s, struct err *err) {
                        CHECK_NAMESERVERS_MAX);
     for (size_t i = 0; i < s->n_dns && r == 0; i++) r = value_address(s->dns[i], err);
     if (r == 0 && s->n_dns && *s->network_of)
-        return err_say(err, -EINVAL,
-                       "it shares the network of %s, so it cannot set dns",
+        return err_say(err, -EINVAL, "it shares the network of %s, so it cannot set dns",
                        s->network_of);
     return r < 0 ? err_wrap(err, r, "dns") : 0;
 }
@@ -223,7 +222,9 @@ static int check_placement(const Orlop__Service *s, struct err *err) {
     bool global =
         s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
     if (global && s->replicas > 1)
-        return err_say(err, -EINVAL, "a global service runs one replica per node and cannot have a replica count");
+        return err_say(
+            err, -EINVAL,
+            "a global service runs one replica per node and cannot have a replica count");
     if (*s->container_name && s->replicas > 1)
         return err_say(err, -EINVAL, "container_name %.80s allows only one replica, not %u",
                        s->container_name, s->replicas);
@@ -351,7 +352,8 @@ static int check_health(const Orlop__Healthcheck *h, struct err *err) {
     if (r < 0) return r;
     bool command = h->n_test > 1 && (str_eq(h->test[0], "CMD") || str_eq(h->test[0], "CMD-SHELL"));
     if (h->n_test && !command)
-        return err_say(err, -EINVAL, "healthcheck: test must be CMD or CMD-SHELL followed by a command");
+        return err_say(err, -EINVAL,
+                       "healthcheck: test must be CMD or CMD-SHELL followed by a command");
     const uint64_t times[] = {h->interval_ms, h->timeout_ms, h->start_period_ms,
                               h->start_interval_ms};
     for (size_t i = 0; i < array_len(times); i++)
@@ -482,7 +484,8 @@ const char *check_opens_node(const Orlop__Service *s) {
         if (str_eq(s->ulimits[i]->name, "rtprio") && s->ulimits[i]->hard)
             return "real-time priority";
     if (s->resources && s->resources->n_device_rates) return "block device limits";
-    if (s->logging && logging_sends(s->logging->driver)) return "the syslog or journald logging driver";
+    if (s->logging && logging_sends(s->logging->driver))
+        return "the syslog or journald logging driver";
     return confines_less(s);
 }
 
@@ -535,9 +538,10 @@ static bool has_low_port(const Orlop__Service *s) {
 
 static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
     if (*a->tenant && has_low_port(s))
-        return err_say(err, -EINVAL,
-                       "tenant %s must not have a port below 1024; publish a higher one, as in \"8080:80\"",
-                       a->tenant);
+        return err_say(
+            err, -EINVAL,
+            "tenant %s must not have a port below 1024; publish a higher one, as in \"8080:80\"",
+            a->tenant);
     const char *what = *a->tenant ? check_opens_node(s) : NULL;
     for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
         if (a->volumes[i]->n_options) what = "driver_opts of a volume";
@@ -545,10 +549,11 @@ static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err
     if (*a->tenant && !what && *s->pid_of) what = "a shared PID namespace";
     if (*a->tenant && !what) what = unsafe_sysctl(s);
     if (what)
-        return err_say(err, -EINVAL, "tenant %s must not have %s: it gives access to the node", a->tenant,
-                       what);
+        return err_say(err, -EINVAL, "tenant %s must not have %s: it gives access to the node",
+                       a->tenant, what);
     what = *a->tenant ? takes_of_all(s) : NULL;
-    return what ? err_say(err, -EINVAL, "tenant %s must not have %s: the resource is shared by the whole node",
+    return what ? err_say(err, -EINVAL,
+                          "tenant %s must not have %s: the resource is shared by the whole node",
                           a->tenant, what)
                 : 0;
 }
@@ -578,7 +583,8 @@ static int check_isolation(const struct check_refs *refs, const Orlop__Service *
     size_t at = 0;
     if (!*s->isolation || str_eq(s->isolation, "container")) return 0;
     if (!microvm_wanted(s))
-        return err_say(err, -EINVAL, "invalid isolation \"%.40s\": use container or microvm", s->isolation);
+        return err_say(err, -EINVAL, "invalid isolation \"%.40s\": use container or microvm",
+                       s->isolation);
     if (microvm_refuses(s, &at, &no))
         return err_say(err, -EINVAL, "`%s` is not possible in a micro-VM: %s", no.key, no.why);
     return check_disks(refs, s, err);

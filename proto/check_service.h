@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/check_service.h - the part of check_app that looks at one service. */
+/* Per-service validation, used by check_app. */
 #ifndef ORLOP_PROTO_CHECK_SERVICE_H
 #define ORLOP_PROTO_CHECK_SERVICE_H
 
@@ -9,31 +9,31 @@
 #include "runtime/base/err.h"
 #include "runtime/base/map.h"
 
-/* What a service may refer to, by name. */
+/* The objects that a service can refer to, by name. */
 struct check_refs {
     const Orlop__App *app;
     bool kept; /* see check_app_kept */
     struct map services, networks, volumes, secrets, configs;
-    struct map tracers; /* those services that may look at what others do */
-    struct map folders; /* volumes that containers have -> one of those services */
+    struct map tracers; /* services with SYS_PTRACE */
+    struct map folders; /* volume -> a container (not micro-VM) service that mounts it */
 };
 
 must_use int check__refs_init(struct check_refs *r,
                               struct err *err); /* app is set; names are unique */
 void check__refs_fini(struct check_refs *r);
-/* The sentence lacks the service's name. */
+/* The caller adds the service name to the error. */
 must_use int check__service(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 
-/* What S has that leads to the node, and so to what is not its tenant's; NULL: nothing. */
+/* Describes a setting of S that gives access to the node, or returns NULL. */
 const char *check_opens_node(const Orlop__Service *s);
 
 must_use int check__joins(const struct check_refs *r, const Orlop__Service *s, struct err *err);
-must_use int check__seccomp(const Orlop__SeccompProfile *p, struct err *err); /* NULL: good */
+must_use int check__seccomp(const Orlop__SeccompProfile *p, struct err *err); /* NULL is valid */
 
-/* What check__service asks of each part; a file each. */
+/* The parts of check__service. */
 must_use int check__ports(const Orlop__Service *s, struct err *err);
-/* A published port leads to its service on every machine: who has one of the cluster's own gets what the
- * machines say to each other. */
+/* Rejects the cluster's own ports. Ports are published on every node, so the service would intercept cluster
+ * traffic. */
 must_use int check__own_ports(const Orlop__Service *s, struct err *err);
 must_use int check__networks(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__files(const struct check_refs *r, const Orlop__Service *s, struct err *err);
@@ -47,11 +47,11 @@ int check__periodic(const struct check_refs *r, const Orlop__Service *s, struct 
 must_use int check__routes(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct err *err);
 
-/* What several parts ask. */
+/* Shared helpers. */
 must_use int check__at_most(size_t n, const char *what, struct err *err);
-/* As it is written, and its digest once it is pinned. */
+/* Validates the image name and, if pinned, its digest. */
 must_use int check__image(const char *image, const char *digest, struct err *err);
-/* An empty text says nothing; any other must please VALUE. */
+/* Validates S with VALUE, unless S is empty. */
 must_use int check__unless_empty(const char *s, int (*value)(const char *s, struct err *err),
                                  struct err *err);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* x-orlop.snapshot. */
+/* Validates x-orlop.snapshot. */
 #include <errno.h>
 
 #include "check.h"
@@ -43,7 +43,9 @@ static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPoli
         return err_say(err, -EINVAL, "a snapshot has at most %d copies", SNAP_COPIES_MAX);
     for (size_t i = 0; i < p->n_copies; i++)
         if (!snap_copy_is_target(p->copies[i]))
-            return err_say(err, -EINVAL, "a snapshot copy target must be a node name or " SNAP_COPY_STORE "SECRET");
+            return err_say(err, -EINVAL,
+                           "a snapshot copy target must be a node name or " SNAP_COPY_STORE
+                           "SECRET");
     return 0;
 }
 

@@ -46,9 +46,10 @@ static int check_named_services(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_depends_on; i++) bad |= is_too_long(s->depends_on[i]->service);
     for (size_t i = 0; i < s->n_mounts; i++) bad |= is_too_long(s->mounts[i]->of_service);
     if (!bad) return 0;
-    return err_say(err, -EINVAL,
-                   "service %.80s refers to an invalid service name: a name has at most %d characters",
-                   s->name, CHECK_NAME_MAX);
+    return err_say(
+        err, -EINVAL,
+        "service %.80s refers to an invalid service name: a name has at most %d characters",
+        s->name, CHECK_NAME_MAX);
 }
 
 /* Those that share a namespace of the service NAME. */
@@ -63,10 +64,11 @@ static int check_sharers_of(const Orlop__App *a, const char *name, struct err *e
         sharers++;
         needs += s->n_mounts + (s->placement ? s->placement->n_constraints : 0);
     }
-    int r = check_count(a, "services sharing one service's namespaces", sharers, CHECK_TENANT_SHARERS, err);
+    int r = check_count(a, "services sharing one service's namespaces", sharers,
+                        CHECK_TENANT_SHARERS, err);
     return r ? r
-             : check_count(a, "mounts and constraints of services sharing one service's namespaces", needs,
-                           CHECK_TENANT_SHARERS_NEEDS, err);
+             : check_count(a, "mounts and constraints of services sharing one service's namespaces",
+                           needs, CHECK_TENANT_SHARERS_NEEDS, err);
 }
 
 static int check_sharers(const Orlop__App *a, struct err *err) {

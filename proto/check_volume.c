@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* driver_opts: volumes that lie elsewhere. */
+/* Validates a volume's size and driver_opts. */
 #include <errno.h>
 
 #include "check.h"
@@ -41,7 +41,8 @@ int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct er
                           : str_eq(kv->key, "o")      ? &o
                                                       : NULL;
         if (!to || **to)
-            return err_say(err, -EINVAL, "unknown or repeated driver option \"%.60s\": use type, device and o",
+            return err_say(err, -EINVAL,
+                           "unknown or repeated driver option \"%.60s\": use type, device and o",
                            kv->key);
         *to = kv->value;
     }
@@ -56,6 +57,7 @@ int check_volume(const Orlop__Volume *v, struct err *err) {
     for (size_t i = 0; i < v->n_options && !r; i++)
         if (str_eq(v->options[i]->key, "type") && str_eq(v->options[i]->value, "tmpfs"))
             r = err_say(err, -EINVAL,
-                        "a tmpfs belongs to one container: declare it in the Compose file, as `tmpfs` of the service");
+                        "a tmpfs belongs to one container: declare it in the Compose file, as "
+                        "`tmpfs` of the service");
     return r;
 }

@@ -49,7 +49,8 @@ int constraint_parse(const char *text, struct constraint *ret, struct err *err) 
     int r = split(text, ret, err);
     if (r < 0 || is_known(ret->key)) return r;
     return err_say(err, -EINVAL,
-                   "unknown node attribute \"%.80s\": use id, hostname, role, platform.os, platform.arch or labels.NAME",
+                   "unknown node attribute \"%.80s\": use id, hostname, role, platform.os, "
+                   "platform.arch or labels.NAME",
                    ret->key);
 }
 
@@ -62,8 +63,10 @@ int constraint_parse_leaning(const char *text, struct constraint *ret, struct er
     if (r < 0) return r;
     if (!constraint_is_service(ret)) return constraint_parse(text, ret, err);
     if (!ret->differs) return 0;
-    return err_say(err, -EINVAL, "`service !=` is not supported: write `service == %.63s`, and swap prefer and avoid",
-                   ret->value);
+    return err_say(
+        err, -EINVAL,
+        "`service !=` is not supported: write `service == %.63s`, and swap prefer and avoid",
+        ret->value);
 }
 
 /* Other systems have their own word for an architecture. */

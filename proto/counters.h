@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/counters.h - the places of the numbers in NodeCounters (metrics.proto). They are on the wire: new ones come last. [any] */
+/* Indexes of the metrics in NodeCounters (metrics.proto). They are part of the protocol: only append. */
 #ifndef ORLOP_PROTO_COUNTERS_H
 #define ORLOP_PROTO_COUNTERS_H
 
@@ -12,8 +12,8 @@ enum counter {
     COUNTER_PERIODS,
     COUNTER_THROTTLED_PERIODS,
     COUNTER_THROTTLED_USEC,
-    COUNTER_MEMORY_BYTES,      /* with all of its cache */
-    COUNTER_WORKING_SET_BYTES, /* without the cache that nobody uses: what `stats` shows */
+    COUNTER_MEMORY_BYTES,      /* including the page cache */
+    COUNTER_WORKING_SET_BYTES, /* excluding inactive cache; shown by `stats` */
     COUNTER_RSS_BYTES,
     COUNTER_CACHE_BYTES,
     COUNTER_SWAP_BYTES,

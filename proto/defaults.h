@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/defaults.h - what applies when neither the Compose file nor the image says otherwise. Where
- * Docker has a default, it is the same. What there may be at most: limits.h */
+/* Defaults for settings that neither the Compose file nor the image specifies. They match Docker's where it has one.
+ * See limits.h for maximums. */
 #ifndef ORLOP_PROTO_DEFAULTS_H
 #define ORLOP_PROTO_DEFAULTS_H
 
@@ -22,28 +22,27 @@ enum {
     DEFAULT_LOG_BYTES = 10 << 20,
 
     DEFAULT_SHM_BYTES = 64 << 20,
-    DEFAULT_PIDS_PERCENT = 15,     /* of the processes that the machine can have */
-    DEFAULT_ALL_PIDS_PERCENT = 80, /* the same, of all containers together */
+    DEFAULT_PIDS_PERCENT = 15,     /* of the node's process limit */
+    DEFAULT_ALL_PIDS_PERCENT = 80, /* the same, for all containers together */
     DEFAULT_TENANT_PIDS = 1024,
     DEFAULT_NOFILE_SOFT = 1024,
     DEFAULT_NOFILE_HARD = 524288,
 
-    DEFAULT_MICROVM_MIB = 512, /* memory of a guest; one processor */
-    DEFAULT_DISK_GIB =
-        100, /* what its root, and each volume, may hold; a disk takes what is in it */
-    DEFAULT_TENANT_DISK_MIB = 1024,    /* the same, of a tenant with a quota of disk */
-    DEFAULT_TENANT_REQUESTS = 100,     /* a second, to the schedulers */
-    DEFAULT_TENANT_CONNECTIONS = 8192, /* that its networks hold on a node */
+    DEFAULT_MICROVM_MIB = 512,         /* guest memory; the guest has one CPU */
+    DEFAULT_DISK_GIB = 100,            /* size of a guest's sparse root and volume disks */
+    DEFAULT_TENANT_DISK_MIB = 1024,    /* the same, for a tenant with a disk quota */
+    DEFAULT_TENANT_REQUESTS = 100,     /* scheduler requests per second */
+    DEFAULT_TENANT_CONNECTIONS = 8192, /* tracked connections per node */
 
-    DEFAULT_DNS_TTL_S = 5, /* of the names of services */
+    DEFAULT_DNS_TTL_S = 5, /* for service names */
 
-    DEFAULT_PORT = 7670,           /* of schedulers, for all other machines */
-    DEFAULT_OVERLAY_PORT = 7671,   /* UDP: networks between machines (VXLAN) */
+    DEFAULT_PORT = 7670,           /* TCP: schedulers */
+    DEFAULT_OVERLAY_PORT = 7671,   /* UDP: overlay network (VXLAN) */
     DEFAULT_WIREGUARD_PORT = 7672, /* UDP: the same, encrypted */
     DEFAULT_IMAGES_PORT = 7671,    /* TCP: images, from node to node */
 };
 
-/* By which machines talk to each other: nobody publishes it. */
+/* True for ports reserved for cluster traffic, which cannot be published. */
 static inline bool default_is_own_port(uint32_t port) {
     return port == DEFAULT_PORT || port == DEFAULT_OVERLAY_PORT || port == DEFAULT_WIREGUARD_PORT;
 }

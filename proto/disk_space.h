@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/disk_space.h - struct disk_space to and from its message. */
+/* Converts struct disk_space to and from protobuf. */
 #ifndef ORLOP_PROTO_DISK_SPACE_H
 #define ORLOP_PROTO_DISK_SPACE_H
 

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/endpoints.h - ViewService.endpoint_changes: what has become of a service's endpoints, in a few bytes each.
- *
- * Role     every node knows every endpoint. With 10,000 replicas on 1,000 nodes it is told what changes, and not all of
- *          them again; and the same bytes serve all nodes. Changes one behind the other are changes.
- * Format   records of a byte (kind << 2 | leaving << 1 | serving) and the address, 4 bytes, the lowest first:
- *            0 GONE   it is no more
- *            1 SET    it serves, or leaves, as the byte says
- *            2 NEW    then the slot (2 bytes, the lowest first), the length of the task's id (1), and that id
- *            3 NEXT   a new one whose slot, and the number at the end of whose id, are those of the last new one plus 1
- * Thread   [any].
- * See      scheduler/session/view_shared.h; tests/unit/scheduler/test_many.c
- */
+/* Delta encoding of a service's endpoints (ViewService.endpoint_changes). Thread-safe.
+ * Every node knows every endpoint, so a large cluster sends only changes, as the same bytes to all nodes
+ * (scheduler/session/view_shared.h). Deltas can be concatenated.
+ * A record is one byte (kind << 2 | leaving << 1 | serving) and a 4-byte little-endian address. Kinds:
+ * 0 GONE  the endpoint is removed
+ * 1 SET   its flags change
+ * 2 NEW   followed by the slot (2 bytes, little-endian), the task ID's length (1 byte) and the ID
+ * 3 NEXT  like the previous new endpoint, with the slot and the ID's last number incremented */
 #ifndef ORLOP_PROTO_ENDPOINTS_H
 #define ORLOP_PROTO_ENDPOINTS_H
 
@@ -20,10 +16,10 @@
 
 enum { ENDPOINTS_ID_MAX = 64 };
 
-/* {.to = ...} begins; errors are those of the buffer. */
+/* Initialize with {.to = ...}. Errors are recorded in the buffer. */
 struct endpoints_writer {
     struct buf *to;
-    uint32_t slot;               /* of the last new one */
+    uint32_t slot;               /* of the previous new endpoint */
     char task[ENDPOINTS_ID_MAX]; /* "": there was none */
 };
 
@@ -31,11 +27,10 @@ void endpoints_put_gone(struct endpoints_writer *w, uint32_t address);
 void endpoints_put_set(struct endpoints_writer *w, const Orlop__Endpoint *e);
 void endpoints_put_new(struct endpoints_writer *w, const Orlop__Endpoint *e);
 
-/* -EBADMSG: these are no changes. */
+/* -EBADMSG if malformed. */
 must_use int endpoints_check(ProtobufCBinaryData changes);
 
-/* S as if it had come with all its endpoints. OLD (may be NULL): what it was before. Borrows from both; the rest is in A.
- * -EBADMSG, -ENOMEM. */
+/* Applies the delta in S to OLD (may be NULL). RET borrows from both; the rest is allocated in A. -EBADMSG, -ENOMEM. */
 must_use int endpoints_apply(const Orlop__ViewService *old, const Orlop__ViewService *s,
                              struct arena *a, Orlop__ViewService *ret);
 

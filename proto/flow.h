@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/flow.h - what follows the request of a method on its stream. [any] */
+/* Streaming modes of RPC methods: the messages that follow the request. */
 #ifndef ORLOP_PROTO_FLOW_H
 #define ORLOP_PROTO_FLOW_H
 
 enum flow {
-    FLOW_ONE = 1,  /* one answer; several messages are the parts of one */
-    FLOW_MANY,     /* answers, each by itself, perhaps for ever */
-    FLOW_TALK,     /* ExecInput upwards, ExecOutput downwards */
-    FLOW_UPLOAD,   /* bytes upwards, then one answer */
-    FLOW_DOWNLOAD, /* bytes downwards */
+    FLOW_ONE = 1,  /* one response, possibly in several messages */
+    FLOW_MANY,     /* a possibly endless stream of responses */
+    FLOW_TALK,     /* ExecInput from the client, ExecOutput to it */
+    FLOW_UPLOAD,   /* bytes from the client, then one response */
+    FLOW_DOWNLOAD, /* bytes to the client */
     FLOW_PIPE,     /* PortForwardData in both directions */
-    FLOW_INNER,    /* the cluster's own parts ask it, no client does */
+    FLOW_INNER,    /* cluster-internal; not for clients */
 };
 
 #endif

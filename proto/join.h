@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/join.h - whose namespaces a service shares.
- *
- * Role     replica N of it runs in the namespaces of replica N of the others: on their node, after
- *          them, and started again whenever they are.
- * Thread   [any]. Pure.
- */
+/* Namespace sharing between services. Replica N joins the namespaces of replica N of the other service: it runs on
+ * the same node, starts after it, and restarts with it. The functions are pure. */
 #ifndef ORLOP_PROTO_JOIN_H
 #define ORLOP_PROTO_JOIN_H
 
@@ -15,7 +11,7 @@
 
 enum { JOIN_MAX = 3 };
 
-/* Names of services, borrowed from S; one may be there twice. How many. */
+/* Lists the services whose namespaces S joins, and returns the count. Names are borrowed and may repeat. */
 static inline size_t join_services(const Orlop__Service *s, const char *ret[static JOIN_MAX]) {
     const char *const all[JOIN_MAX] = {s->network_of, s->pid_of, s->ipc_of};
     size_t n = 0;
@@ -24,24 +20,24 @@ static inline size_t join_services(const Orlop__Service *s, const char *ret[stat
     return n;
 }
 
-/* `network_mode`, `pid_mode` and `ipc_mode` may name a container of another app by its whole id. It has to run when this one
- * starts, which does so on the same node, and is not started again with it. */
+/* `network_mode`, `pid_mode` and `ipc_mode` can name another app's container by full ID. That container must be
+ * running. The joining one starts on the same node, and is not restarted with it. */
 #define JOIN_CONTAINER "container:"
 
-/* What MODE names; NULL: no container. */
+/* Returns the container ID in MODE, or NULL. */
 static inline const char *join_container(const char *mode) {
     size_t n = strlen(JOIN_CONTAINER);
     return *mode && strncmp(mode, JOIN_CONTAINER, n) == 0 ? mode + n : NULL;
 }
 
-/* The first that S names; NULL: none. */
+/* Returns the first container ID that S names, or NULL. */
 static inline const char *join_any_container(const Orlop__Service *s) {
     const char *id = join_container(s->network_mode);
     if (!id) id = join_container(s->pid_mode);
     return id ? id : join_container(s->ipc_mode);
 }
 
-/* S has SYS_PTRACE, but not the node already by `privileged` (check_join.c). */
+/* True if S has SYS_PTRACE without being privileged (check_join.c). */
 bool join_may_trace(const Orlop__Service *s);
 
 #endif

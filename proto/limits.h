@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/limits.h - how much a container may have.
- *
- * Role     the one home of numbers that several layers need: the check of a manifest admits, the
- *          agent prepares, the keeper takes, the child makes. LIMIT_SERVICE_* is what a service may
- *          ask for; its pair without SERVICE what a sandbox can have with all that the image, the
- *          node and its CDI files add. So what the check admits can start.
- * See      tests/unit/agent/test_node.c: the largest service starts. Numbers of one layer alone
- *          stand there; what applies unless a service says otherwise: defaults.h
- */
+/* Container limits shared by validation, the agent, the container monitor and container setup.
+ * LIMIT_SERVICE_X is what a service may request. LIMIT_X also covers what the image, the node and CDI files add, so
+ * every valid service can start (tests/unit/agent/test_node.c). See defaults.h for defaults. */
 #ifndef ORLOP_PROTO_LIMITS_H
 #define ORLOP_PROTO_LIMITS_H
 
@@ -16,21 +10,21 @@
 #include "runtime/base/words.h"
 
 enum {
-    LIMIT_LIST = 1024, /* items of any list of a service that has no number of its own */
+    LIMIT_LIST = 1024, /* items in a list without a specific limit */
 
     LIMIT_SERVICE_MOUNTS = 180, /* with secrets and configs */
     LIMIT_MOUNTS = 200,
     LIMIT_SERVICE_GROUPS = 64,
-    LIMIT_GROUPS = 128,  /* but for those that its user has in the image */
-    LIMIT_DEVICES = 128, /* nodes, with rules for others */
+    LIMIT_GROUPS = 128,  /* excluding the user's groups in the image */
+    LIMIT_DEVICES = 128, /* device nodes plus device rules */
     LIMIT_NETWORKS = 32,
     LIMIT_SYSCTLS = 256,
     LIMIT_ULIMITS = 16, /* as many kinds as Linux has */
     LIMIT_HOOKS = 64,   /* of devices */
     LIMIT_HOOK_WORDS = 900,
-    LIMIT_KEEP_FDS = 64, /* that a sandbox's program is handed */
+    LIMIT_KEEP_FDS = 64, /* descriptors passed to a sandboxed program */
 
-    /* A start is one packet to the keeper. */
+    /* A start request must fit one packet to the container monitor. */
     LIMIT_WORDS = 4096,                     /* arguments; variables */
     LIMIT_SERVICE_COMMAND_BYTES = 96 << 10, /* both */
     LIMIT_COMMAND_BYTES = 112 << 10,
@@ -42,29 +36,26 @@ enum {
     LIMIT_APPARMOR_BYTES = 255,
     LIMIT_LOG_FILES = 1000,
     LIMIT_PORTS = 4096,     /* published; of an app, and of a node */
-    LIMIT_STATUS_PORTS = 8, /* of those, that a task's status names */
+    LIMIT_STATUS_PORTS = 8, /* ports listed in a task status */
 
     LIMIT_REPLICAS = 10000, /* of a service, and of an app */
-    /* Each replica in each network, and once more for each port that leads to it: of an app. What nftables
-     * takes in a few seconds. */
+    /* Per app: each replica counts once per network and once per port. nftables loads this many in a few seconds. */
     LIMIT_TARGETS = 65536,
 
     LIMIT_PRIORITY = 1000000,
-    LIMIT_SPREADS = 2,                   /* of its `placement.preferences`, those that count */
+    LIMIT_SPREADS = 2,                   /* `placement.preferences` entries that take effect */
     LIMIT_LEANINGS = 8,                  /* of a service's `prefer`, and of its `avoid` */
-    LIMIT_OVERCOMMIT_LEAST_PERCENT = 10, /* of a node, that reservations may add up to */
+    LIMIT_OVERCOMMIT_LEAST_PERCENT = 10, /* total reservations, relative to node capacity */
     LIMIT_OVERCOMMIT_PERCENT = 10000,
 
-    LIMIT_TENANT_PIDS = 4096, /* of one of its containers */
+    LIMIT_TENANT_PIDS = 4096, /* per container */
 };
-/* A node takes 64 MiB of wanted set at once: its tasks, twice while they are replaced, and what is known of all
- * services. */
+/* A node accepts 64 MiB of desired state: its tasks (doubled during replacement) and the view of all services. */
 #define LIMIT_NODE_TASKS_BYTES (UINT64_C(20) << 20)
 #define LIMIT_VIEW_BYTES (UINT64_C(16) << 20)
-#define LIMIT_MICROVM_BYTES (UINT64_C(128) << 20) /* at least, of memory */
-#define LIMIT_LOG_BYTES (UINT64_C(1) << 44)       /* of a file */
-#define LIMIT_TENANT_CONTENT_BYTES                                                                 \
-    (2u << 20) /* of all secrets and configs of one of its containers */
-#define LIMIT_TENANT_LOG_BYTES (UINT64_C(1) << 30) /* of all files of one of its containers */
+#define LIMIT_MICROVM_BYTES (UINT64_C(128) << 20)  /* minimum memory */
+#define LIMIT_LOG_BYTES (UINT64_C(1) << 44)        /* of a file */
+#define LIMIT_TENANT_CONTENT_BYTES (2u << 20)      /* secrets and configs per container */
+#define LIMIT_TENANT_LOG_BYTES (UINT64_C(1) << 30) /* all log files of a container */
 
 #endif

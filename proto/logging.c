@@ -56,7 +56,8 @@ int logging_address(const char *s, struct logging_address *ret, struct err *err)
     *ret = (struct logging_address){0};
     if (!*s) return unix_address("/dev/log", ret, err);
     if (str_starts(s, "tcp+tls://"))
-        return err_say(err, -EINVAL, "TLS to a syslog server is not supported: use tcp, udp or unix");
+        return err_say(err, -EINVAL,
+                       "TLS to a syslog server is not supported: use tcp, udp or unix");
     for (size_t i = 0; i < array_len(known); i++) {
         if (!str_starts(s, known[i].scheme)) continue;
         const char *rest = s + strlen(known[i].scheme);
@@ -65,9 +66,10 @@ int logging_address(const char *s, struct logging_address *ret, struct err *err)
         if (host_and_port(rest, ret) == 0) return 0;
         return err_say(err, -EINVAL, "\"%.120s\" is not a valid host[:port]", rest);
     }
-    return err_say(err, -EINVAL,
-                   "invalid syslog address \"%.120s\": use tcp://host:port, udp://host:port or unix:///path",
-                   s);
+    return err_say(
+        err, -EINVAL,
+        "invalid syslog address \"%.120s\": use tcp://host:port, udp://host:port or unix:///path",
+        s);
 }
 
 /* ---- facility, format ---- */
@@ -95,8 +97,8 @@ int logging_format(const char *s, struct err *err) {
                                         [LOGGING_RFC5424MICRO] = "rfc5424micro"};
     for (size_t i = 0; i < array_len(names); i++)
         if (str_eq(s, names[i])) return (int) i;
-    return err_say(err, -EINVAL, "invalid syslog format \"%.40s\": use rfc3164, rfc5424 or rfc5424micro",
-                   s);
+    return err_say(err, -EINVAL,
+                   "invalid syslog format \"%.40s\": use rfc3164, rfc5424 or rfc5424micro", s);
 }
 
 /* ---- tag ---- */
@@ -129,10 +131,10 @@ int logging_tag(const char *s, const struct logging_names *names, char *ret, siz
             value = value_of(p + 2, (size_t) (end - p - 2), names);
             end += 2;
             if (!value)
-                return err_say(
-                    err, -EINVAL,
-                    "%.*s in a tag is not supported: use {{.Name}}, {{.ID}}, {{.FullID}} or {{.ImageName}}",
-                    (int) (end - p < 80 ? end - p : 80), p);
+                return err_say(err, -EINVAL,
+                               "%.*s in a tag is not supported: use {{.Name}}, {{.ID}}, "
+                               "{{.FullID}} or {{.ImageName}}",
+                               (int) (end - p < 80 ? end - p : 80), p);
             len = (int) strlen(value);
         } else if (*p <= ' ' || *p > '~') { /* a header ends there */
             return err_say(err, -EINVAL, "a tag must be printable ASCII without spaces");

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/logging.h - the options of the logging drivers that send lines on: syslog and journald.
- *
- * Role     what each text means: for the Compose file, for the check of a manifest, for the node.
- * Thread   [any]. Pure.
- * Errors   -EINVAL and a sentence that quotes the text.
- * See      https://docs.docker.com/engine/logging/drivers/syslog/ and /engine/logging/log_tags/
- */
+/* Parses the options of the syslog and journald logging drivers, for the Compose loader, validation and the agent.
+ * The functions are pure, and return -EINVAL with a message that quotes the input.
+ * See https://docs.docker.com/engine/logging/drivers/syslog/ and /engine/logging/log_tags/ */
 #ifndef ORLOP_PROTO_LOGGING_H
 #define ORLOP_PROTO_LOGGING_H
 
@@ -20,7 +16,7 @@
 enum { LOGGING_HOST_MAX = 256, LOGGING_PORT_MAX = 6, LOGGING_TAG_MAX = 512 };
 
 enum logging_transport {
-    LOGGING_UNIX, /* datagrams or a stream, as the socket is */
+    LOGGING_UNIX, /* datagram or stream, depending on the socket */
     LOGGING_UDP,
     LOGGING_TCP,
 };
@@ -28,7 +24,7 @@ enum logging_transport {
 struct logging_address {
     enum logging_transport transport;
     char host[LOGGING_HOST_MAX]; /* name or address; UNIX: the socket's path */
-    char port[LOGGING_PORT_MAX]; /* 514 unless it says otherwise */
+    char port[LOGGING_PORT_MAX]; /* 514 by default */
 };
 
 enum logging_format {
@@ -38,12 +34,12 @@ enum logging_format {
     LOGGING_RFC5424MICRO, /* with microseconds */
 };
 
-/* What stands for the placeholders of a tag. */
+/* Values for a tag's placeholders. */
 struct logging_names {
     const char *name, *id, *image;
 };
 
-/* Does the driver send the lines on? */
+/* True for the drivers that forward logs: syslog and journald. */
 bool logging_sends(const char *driver);
 
 /* "tcp://host[:port]", "udp://...", "unix:///path", "unixgram:///path"; "" = the node's
@@ -57,7 +53,7 @@ must_use int logging_format(const char *s, struct err *err);
 must_use int logging_tag(const char *s, const struct logging_names *names, char *ret, size_t size,
                          struct err *err);
 
-/* The same four as yes and no. */
+/* Validation-only forms of the four functions above. */
 must_use int logging_is_address(const char *s, struct err *err);
 must_use int logging_is_facility(const char *s, struct err *err);
 must_use int logging_is_format(const char *s, struct err *err);

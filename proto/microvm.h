@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/microvm.h - what a service cannot have that runs in a micro-VM.
- *
- * Role     one table for the Compose files' reader, which names the key's place, and for check.h.
- * Thread   [any]. Pure.
- */
+/* Service settings that micro-VMs do not support, shared by the Compose loader and validation. The functions are
+ * pure. */
 #ifndef ORLOP_PROTO_MICROVM_H
 #define ORLOP_PROTO_MICROVM_H
 
@@ -17,7 +14,7 @@
 
 bool microvm_wanted(const Orlop__Service *s);
 
-/* What a machine of S takes of a node's memory, as placement counts it. */
+/* Node memory that placement reserves for one micro-VM of S. */
 uint64_t microvm_bytes(const Orlop__Service *s);
 
 struct microvm_refusal {
@@ -25,7 +22,7 @@ struct microvm_refusal {
     const char *why; /* a clause */
 };
 
-/* The next of S behind number *AT, which begins with 0; false: there is none. */
+/* Iterates over the unsupported settings of S. Start with *AT = 0. Returns false at the end. */
 bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret);
 
 #endif

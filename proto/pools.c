@@ -91,7 +91,8 @@ static int check_one(const char *what, uint32_t subnet, uint32_t prefix_len, uin
                        what, text, least, most);
     if (is_private(subnet, prefix_len)) return 0;
     return err_say(err, -EINVAL,
-                   "%s: %s is not in a private range (10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 198.18.0.0/15)",
+                   "%s: %s is not in a private range (10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "
+                   "100.64.0.0/10, 198.18.0.0/15)",
                    what, text);
 }
 
@@ -153,7 +154,8 @@ bool pools_meet(const struct pools *p, const struct reach *r, char ret[static PO
     bool networks = reach_meets(r, p->networks, p->networks_len);
     if (!networks && !reach_meets(r, p->vips, p->vips_len)) return false;
     snprintf(ret, POOLS_TEXT_MAX,
-             "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to reach hosts there",
+             "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to "
+             "reach hosts there",
              pools_cidr(r->subnet, r->prefix_len, there), r->by,
              networks ? "network pool" : "virtual IP pool",
              networks ? pools_cidr(p->networks, p->networks_len, here)

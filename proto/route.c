@@ -18,9 +18,10 @@ int route_check_host(const char *host, struct err *err) {
         if (good && !*at) return 0;
         good = good && *at == '.';
     }
-    return err_say(err, -EINVAL,
-                   "invalid host name \"%.80s\": use letters, digits and - between dots, without port or *",
-                   host);
+    return err_say(
+        err, -EINVAL,
+        "invalid host name \"%.80s\": use letters, digits and - between dots, without port or *",
+        host);
 }
 
 int route_check_path(const char *path, struct err *err) {
@@ -29,7 +30,8 @@ int route_check_path(const char *path, struct err *err) {
         (!path[n] && n <= ROUTE_PATH_MAX && path[n - 1] != '/' && check_is_abs_path(path)))
         return 0;
     return err_say(err, -EINVAL,
-                   "invalid route path \"%.80s\": use a path such as /api, with at most %d letters, digits and /._~@+=-, without .. or //",
+                   "invalid route path \"%.80s\": use a path such as /api, with at most %d "
+                   "letters, digits and /._~@+=-, without .. or //",
                    path, ROUTE_PATH_MAX);
 }
 

@@ -1,70 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/rules.h - by which rules the scheduler's log is applied.
- *
- * Role     each scheduler applies the same entries, and must come to the same state: so must one of an
- *          older release beside it, and a newer one that reads an older log. What a rule asks of the
- *          state therefore changes by number: an entry says from where on the newer rules count
- *          (EntryRules), and it is written when every scheduler knows them.
- *
- *   1      releases 0.1.0 and 0.2.0
- *   2      what serves stays until its successor stands, whatever the order of the update; an end with
- *          0 is "completed" for what runs once alone; a lost node ends no replica for good
- *          logins are kept beside an app; names of volumes have placeholders; a constraint means a label in any case
- *   3      quotas of tenants count what is still there, too, though nothing wants it any more; a tenant has a
- *          share of the bytes of secrets and configs; of a range of ports none that the machines talk by is
- *          chosen; `kill` and `stop` reach an app that is being removed
- *   4      the log has the keys of all certificates, and who comes with another one is refused
- *   5      without update_config, the first new replica of an update is watched for longer than the others; apps
- *          have a share of the bytes of the snapshot; a restore is over when all nodes have been here since, and
- *          what serves goes on serving in it; a node says what a task waits for there; `kill` reaches what has
- *          been replaced; an older CA ends without the people who do not come; a tenant goes once its
- *          volumes have gone
- *   6      a tenant's quota of volumes counts those, too, that no app has
- *   7      an app may have its published ports only while it runs; a container gets another name;
- *          another CA ends the tokens of before; a container is changed in place, or has the namespaces of another app's; an
- *          apply may name the revision that it changes; a tenant's volumes count as they are on the nodes, and its shares
- *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
- *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it; above its quota
- *          it may scale down; what has outlived its successor is replaced, too, when its node is down
- *          services have priorities and preferences, and the cluster may pack and overcommit;
- *          a member keeps one key; `node.role == manager` means the schedulers' machines
- *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and changes nothing in place that runs
- *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
- *          services have schedules, or scale by themselves
- *          a stop may name its signal
- *          there are webhooks; a tenant may be kept to some processors
- *          tokens for the HTTP API
- *          a move that is called off ends the successor that has no node yet
- *          a port is one tenant's whatever its address or mode, also at rest, but administrators keep theirs; a one-off never runs again; a tenant's
- *          addresses count as it has them; its updates go back within its quotas
- *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
- *          no update goes back to an app that was being removed
- *          services have routes; nodes are named for their proxy; the log has certificates
- *          apps have snapshots, and their files are swapped
- *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
- *          a task that was told to stop is no failed attempt, and ends a row of them
- *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret, network or one-off
- *          a copy into a tenant's container that has never run needs room for its root
- *          an app whose own subnets leave nothing of the pool for its other networks is refused
- *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
- *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators
- *          a tenant's volume stays while a swap or an older container has it, and no revision takes its removal back
- *          it is kept for an update's way back by that service's own placeholders, which count; `down -v` looks at few names
- *          a larger replica or volume of a tenant is more, whatever the same change gives up; no task is placed that is wanted no more
- *          subnets where a node reaches somebody come last, also in a pool that nobody has chosen
- *          no update or swap goes back to an isolation that its tenant may have no more, and no update to a service without limits
- *          a tenant keeps few large answers, and its share of a node holds at each assignment; no start counts as later than it was heard of
- *          a network in which a container has an address is not removed; `scale` makes none
- *          the tasks of a node that is removed end in the order of their ids, and it is no volume's home afterwards
- *   8      operations on a degraded cluster; see the constants
- */
+/* State versions: feature gates for applying the Raft log.
+ * Every scheduler must derive the same state from the same entries, including an older release in a mixed cluster
+ * and a newer one replaying an old log. Behaviour therefore changes only at an EntryRules entry, which is written
+ * once all schedulers support the new version.
+ * 1: Releases 0.1.0 and 0.2.0.
+ * 2: A serving task stays until its replacement is ready, in any update order. Exit code 0 means "completed" only
+ * for one-shot services. A lost node ends no replica permanently. Registry credentials are stored separately from
+ * the app. Volume names have placeholders. Label constraints ignore case.
+ * 3: Tenant quotas include objects awaiting removal, and bytes of secrets and configs. Port ranges skip the
+ * cluster's ports. `kill` and `stop` work on an app that is being removed.
+ * 4: The log records the key of every certificate; other keys are rejected.
+ * 5: Without update_config, an update monitors its first replica longer. Apps have a share of the Raft snapshot
+ * size. A restore keeps serving tasks, and ends when all nodes have reconnected. Nodes report why a task waits.
+ * `kill` reaches replaced tasks. An old CA retires without waiting for absent users. A tenant is removed after its
+ * volumes.
+ * 6: A tenant's volume quota includes volumes without an app.
+ * 7: New features: ports held only while running; container rename and in-place update; joining another app's
+ * namespaces; conditional apply; priorities, affinities, packing and overcommit; batched task entries; sized and
+ * growing networks; 15,000 nodes; jobs; autoscaling; stop signals; webhooks; tenant cpusets; API tokens; routes,
+ * proxy nodes and certificates; snapshots and data swaps.
+ * - Membership: CA rotation revokes tokens. A member keeps one key. `node.role == manager` means scheduler nodes,
+ * and services with full docker.sock access are restricted to them. A restore that lacks a tenant removes its users.
+ * - Tasks: a task that outlived its replacement is also replaced when its node is down. Cancelling a move ends the
+ * unplaced replacement. One-offs never rerun, and do not return when an app's removal is undone. No task is
+ * abandoned on a returning node. No update rolls back to an app that was being removed. A requested stop is not a
+ * failed attempt, and resets the failure count. Unwanted tasks are not placed. A start time is never later than its
+ * report. A removed node's tasks end in ID order.
+ * - Volumes: tasks that need a volume on a node's former disk wait. Removing a node with an app's volume needs
+ * force, and unbinds its volumes. A tenant's volume stays while a swap or an older container uses it, and no
+ * revision undoes its removal. It is kept for rollback according to that service's own placeholders, which count
+ * towards the limit. `down -v` examines a bounded number of names.
+ * - Networks: a port belongs to one tenant regardless of address or mode, even when idle, but administrators keep
+ * theirs. A released host-mode port does not block others from the node. An app whose explicit subnets exhaust the
+ * pool for its other networks is rejected. Subnets that overlap a node's IP routes are allocated last, in the
+ * default pool too. A network in which a container has an address cannot be removed; `scale` creates none. Tenants
+ * leave manually created networks to administrators.
+ * - Quotas: volumes and addresses count as allocated, each log file as at least 1 MiB, and one-offs for disk until
+ * removed. A replica counts as its largest container, for disk even after exit. Growing a replica or volume is an
+ * increase, whatever the same change frees. Quotas hold for concurrent changes and rollbacks, and the node share at
+ * each assignment. A tenant over quota can scale down. Copying into a never-started container needs quota for its
+ * root.
+ * - Tenants: jobs and stored large responses are limited. A tenant cannot evict others' requests or removed volumes,
+ * or update a running container in place. A removed tenant cannot create secrets, networks or one-offs. No update or
+ * swap reverts to a forbidden isolation, and no update to a service without limits.
+ * 8: Operations on a degraded cluster; see the constants. */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
 
 enum {
     RULES_FIRST = 1,
     RULES_SERVING_STAYS = 2,
-    RULES_TASK_PLACE = 2, /* no rule: all schedulers know this entry, and the next */
+    RULES_TASK_PLACE = 2, /* capability only: all schedulers know this entry type and the next */
     RULES_POOLS_SET = 2,
     RULES_LOGINS_APART = 2,
     RULES_VOLUME_TEMPLATES = 2,
@@ -90,7 +76,7 @@ enum {
     RULES_WEBHOOKS = 7,
     RULES_BEARERS = 7,
     RULES_TOKENS_END = 7,
-    RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
+    RULES_ASKERS = 7, /* capability only: all schedulers know FOR_MEMBER */
     RULES_VOLUMES_ON_NODES = 7,
     RULES_SHARES_HOLD = 7,
     RULES_SMALL_LOGS = 7,
@@ -114,7 +100,7 @@ enum {
     RULES_MANY_NODES = 7,
     RULES_RETURNING_TELLS = 7,
     RULES_SNAPSHOTS = 7,
-    RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
+    RULES_ENDPOINT_CHANGES = 7, /* capability only: the agent knows proto/endpoints.h */
     RULES_ROUTES = 7,
     RULES_LOST_VOLUMES = 7,
     RULES_STOP_IS_NO_TRY = 7,

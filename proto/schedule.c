@@ -72,7 +72,8 @@ static int field(const struct field *f, const char *text, uint64_t *ret, struct 
         if (*p != ',') break;
     }
     return err_say(err, -EINVAL,
-                   "\"%.40s\" is not a valid %s: use *, a number from %d to %d%s, an ascending range like 1-5, a step like */2 (at most %d), or a list of these",
+                   "\"%.40s\" is not a valid %s: use *, a number from %d to %d%s, an ascending "
+                   "range like 1-5, a step like */2 (at most %d), or a list of these",
                    text, f->what, f->least, f->most,
                    *f->names ? " or the first three letters of its name" : "", f->most + 1);
 }
@@ -114,7 +115,9 @@ static int every(const char *p, struct schedule *s, struct err *err) {
         rest = ++p;
     }
     if (!*rest && s->every_s && s->every_s <= EVERY_MAX_S) return 0;
-    return err_say(err, -EINVAL, "@every takes a duration from one second to one year, such as 30s, 10m or 1h30m");
+    return err_say(
+        err, -EINVAL,
+        "@every takes a duration from one second to one year, such as 30s, 10m or 1h30m");
 }
 
 static int by_word(const char *text, struct schedule *s, struct err *err) {
@@ -125,9 +128,10 @@ static int by_word(const char *text, struct schedule *s, struct err *err) {
     if (str_starts(text, "@every")) return every(text + strlen("@every"), s, err);
     for (size_t i = 0; i < array_len(words); i++)
         if (str_eq(text, words[i][0])) return five_fields(words[i][1], s, err);
-    return err_say(err, -EINVAL,
-                   "unknown schedule %.40s: use @hourly, @daily, @weekly, @monthly, @yearly or @every TIME",
-                   text);
+    return err_say(
+        err, -EINVAL,
+        "unknown schedule %.40s: use @hourly, @daily, @weekly, @monthly, @yearly or @every TIME",
+        text);
 }
 
 int schedule_parse(const char *text, const Orlop__Zone *zone, struct schedule *ret,

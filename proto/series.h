@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/series.h - the answer of USAGE_HISTORY while it is added up: by a node of its containers, by the scheduler of its nodes.
- *
- * Role     a sum is that of those who have a number, and a gap where none has.
- * Thread   one owner. Pure.
- * Limits   SERIES_MAX series; the answer says when there would be more.
- */
+/* Aggregates time series for a USAGE_HISTORY response: over containers on a node, and over nodes in the scheduler. A
+ * sum skips missing samples, and is a gap if all are missing. The response is marked if it exceeds SERIES_MAX
+ * series. Not thread-safe. */
 #ifndef ORLOP_PROTO_SERIES_H
 #define ORLOP_PROTO_SERIES_H
 
@@ -16,7 +13,7 @@ enum {
     SERIES_POINTS = 240,
     SERIES_STEP_MS = 15000,
     SERIES_MAX = 500,
-    SERIES_BYTES = 8 << 20, /* an arena that has room for all of them */
+    SERIES_BYTES = 8 << 20, /* arena size for SERIES_MAX series */
     SERIES_GAP = -1,
 };
 enum series_kind { SERIES_CPU, SERIES_MEMORY, SERIES_RECEIVED, SERIES_SENT, SERIES_KINDS };
@@ -45,12 +42,12 @@ void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct a
                  uint32_t step_ms, int64_t last, size_t points);
 void series_fini(struct series *s);
 
-/* The series that NAME counts for, by what the request says; made when it is new. NULL: there is no room for it. */
+/* Finds or creates the series for NAME under the request's grouping. NULL: a limit is reached. */
 Orlop__UsageSeries *series_for(struct series *s, struct series_name name);
 int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind);
 void series_add(int64_t *sum, int64_t value);
 
-/* Add what NODE has answered, as far as it lies in the steps of S. False: its steps are of another length. */
+/* Adds the part of NODE's response that is within the time range of S. False: its step length differs. */
 bool series_merge(struct series *s, const Orlop__UsageHistoryAnswer *m, const char *node);
 
 #endif

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/settings.h - what is only passed on: from a Compose key through Service to SandboxSpec.
- *
- * Role     a row makes the key's entry in the schema, its reading, the check of manifest and keeper,
- *          and the agent's copy. They are fields of both messages and no message of their own, as
- *          stored specs and older releases have them so.
- * Thread   [any]. Pure.
- * See      cli/compose/README.md, "How to add a key"
- */
+/* Table of settings that pass unchanged from a Compose key through Service to SandboxSpec.
+ * Each row generates the schema entry, parsing, validation and the agent's copy. The fields stay directly in both
+ * messages, for compatibility with stored specs and older releases. See "How to add a key" in cli/compose/README.md. */
 #ifndef ORLOP_PROTO_SETTINGS_H
 #define ORLOP_PROTO_SETTINGS_H
 
@@ -31,11 +26,12 @@
     ROW(FLAG,     tty,           tty,            tty,           0,     0,    true,  false, "")
 /* clang-format on */
 
-/* Texts are borrowed from S. */
+/* Strings are borrowed from S. */
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to);
-/* Only those that the monitor of a micro-VM has. */
+/* Copies only the settings that also apply to a micro-VM's monitor. */
 void settings_copy_to_monitor(const Orlop__SandboxSpec *from, Orlop__SandboxSpec *to);
-/* -EINVAL and a sentence. A manifest is checked by its copy: what it admits, the keeper takes. */
+/* Returns 0 or -EINVAL. Manifests are validated through their copy, so the container monitor accepts every valid
+ * one. */
 must_use int settings_check(const Orlop__SandboxSpec *s, struct err *err);
 
 #endif

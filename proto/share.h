@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/share.h - places of a machine that the apps of all have together.
- *
- * Role     who is no tenant has as many places as all tenants together, so tenants take none of his; one
- *          tenant has a part of theirs.
- * Thread   the owner's of the list. Pure.
- */
+/* Fair sharing of a node's concurrency slots. Non-tenant apps have one pool, and all tenants share another of the
+ * same size, with a limit per tenant. The caller synchronizes access to the list. */
 #ifndef ORLOP_PROTO_SHARE_H
 #define ORLOP_PROTO_SHARE_H
 
@@ -13,14 +9,14 @@
 
 enum { SHARE_APP_MAX = 2 * TENANT_NAME_MAX + 1 };
 
-struct share { /* one place that is taken; in a list of them */
+struct share { /* an occupied slot */
     struct list node;
     char app[SHARE_APP_MAX]; /* "<tenant>@<app>" */
 };
 
 struct share_count {
-    size_t app, tenant; /* of none: all that are of none */
-    size_t group;       /* of all tenants; or of all others */
+    size_t app, tenant; /* non-tenant apps count as one tenant */
+    size_t group;       /* all tenants, or all non-tenant apps */
 };
 
 static inline struct share_count share_count(const struct list *taken, const char *app) {
@@ -34,7 +30,7 @@ static inline struct share_count share_count(const struct list *taken, const cha
     return n;
 }
 
-/* Is there a place for APP, of ALL, of which one tenant has ONE? */
+/* True if APP may take a slot, with ALL slots per pool and ONE per tenant. */
 static inline bool share_is_free(const struct list *taken, const char *app, size_t all,
                                  size_t one) {
     struct share_count n = share_count(taken, app);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/snapshot_file.h - how the file of a snapshot begins (snapshot_pack.proto), and where copies go. [any] */
+/* The header of exported snapshot files (snapshot_pack.proto), and snapshot copy targets. Thread-safe. */
 #ifndef ORLOP_PROTO_SNAPSHOT_FILE_H
 #define ORLOP_PROTO_SNAPSHOT_FILE_H
 
@@ -23,14 +23,15 @@ enum {
     SNAP_COPIES_MAX = 4, /* of a service */
 };
 
-/* All that comes before the packs, in A. NULL: no memory, or too long. */
+/* Encodes the prefix and header, in A. NULL: out of memory, or too long. */
 must_use uint8_t *snap_file_begin(struct arena *a, const Orlop__SnapFileHead *head,
                                   size_t *ret_len);
-/* How long the head is that follows; 0: this is no such file. */
+/* Returns the length of the header that follows; 0: not a snapshot file. */
 size_t snap_file_head_len(const uint8_t prefix[static SNAP_FILE_PREFIX_BYTES]);
 
 bool snap_copy_is_target(const char *to); /* a node's name, or SNAP_COPY_STORE and a secret's */
-/* A secret with lines KEY=VALUE: url, region, access_key, secret_key. Texts are made in A. No sentence has a value. */
+/* Parses a secret with KEY=VALUE lines: url, region, access_key, secret_key. Strings are allocated in A. Errors
+ * never quote a value. */
 must_use int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__Bucket *ret,
                                struct err *err);
 

@@ -165,9 +165,11 @@ static int refuse(const char *text, const struct cursor *c, struct err *err) {
     const char *start = text;
     for (const char *p = text; p < c->p; p++)
         if (*p == '\n') line++, start = p + 1;
-    return err_say(err, -EINVAL,
-                   "line %u, column %u: %s is not supported in templates: use .Service.Name, .Node.ID, .Node.Hostname, .Task.ID, .Task.Name, .Task.Slot, env, secret or config",
-                   line, (unsigned) (c->p - start) + 1, construct(*c));
+    return err_say(
+        err, -EINVAL,
+        "line %u, column %u: %s is not supported in templates: use .Service.Name, .Node.ID, "
+        ".Node.Hostname, .Task.ID, .Task.Name, .Task.Slot, env, secret or config",
+        line, (unsigned) (c->p - start) + 1, construct(*c));
 }
 
 int template_next(const char *text, size_t len, size_t *at, struct template_part *ret,

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/tenant_place.h - a small number for each tenant, by which tables count what it has had.
- *
- * Role     a hash would not do: of 40 tenants two mostly have the same, and each could use up the other's share.
- * Thread   [any].
- * Limits   a place is kept for as long as the process lives. There are more than a cluster has tenants; when all have been
- *          given out, further names share one.
- */
+/* Assigns each tenant a small index for accounting tables. A hash would probably collide at 40 tenants, letting one
+ * use up another's share. Thread-safe.
+ * Indexes last for the life of the process. There are more than a cluster has tenants; if they run out, further
+ * tenants share one. */
 #ifndef ORLOP_PROTO_TENANT_PLACE_H
 #define ORLOP_PROTO_TENANT_PLACE_H
 
@@ -13,7 +10,7 @@
 
 enum { TENANT_PLACES = 1024 };
 
-/* Of the tenant of FULL (tenant.h), below TENANT_PLACES. 0: it is of none. */
+/* Returns the index, below TENANT_PLACES, for the qualified name FULL (tenant.h); 0 without a tenant. */
 uint32_t tenant_place(const char *full);
 
 #endif

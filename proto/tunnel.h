@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/tunnel.h - a TCP socket joined to a stream of PORT_FORWARD: the same at the client and at the node.
- *
- * Role     the socket is read only while the stream has credit, and credit is given back when the socket has taken the bytes.
- *          Each direction ends by itself; a connection that breaks is reset at the other end, behind what it has sent.
- * Thread   [loop]
- * Owns     the socket. It frees itself after OVER.
- * Limits   TUNNEL_PIECE a message; BUS_WINDOW waits for the socket.
- */
+/* Connects a TCP socket to a PORT_FORWARD stream, on both the client and the node.
+ * The socket is read only while the stream has credit, and credit is returned once data is written. Half-close is
+ * supported. A broken connection is reset at the other end after its data is delivered.
+ * Runs on the event loop, owns the socket, and frees itself after OVER. Messages have up to TUNNEL_PIECE bytes; up
+ * to BUS_WINDOW are buffered. */
 #ifndef ORLOP_PROTO_TUNNEL_H
 #define ORLOP_PROTO_TUNNEL_H
 
@@ -16,16 +13,16 @@ enum { TUNNEL_PIECE = 64 << 10 };
 
 struct tunnel;
 
-/* Once, never inside a call. ERR: how the stream has ended. */
+/* Called once, asynchronously. ERR is the stream's result. */
 typedef void (*tunnel_over)(void *ctx, const struct err *err);
 
-/* TAKES FD, which is connected, and the ops of STREAM. NULL: no memory, and nothing is taken. */
+/* Takes over the connected FD and the callbacks of STREAM. NULL: out of memory, and nothing is taken. */
 struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tunnel_over over,
                           void *ctx);
-/* Without waiting for anybody. OVER follows. */
+/* Closes without flushing. OVER follows. */
 void tunnel_abort(struct tunnel *t);
 
-/* Closes *FD so that its peer is told of a failure, not of an end. */
+/* Closes *FD with a TCP reset. */
 void tunnel_reset_socket(int *fd);
 
 #endif

@@ -80,9 +80,10 @@ static bool is_alnum(char c) {
 
 static int name(const char *what, const char *s, size_t max, struct err *err) {
     if (check_is_name(s, max)) return 0;
-    return err_say(err, -EINVAL,
-                   "%s \"%.80s\": use at most %zu letters, digits, - _ and ., starting with a letter or digit",
-                   what, s, max);
+    return err_say(
+        err, -EINVAL,
+        "%s \"%.80s\": use at most %zu letters, digits, - _ and ., starting with a letter or digit",
+        what, s, max);
 }
 
 int value_service(const char *s, struct err *err) {
@@ -103,7 +104,8 @@ int value_hostname(const char *s, struct err *err) {
     size_t n = 0;
     while (is_alnum(host[n]) || (host[n] && strchr("_.:-", host[n]))) n++;
     if (n > 0 && n <= CHECK_HOSTNAME_MAX && !host[n]) return 0;
-    return err_say(err, -EINVAL, "hostname \"%.80s\": use at most %d letters, digits, - _ . and :", s,
+    return err_say(err, -EINVAL,
+                   "hostname \"%.80s\": use at most %d letters, digits, - _ . and :", s,
                    CHECK_HOSTNAME_MAX);
 }
 
@@ -124,7 +126,8 @@ int value_volume(const char *s, struct err *err) {
         return value_resource(longest, err);
     return err_say(
         err, -EINVAL,
-        "name \"%.80s\": volume names support only {{.Task.Slot}} and {{.Service.Name}}; other placeholders would give a replacement container a new volume",
+        "name \"%.80s\": volume names support only {{.Task.Slot}} and {{.Service.Name}}; other "
+        "placeholders would give a replacement container a new volume",
         s);
 }
 
@@ -205,8 +208,8 @@ int value_subnet(const char *s, struct err *err) {
 int value_mac(const char *s, struct err *err) {
     uint64_t mac;
     if (str_to_mac(s, &mac) == 0 && mac != 0 && !(mac >> 40 & 1)) return 0;
-    return err_say(err, -EINVAL,
-                   "\"%.80s\" is not a unicast MAC address such as 02:42:ac:11:00:02", s);
+    return err_say(err, -EINVAL, "\"%.80s\" is not a unicast MAC address such as 02:42:ac:11:00:02",
+                   s);
 }
 
 int value_interface(const char *s, struct err *err) {
@@ -216,10 +219,10 @@ int value_interface(const char *s, struct err *err) {
     if (n > 0 && n < 16 && s[strspn(s, good)] == 0 && *s != '.' &&
         !is_one_of(s, taken, array_len(taken)))
         return 0;
-    return err_say(
-        err, -EINVAL,
-        "invalid interface name \"%.80s\": use 1 to 15 letters, digits and _.-, not lo, all or default",
-        s);
+    return err_say(err, -EINVAL,
+                   "invalid interface name \"%.80s\": use 1 to 15 letters, digits and _.-, not lo, "
+                   "all or default",
+                   s);
 }
 
 int value_host_address(const char *s, struct err *err) {
@@ -302,14 +305,16 @@ static int value_nfs_server(const char *o, struct err *err) {
         return err_say(err, -EINVAL, "o: addr \"%.*s\" must be the IP address of an NFS server",
                        n < 80 ? n : 80, p + 5);
     }
-    return err_say(err, -EINVAL, "a volume of type nfs requires the server's IP address, o: addr=...");
+    return err_say(err, -EINVAL,
+                   "a volume of type nfs requires the server's IP address, o: addr=...");
 }
 
 int value_volume_options(const char *type, const char *device, const char *o, struct err *err) {
     bool bind = value_has_word(o, "bind") || value_has_word(o, "rbind");
     if (!*type || str_eq(type, "none")) {
         if (!bind)
-            return err_say(err, -EINVAL, "a volume of type none requires o: bind, not \"%.60s\"", o);
+            return err_say(err, -EINVAL, "a volume of type none requires o: bind, not \"%.60s\"",
+                           o);
         return check_is_abs_path(device)
                    ? 0
                    : err_say(err, -EINVAL, "device \"%.200s\" is not an absolute path", device);

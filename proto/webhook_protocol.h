@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/webhook_protocol.h - what a scheduler and its `orlop-fetch webhook` say to each other.
- *
- * Way      descriptor 3 is a SOCK_SEQPACKET socket. The scheduler sends a webhook_post, gets a webhook_result, and so on,
- *          always for one address. It hangs up when it has no more. Both are of one build.
- * Secrets  the address goes this way alone. The key of the signature stays with the scheduler.
- */
+/* Protocol between the scheduler and its `orlop-fetch webhook` helper, which must be of the same build.
+ * Descriptor 3 is a SOCK_SEQPACKET socket. Each webhook_post, always for the same URL, gets one webhook_result,
+ * until the scheduler closes the socket. The URL is secret and passed only this way. The signing key stays in the
+ * scheduler. */
 #ifndef ORLOP_PROTO_WEBHOOK_PROTOCOL_H
 #define ORLOP_PROTO_WEBHOOK_PROTOCOL_H
 
@@ -19,7 +17,7 @@ enum {
     WEBHOOK_URL_MAX = 2048,
     WEBHOOK_BODY_MAX = 8192,
     WEBHOOK_HEADERS = 3,
-    WEBHOOK_ANSWER_MS = 15000, /* of a receiver */
+    WEBHOOK_ANSWER_MS = 15000, /* response timeout */
 };
 
 struct webhook_post {
@@ -29,12 +27,12 @@ struct webhook_post {
 };
 
 struct webhook_result {
-    int32_t status; /* of HTTP; 0: there was no answer, and ERR says why */
+    int32_t status; /* HTTP status; 0: no response, see ERR */
     int64_t retry_after_s;
     struct err err;
 };
 
-/* Where "host:port" is in URL, which has a scheme; *RET_LEN: how long. */
+/* Locates "host:port" in URL, which must have a scheme. */
 static inline const char *webhook_host(const char *url, int *ret_len) {
     const char *host = url + strcspn(url, ":") + strlen("://");
     size_t n = strcspn(host, "/?#");

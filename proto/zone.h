@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/zone.h - what the clocks of a time zone show; pure.
- *
- * Role     a manifest has its zone with it (Orlop__Zone), so that every scheduler comes to the same moments whatever
- *          files its machine has. Times are seconds since 1970, from 0 to ZONE_LAST_S.
- * Thread   [any].
- */
+/* Time zone conversion. A manifest embeds its zone rules (Orlop__Zone), so all schedulers agree regardless of their
+ * tzdata. Times are Unix seconds from 0 to ZONE_LAST_S. The functions are pure. */
 #ifndef ORLOP_PROTO_ZONE_H
 #define ORLOP_PROTO_ZONE_H
 
@@ -16,7 +12,7 @@
 enum { ZONE_DAY_S = 86400, ZONE_CHANGES_MAX = 512, ZONE_NAME_MAX = 64, ZONE_TEXT_MAX = 64 };
 #define ZONE_LAST_S INT64_C(253402300799) /* the year 9999 */
 
-/* The WEEKth WEEKDAY of MONTH (5: the last), at AT_S by the clocks as they were until then. */
+/* A transition on the WEEKth WEEKDAY of MONTH (5: the last), at AT_S in the preceding local time. */
 struct zone_change {
     int month, week, weekday;
     int32_t at_s;
@@ -26,12 +22,12 @@ struct zone {
     const Orlop__Zone *def; /* borrowed; NULL: UTC */
     int32_t winter_s, summer_s;
     bool has_summer;
-    struct zone_change begin, end; /* of the summer */
+    struct zone_change begin, end; /* of daylight saving time */
 };
 
 /* DEF may be NULL. -EINVAL. */
 must_use int zone_parse(const Orlop__Zone *def, struct zone *ret, struct err *err);
-/* How far its clocks are ahead of UTC at T. *RET_UNTIL (may be NULL): when that changes next; INT64_MAX: never. */
+/* Returns the UTC offset at T. *RET_UNTIL (optional) is the next transition, or INT64_MAX. */
 int32_t zone_offset(const struct zone *z, int64_t t, int64_t *ret_until);
 /* "2027-03-28 03:00:00 +0200" */
 const char *zone_format(const struct zone *z, int64_t t, char buf[static ZONE_TEXT_MAX]);

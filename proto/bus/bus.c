@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The bus itself: the ready list, timers, listeners, and the order of closing: listeners and
- * connections first; when nng has given every aio back (mailbox.users == 0) the loop's handles;
- * then done(). No step waits inside a call. */
+/* The bus object: ready list, timers and listeners. Shutdown never blocks. It closes listeners and connections, then
+ * the loop handles once nng has completed every aio (mailbox.users == 0), then calls done(). */
 #include "bus.h"
 
 #include <errno.h>

@@ -1,23 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/bus/bus.h - connections that carry many streams with credit; the one place that knows nng.
- *
- * Role     frames (u32 big-endian length + Envelope, bus.proto) over nng's stream API. One
- *          connection carries requests, pushes, logs, exec and blobs as streams; a slow reader
- *          stops its own stream only.
- * Thread   [loop]: every function here and every callback. nng's threads only push on the mailbox.
- * Owns     sockets, threads of nng, queues. Callbacks never run inside a call of this header.
- * Limits   BUS_FRAME_MAX a message, BUS_STRANGER_MAX from who has no certificate that counts on tls:// (a
- *          larger frame ends the connection), BUS_WINDOW bytes of DATA,
- *          or half of that and one larger message, in flight per stream and direction,
- *          BUS_RELAY_BYTES kept by all relays together (above, the one that keeps most is ended),
- *          BUS_QUEUE_BYTES that wait for peers which dialed us (above, the connection that has read
- *          nothing for longest is ended; those that many share, which are schedulers', workers' and those with an
- *          urgent stream, count apart, have three times as much, and refuse large answers before that; one node
- *          has little more than a third of it),
- *          BUS_STREAMS_MAX open streams a connection (places.c: fewer of those whom nobody trusts), a connection that does not
- *          answer PING for BUS_DEAD_MS is closed (ten times that while it has no stream).
- * See      tests/unit/bus
- */
+/* RPC transport: multiplexed streams with credit-based flow control, over nng's stream API.
+ * A frame is a big-endian u32 length and an Envelope (bus.proto). A slow reader stalls only its own stream.
+ * All functions and callbacks run on the event loop; no callback runs inside a call to this API. The bus owns its
+ * sockets, queues and nng threads. Limits:
+ * - A message above BUS_FRAME_MAX (BUS_STRANGER_MAX from an unauthenticated TLS peer) closes the connection.
+ * - Each stream direction has BUS_WINDOW bytes in flight, or half of that plus one larger message.
+ * - Relays buffer BUS_RELAY_BYTES in total; above that, the largest consumer is aborted.
+ * - Accepted connections queue BUS_QUEUE_BYTES in total; above that, the longest-stalled one is closed. Shared
+ * connections (schedulers, HTTP workers, those with an urgent stream) have a separate, threefold budget and reject
+ * large responses first. One node may use just over a third of it.
+ * - A connection has BUS_STREAMS_MAX streams, fewer for untrusted peers (places.c).
+ * - A connection that ignores PING for BUS_DEAD_MS (ten times that without streams) is closed. */
 #ifndef ORLOP_PROTO_BUS_H
 #define ORLOP_PROTO_BUS_H
 
@@ -35,8 +28,8 @@
 struct identity;
 
 enum {
-    BUS_FRAME_MAX = 8 << 20,     /* room for a whole app with its secrets */
-    BUS_STRANGER_MAX = 16 << 10, /* room for a request to join */
+    BUS_FRAME_MAX = 8 << 20,     /* fits a whole app with its secrets */
+    BUS_STRANGER_MAX = 16 << 10, /* fits a join request */
     BUS_WINDOW = 1 << 20,
     BUS_RELAY_BYTES = 32 << 20,
     BUS_QUEUE_BYTES = 32 << 20,
@@ -50,17 +43,17 @@ struct bus_listener;
 struct bus_conn;
 struct bus_stream;
 
-/* Who is at the other end: of ipc:// a process, uid is (uid_t)-1 elsewhere; of tls:// the owner of a
- * certificate. Without one, and when it has expired, the role is none. */
+/* The peer's identity: process credentials for ipc:// (uid is -1 otherwise), the certificate for tls://. The role is
+ * ROLE_NONE if the certificate is missing or expired. */
 struct bus_peer {
     uid_t uid;
     pid_t pid;
     enum role role;
-    bool expired; /* name and id are true, and good for a new certificate only */
-    bool bears;   /* it has shown no certificate, but the token of the API whose hash KEY is */
-    uint64_t id;  /* of its membership: another one each time that it joins */
+    bool expired; /* name and id are authentic, but valid only for renewal */
+    bool bears;   /* authenticated by an API bearer token, whose hash is in `key` */
+    uint64_t id;  /* membership ID; changes on every join */
     char name[CERT_NAME_MAX + 1];
-    uint8_t key[CERT_KEY_LEN]; /* of its certificate: cert_info */
+    uint8_t key[CERT_KEY_LEN]; /* public key hash, as in cert_info */
     char issuer[CERT_NAME_MAX + 1];
 };
 
@@ -82,10 +75,10 @@ struct bus_stream_ops {
     /* One DATA message. BODY is borrowed. Credit for it is given back when this returns, unless
      * bus_stream_hold(s) was called: then by bus_consumed. */
     void (*data)(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len);
-    /* The peer sends no more; we still may. NULL: on a stream that we opened our direction is ended
-     * too (a request whose answer is complete), else nothing. */
+    /* The peer has half-closed the stream. If NULL, a stream that we opened is closed in our direction too, because
+     * the response is complete. */
     void (*end)(void *ctx, struct bus_stream *s);
-    /* bus_send would take more after it had answered -EAGAIN. NULL allowed. */
+    /* Sending is possible again after -EAGAIN. NULL allowed. */
     void (*writable)(void *ctx, struct bus_stream *s);
     /* The stream is over and freed after this returns: the last callback, exactly once, never
      * inside a call. ERR->code is 0 after END in both directions; the peer's error; -ECANCELED
@@ -98,41 +91,40 @@ must_use int bus_new(uv_loop_t *loop, struct bus **ret);
  * that follow), then calls DONE and frees itself. */
 void bus_close(struct bus *b, void (*done)(void *ctx), void *ctx);
 
-/* Who we are for tls://, and whom we trust; before the first such listener or dialer, and again
- * whenever it changes: connections that are made from now on use it. ID is borrowed. */
+/* Sets the certificate and trusted CAs for new connections. Call it before the first tls:// listener or dialer, and
+ * after each change. ID is borrowed. */
 must_use int bus_set_identity(struct bus *b, const struct identity *id, struct err *err);
 
 /* URL "ipc:///path" (socket file 0600, an old one is replaced only if nobody listens on it:
  * -EADDRINUSE), "tls://HOST:PORT" (-ENOKEY without an identity) or "tcp://127.0.0.1:0" for tests. OPS and CTX serve every accepted connection. */
 must_use int bus_listen(struct bus *b, const char *url, const struct bus_conn_ops *ops, void *ctx,
                         struct bus_listener **ret, struct err *err);
-/* Its connections end, too. None of them asks any more; `down` is the last that they say. */
+/* Also closes its connections. They deliver no more requests, only down(). */
 void bus_listener_close(struct bus_listener *l);
-/* Who connects from now on is AS, whom somebody else has seen. Borrowed until L is closed. */
+/* Gives new connections the identity AS, which the caller has authenticated. AS is borrowed until L is closed. */
 void bus_listener_vouch(struct bus_listener *l, const struct bus_peer *as);
 int bus_listener_port(const struct bus_listener *l); /* of tcp and tls; 0 otherwise */
 
-/* A standing connection that dials again for ever; up() tells each success. "node://HOST:PORT" is tls:// to a machine
- * that may be no scheduler. */
+/* Opens a connection that reconnects indefinitely; up() reports each success. "node://HOST:PORT" is like tls://, but
+ * also accepts a worker node's certificate. */
 must_use int bus_dial(struct bus *b, const char *url, const struct bus_conn_ops *ops, void *ctx,
                       struct bus_conn **ret, struct err *err);
 void bus_conn_close(struct bus_conn *c);
 bool bus_conn_is_up(const struct bus_conn *c);
 size_t bus_conn_queued(const struct bus_conn *c); /* bytes that the kernel has not taken yet */
 struct bus_peer bus_conn_peer(const struct bus_conn *c);
-/* End the connections that were made to us with a certificate of NAME. */
+/* Closes accepted connections whose certificate has NAME. */
 void bus_hang_up(struct bus *b, const char *name);
-/* End those that were made to us by whoever STAYS says no to. */
+/* Closes accepted connections for which STAYS returns false. */
 void bus_hang_up_others(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
                         void *ctx);
-/* C was made to us with a certificate that counts no more: from now on it has the place, the time and the frames of
- * who has shown none. */
+/* Applies the limits of unauthenticated peers to the accepted connection C, whose certificate is no longer valid. */
 void bus_conn_disown(struct bus_conn *c);
-/* C is being dialed, and somebody is there: the handshake goes on. */
+/* True while a dialed connection is in its TLS handshake. */
 bool bus_conn_is_reached(const struct bus_conn *c);
-/* Our own address on C, by which its peer reaches us. None: it is not known. */
+/* All zeros if unknown. */
 struct host_ip bus_conn_local_ip(const struct bus_conn *c);
-/* The peer's. None: it is on this machine, or not known. */
+/* All zeros if the peer is local or unknown. */
 struct host_ip bus_conn_peer_ip(const struct bus_conn *c);
 
 /* Open a stream. -ENOTCONN when down, -EMFILE at BUS_STREAMS_MAX, -EFBIG above BUS_FRAME_MAX,
@@ -143,48 +135,44 @@ must_use int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufC
                             const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret);
 
 void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
-/* What S sends does not wait until the connection's queue has room, only for credit: for the stream
- * by which one end knows that the other one lives, whatever else the two have to say. */
+/* Exempts S from the connection's queue limit, but not from flow control. Meant for heartbeats. */
 void bus_stream_urgent(struct bus_stream *s);
-/* FREED is called after closed(), whoever has the stream by then. One for each stream. */
+/* FREED is called after closed(), even if the stream's ops change. Each stream has one such callback. */
 void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ctx);
 struct bus_conn *bus_stream_conn(struct bus_stream *s);
 
-/* Queue one DATA message. 0; -EAGAIN: no credit or connection queue full, nothing was taken, wait
- * for writable(); -EFBIG above BUS_FRAME_MAX; -EPIPE after our END and when the stream is over;
- * -ENOMEM. Only after -EAGAIN does writable() follow. A
- * message larger than half the window goes when half of the window is free. The first one to who has asked, up to 16 KiB, goes
- * whenever bus_answer_pb's would. */
+/* Queues one DATA message. -EAGAIN: no credit or a full queue; nothing was sent, and writable() follows (only in
+ * this case). -EFBIG: above BUS_FRAME_MAX. -EPIPE: after our END, or the stream is closed. -ENOMEM. A message above
+ * half the window is sent once half the window is free. A first response of up to 16 KiB is accepted whenever
+ * bus_answer_pb would accept it. */
 must_use int bus_send(struct bus_stream *s, const void *body, size_t len);
-/* Whether a message of LEN may be sent now, or would fail; if not, writable() follows. */
+/* False if sending LEN bytes would return -EAGAIN; writable() then follows. */
 bool bus_may_send(struct bus_stream *s, size_t len);
 must_use int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m);
-void bus_end(struct bus_stream *s); /* we send no more; harmless twice */
+void bus_end(struct bus_stream *s); /* half-closes; idempotent */
 /* ERROR to the peer; closed() follows with CODE (an errno, either sign). */
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) printf_like(3, 4);
 /* ERROR ECANCELED to the peer; closed() follows with -ECANCELED. */
 void bus_cancel(struct bus_stream *s);
 
-/* Answer with one message and END; for handlers of simple requests, which need not accept the
- * stream first. When the answer cannot be sent (memory, size) the peer gets an ERROR instead: -EAGAIN,
- * while too many others wait to be read. */
+/* Sends one response and END; the handler need not accept the stream first. If the response cannot be sent, the peer
+ * gets an ERROR instead: -EAGAIN while too many responses are unread. */
 void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
 
 /* Called within data(): credit for this message is given later, by bus_consumed(N = its len). */
 void bus_stream_hold(struct bus_stream *s);
 void bus_consumed(struct bus_stream *s, size_t n);
 
-/* Join two streams of different connections: what comes on one goes out on the other, with credit,
- * END, ERROR passed on. Both lose their ops; nothing is called back. What one reader leaves unread
- * waits here: BUS_RELAY_BYTES. Where one was opened by us and the other to us, the end of the answer ends the request, too. */
+/* Forwards data, credit, END and ERROR between two streams of different connections. Both lose their callbacks.
+ * Unread data counts against BUS_RELAY_BYTES. If one is inbound and the other outbound, the end of the response also
+ * ends the request. */
 void bus_relay(struct bus_stream *a, struct bus_stream *b);
-/* S was opened to us for ASKER, whatever connection it has come by: what a relay keeps of it counts for that one. */
+/* Charges the relay buffers of the inbound stream S to the client ASKER instead of the connection's peer. */
 void bus_stream_count_for(struct bus_stream *s, const char *asker);
-/* Just before bus_relay: a message that came on the other stream, and whose credit is still held, goes out on TO first.
- * As bus_send, but never -EAGAIN. */
+/* Call just before bus_relay to forward a message already received on the other stream, whose credit is still held.
+ * Like bus_send, but never returns -EAGAIN. */
 must_use int bus_relay_first(struct bus_stream *to, const void *body, size_t len);
-/* S is relayed: OPS are told what comes on it, before it is passed on, and of its end (data, closed; they do
- * nothing with S). */
+/* Observes the relayed stream S: OPS gets data() before forwarding, and closed(). The callbacks must not use S. */
 void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
 
 #endif

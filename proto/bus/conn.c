@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One connection: frames in and out, the silence watch, and its end.
- *
- * conn__tick is the only place that calls the user, in this order: up, frames (a budget per turn),
- * ends of streams, streams that may send again, down. What they have to say goes out in one send,
- * before the next receive is asked for: the peer waits for the one and not for the other. Any of these callbacks may end streams, the
- * connection or the bus: nothing is freed but by the tick itself, and what was read from the wire
- * stays readable until the loop's next turn. */
+/* One connection: frame I/O, keepalive and teardown.
+ * Only conn__tick runs user callbacks, in this order: up, frames (limited per iteration), closed streams, writable
+ * streams, down. Their output is flushed in one send before the next receive, because the peer is waiting for it. A
+ * callback may close streams, the connection or the bus: only the tick frees them, and received bytes stay valid
+ * until the next loop iteration. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -37,7 +35,8 @@ uint8_t *conn__put(struct bus_conn *c, const struct frame *f, bool control) {
 }
 
 void conn__put_control(struct bus_conn *c, const struct frame *f) {
-    if (c->state == CONN_UP && !conn__put(c, f, true)) conn__break(c, -ENOMEM, "out of memory while sending");
+    if (c->state == CONN_UP && !conn__put(c, f, true))
+        conn__break(c, -ENOMEM, "out of memory while sending");
 }
 
 static void put_kind(struct bus_conn *c, Orlop__Envelope__Kind kind) {

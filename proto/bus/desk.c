@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   listens --a client--> its worker runs --that ends--> listens
- *                              '--at once--> rests, and hangs up on who waits --> listens
- *
- * Sockets are named by the folder's descriptor: its path may be longer than theirs can be. */
+/* A client connection starts the worker, and listening resumes when the worker exits. After an immediate exit, the
+ * listener backs off and disconnects waiting clients.
+ * Sockets are addressed through the directory's descriptor, because its path may not fit sun_path. */
 #include "desk.h"
 
 #include <errno.h>

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/bus/desk.h - Docker's API for the clients of one who asks: a container, or a member of the cluster.
- *
- * Role     listens at a socket, and reads nothing there: a client makes it start a worker (cli/http/main.c), which ends
- *          when nobody is left. All that a worker reaches is a listener of the bus that is this desk's alone. So whoever
- *          takes a worker over cannot ask as somebody else.
- *          Orlop's own HTTP API has desks, too: there each request says who asks.
- * Thread   [loop]
- * Owns     both sockets, and the worker.
- */
+/* Socket-activated HTTP worker that serves the Docker API for one identity: a container or a cluster member.
+ * The listener reads nothing. A client makes it start a worker (cli/http/main.c), which exits when idle. The worker
+ * can reach only its own bus listener, so a compromised worker cannot impersonate another identity. Orlop's HTTP API
+ * uses the same mechanism, but authenticates each request.
+ * Runs on the event loop. Owns both sockets and the worker. */
 #ifndef ORLOP_PROTO_BUS_DESK_H
 #define ORLOP_PROTO_BUS_DESK_H
 
@@ -18,23 +14,23 @@ struct desk;
 struct desk_config {
     uv_loop_t *loop;
     struct bus *bus;
-    const char *dir;     /* root's alone, but for what SOCKET lies in */
-    const char *socket;  /* of clients, below DIR: for whoever gets there */
-    const int *listener; /* instead of SOCKET: one that listens, which is TAKEN; NULL: none */
+    const char *dir;     /* root-only, except for the directory that holds SOCKET */
+    const char *socket;  /* client socket below DIR; open to any process that can reach it */
+    const int *listener; /* optional listening socket to use instead; ownership is taken */
     bool own_api;        /* the worker speaks Orlop's HTTP API, not Docker's */
     const char *cgroup_parent, *cgroup; /* that the worker joins; NULL: none */
-    bool yields; /* without a cgroup: it gets the processor after all others */
+    bool yields;                        /* without a cgroup: run at the lowest CPU priority */
     const struct bus_conn_ops
-        *ops; /* of what the worker asks; kept. No `down` with CTX after desk_close */
+        *ops; /* handles worker requests; kept. No down() with CTX after desk_close */
     void *ctx;
-    const struct bus_peer *as; /* who its connection says to be; NULL: the process */
+    const struct bus_peer *as; /* identity of the worker's connection; NULL: its process's */
 };
 
 must_use int desk_open(const struct desk_config *c, struct desk **ret, struct err *err);
-/* A new connection of a client, non-blocking; or a negative errno. */
+/* Returns a non-blocking client connection, or a negative errno. */
 must_use int desk_connect(const struct desk *d);
 bool desk_has_worker(const struct desk *d);
-/* Its worker is killed. LEAVING: this process ends, and does not wait for that. */
+/* Kills the worker. LEAVING: this process is exiting, so do not wait for it. */
 void desk_close(struct desk *d, bool leaving);
 
 #endif

@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What makes streams: listeners and dialers.
- *
- *   nng has a connection -> wire -> made()                                   ipc://, tcp://
- *                           wire -> handshake -> made()                      tls://
- *                                       |-> refused: the peer is told why, and has time to read it
- *
- * Of handshakes under way a listener has WIRE_SHAKES_MAX; the oldest of the address that has most makes room. None takes
- * longer than WIRE_SHAKE_MS, nor more than SHAKE_BYTES, and a silent one costs a wire and no SSL.
- *
- * When more come than the loop has time for, those that were answered go first, and those that have waited for long are
- * not answered: else each would take its time, and run out before its end. */
+/* Listeners and dialers. made() receives a connection at once (ipc://, tcp://) or after the TLS handshake. A
+ * rejected peer gets an alert and time to read it.
+ * A listener has at most WIRE_SHAKES_MAX handshakes, and evicts the oldest from the busiest address. Each is limited
+ * to WIRE_SHAKE_MS and SHAKE_BYTES. A silent peer costs no SSL object.
+ * Under overload, handshakes in progress have priority and long-queued ones are dropped; otherwise all of them would
+ * use CPU and then time out. */
 #include <errno.h>
 #include <nng/nng.h>
 #include <stdio.h>
@@ -315,8 +310,7 @@ static void accept_free(struct maker *k) {
 static int clear_socket(const char *path, struct err *err) {
     struct stat st;
     if (lstat(path, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "stat %s", path);
-    if (!S_ISSOCK(st.st_mode))
-        return err_say(err, -EEXIST, "%s exists and is not a socket", path);
+    if (!S_ISSOCK(st.st_mode)) return err_say(err, -EEXIST, "%s exists and is not a socket", path);
     struct sockaddr_un addr = {.sun_family = AF_UNIX};
     size_t n = strlen(path);
     if (n >= sizeof addr.sun_path) return err_set(err, -ENAMETOOLONG, "socket '%s'", path);

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/bus/frame.h - one frame: u32 big-endian length, then an Envelope (bus.proto).
- *
- * Role     encode and decode without the heap: a decoded body or text points into the input. The
- *          bytes are exactly those of protobuf; fuzz_bus_frame compares with the generated code.
- * Thread   [any].
- * Limits   FRAME_MAX bytes of Envelope: a body of BUS_FRAME_MAX with its head.
- */
+/* Frame codec: a big-endian u32 length, then an Envelope (bus.proto) of at most FRAME_MAX bytes.
+ * Thread-safe and allocation-free: decoded fields point into the input. fuzz_bus_frame checks that the encoding
+ * matches protobuf-c's. */
 #ifndef ORLOP_PROTO_BUS_FRAME_H
 #define ORLOP_PROTO_BUS_FRAME_H
 
@@ -25,7 +21,7 @@ struct frame {
     uint32_t kind; /* Orlop__Envelope__Kind; unknown kinds are for the caller to refuse */
     uint64_t stream;
     uint32_t method;
-    const uint8_t *body; /* never NULL when decoded: readers may take that for an end */
+    const uint8_t *body; /* never NULL when decoded, as readers may treat NULL as EOF */
     size_t len;
     uint64_t credit;
     int32_t error;

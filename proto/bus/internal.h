@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/bus/internal.h - what bus.c, conn.c, stream.c and relay.c share.
- *
- *   wire -> conn__tick -> stream__data/... -> the user's ops      frames coming in
- *   bus_send -> conn__put -> wire                                 frames going out
- *
- * Everything that may call the user runs in conn__tick, at the top of the loop: a call that has
- * news (a stream is over, a queue has room) puts its connection on the bus's ready list and
- * returns. */
+/* Internals of the bus.
+ * Inbound: wire -> conn__tick -> stream__frame -> user callbacks. Outbound: bus_send -> conn__put -> wire.
+ * User callbacks run only from conn__tick. Other functions put the connection on the ready list and return. */
 #ifndef ORLOP_PROTO_BUS_INTERNAL_H
 #define ORLOP_PROTO_BUS_INTERNAL_H
 
@@ -20,29 +15,29 @@
 enum {
     QUEUE_SOFT = 1 << 20,  /* DATA waits above this */
     QUEUE_HARD = 16 << 20, /* OPEN is refused above this */
-    CONTROL_MAX = 1 << 20, /* we read no more while this much waits that a peer made us answer */
+    CONTROL_MAX = 1 << 20, /* reading pauses while this many bytes of replies are queued */
     ANSWER_LARGE = 16 << 10,
-    ANSWERS_LARGE_QUEUE = 10 << 20,     /* no large answer makes a queue longer than this, */
-    ANSWERS_QUEUE = 12 << 20,           /* and none that is longer than its refusal, than this */
-    SHARED_BYTES = 3 * BUS_QUEUE_BYTES, /* of all shared connections; large answers: half of it */
+    ANSWERS_LARGE_QUEUE = 10 << 20,     /* queue limit for large responses */
+    ANSWERS_QUEUE = 12 << 20,           /* queue limit for responses larger than an error */
+    SHARED_BYTES = 3 * BUS_QUEUE_BYTES, /* all shared connections; large responses get half */
     FRAMES_PER_TURN = 64,
     MESSAGES_PER_PING = 512,
-    PINGS_AHEAD = 4, /* without a PONG: then each stream has one message under way */
+    PINGS_AHEAD = 4, /* unanswered PINGs before streams are limited to one message each */
     BEAT_MS = BUS_PING_MS / 2,
     ACCEPTED_MAX = 16384,      /* connections per listener */
-    STRANGERS_MAX = 256,       /* of them, whose certificate is none or counts no more */
-    NAMESAKES_MAX = 512,       /* with certificates of one name */
-    NAMESAKES_QUEUE = 4 << 20, /* who keeps more by its other connections is the first to go */
-    NODE_CONNS = 2, /* its own, and the last one that is not missed yet: they wait in no lane */
-    TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* of all tenants' people; who has most makes room */
-    RECEIVING_SMALL = 64 << 10,   /* a connection's room for what it receives counts above this: */
-    RECEIVING_ONE_MAX = 48 << 20, /* of one name that is neither scheduler nor administrator */
-    RECEIVING_TENANTS_MAX = 256 << 20, /* of all tenants' people; who has most makes room */
-    STREAMS_FEW = 64,      /* of a stranger's connection; of a person, whoever else has many */
-    STREAMS_PERSON = 2048, /* of a tenant's person; other names have BUS_STREAMS_MAX */
+    STRANGERS_MAX = 256,       /* of those, unauthenticated */
+    NAMESAKES_MAX = 512,       /* connections per certificate name */
+    NAMESAKES_QUEUE = 4 << 20, /* a name with more on its other connections is evicted first */
+    NODE_CONNS = 2,            /* unthrottled connections per node: the current and a stale one */
+    TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* all tenant users; the largest is evicted */
+    RECEIVING_SMALL = 64 << 10,           /* receive buffers are accounted above this size */
+    RECEIVING_ONE_MAX = 48 << 20,         /* per name, except schedulers and administrators */
+    RECEIVING_TENANTS_MAX = 256 << 20,    /* all tenant users; the largest is evicted */
+    STREAMS_FEW = 64,      /* limit per unauthenticated connection; guaranteed per user */
+    STREAMS_PERSON = 2048, /* per tenant user; others get BUS_STREAMS_MAX */
     STREAMS_TENANTS =
-        BUS_STREAMS_MAX / 4 * 3, /* of all: a follower has one way to the leader for them */
-    STRANGER_BEATS = 15, /* after which such a one is ended: who wants to join is done by then */
+        BUS_STREAMS_MAX / 4 * 3, /* in total: a follower forwards them over one connection */
+    STRANGER_BEATS = 15,         /* lifetime of an unauthenticated connection; enough to join */
     REDIAL_MIN_MS = 100,
     REDIAL_MAX_MS = 5000,
 };
@@ -50,8 +45,8 @@ enum {
 struct bus {
     uv_loop_t *loop;
     struct mailbox mailbox;
-    uv_idle_t idle;    /* runs while `ready` has somebody */
-    uv_timer_t beat;   /* silence of connections, accepts that failed */
+    uv_idle_t idle;    /* runs while `ready` is not empty */
+    uv_timer_t beat;   /* keepalive, and retry of failed accepts */
     uv_timer_t redial; /* the earliest redial_at */
     int open_handles;
     bool closing, finishing;
@@ -67,7 +62,7 @@ struct bus_group {
     size_t n, max;
     size_t receiving; /* bytes */
     size_t streams;
-    size_t held; /* bytes of send buffers, as queues.c has counted last */
+    size_t held; /* send buffer bytes, as last counted by queues.c */
     bool of_tenant;
 };
 
@@ -77,7 +72,7 @@ struct bus_listener {
     struct wire_listener *wire; /* NULL: it is closed, and freed once its connections are */
     const struct bus_conn_ops *ops;
     void *ctx;
-    const struct bus_peer *vouched; /* NULL: each is who it says */
+    const struct bus_peer *vouched; /* identity override, or NULL */
     size_t conns;
     size_t tenants_conns, tenants_receiving, tenants_streams;
     struct bus_group strangers;
@@ -112,25 +107,25 @@ struct bus_conn {
     struct list ahead;         /* streams that wait for a PONG */
     uint64_t messages;         /* that we have sent */
     uint64_t pings, pongs;     /* sent, and answered */
-    uint64_t next_id, peer_id; /* the next of ours; the last one of the peer */
-    size_t control;            /* at most this much of the queue is CONTROL_MAX's */
-    int64_t moved_at;          /* when the queue became shorter, or began */
+    uint64_t next_id, peer_id; /* our next stream ID; the peer's last */
+    size_t control;            /* upper bound of queued bytes that count against CONTROL_MAX */
+    int64_t moved_at;          /* when the queue last shrank or became non-empty */
     size_t urgent;             /* streams */
     unsigned silent;           /* beats since bytes came */
-    struct bus_group *group;   /* NULL: it is counted in none */
+    struct bus_group *group;   /* NULL: not accounted */
     struct list place;         /* in group->conns */
-    size_t receiving;          /* bytes that count for it there */
-    size_t counted_streams;    /* likewise */
+    size_t receiving;          /* bytes charged to the group */
+    size_t counted_streams;    /* streams charged to the group */
     bool disowned;             /* bus_conn_disown */
-    unsigned age;              /* of a stranger, in beats */
-    unsigned failures;         /* dials in a row */
+    unsigned age;              /* heartbeats spent unauthenticated */
+    unsigned failures;         /* consecutive failed dials */
     int64_t redial_at;
     struct err why;
 };
 
 struct relay_queue {
     struct wire_bytes bytes; /* u32 length, message, ... */
-    bool end;                /* END behind the last */
+    bool end;                /* send END after the last message */
     size_t early;            /* bytes of the messages of bus_relay_first */
 };
 
@@ -152,9 +147,9 @@ struct bus_stream {
     size_t outstanding; /* DATA bytes received and not credited */
     size_t owed;        /* of these: consumed */
     size_t want;        /* size of the message that got -EAGAIN; SIZE_MAX: none */
-    uint64_t read_by;   /* the PONG that says that its last message was read; 0: it has sent none */
+    uint64_t read_by;   /* the PONG that acknowledges its last message; 0: none sent */
     bool relayed;
-    struct bus_stream *relay;      /* NULL though relayed: the other one is over */
+    struct bus_stream *relay;      /* NULL while `relayed`: the other stream has closed */
     struct relay_queue queue;      /* came from relay, to be sent on this one */
     char asker[CERT_NAME_MAX + 1]; /* bus_stream_count_for; "": its connection's peer */
     struct err err;
@@ -173,11 +168,11 @@ void conn__tick(struct bus_conn *c);
 void conn__ready(struct bus_conn *c);
 void conn__ping(struct bus_conn *c);
 void conn__break(struct bus_conn *c, int code, const char *fmt, ...) printf_like(3, 4);
-/* Queue a frame. Room for F->len bytes of body is returned, to be filled at once: F->body is not
- * looked at. NULL: no memory, nothing was queued. CONTROL: see CONTROL_MAX. */
+/* Queues a frame and returns F->len bytes for the caller to fill; F->body is ignored. NULL: out of memory, nothing
+ * queued. CONTROL: see CONTROL_MAX. */
 must_use uint8_t *conn__put(struct bus_conn *c, const struct frame *f, bool control);
 void conn__put_control(struct bus_conn *c,
-                       const struct frame *f); /* no body; breaks C without memory */
+                       const struct frame *f); /* no body; closes C if out of memory */
 
 /* queues.c */
 bool queues__take_answer(const struct bus_conn *c, size_t len);
@@ -186,13 +181,13 @@ void queues__keep_bounded(struct bus *b);
 
 /* places.c */
 bool places__is_stranger(const struct bus_conn *c);
-bool places__is_trusted(const struct bus_conn *c); /* no share holds for it */
-/* C keeps room for what has not all come. It, or another one, may be broken for that. */
+bool places__is_trusted(const struct bus_conn *c); /* exempt from per-peer limits */
+/* Accounts for the receive buffer of C. May close C or another connection. */
 void places__receives(struct bus_conn *c);
-unsigned places__frames(const struct bus_conn *c);   /* that are taken from C in a turn */
-void places__count_streams(struct bus_conn *c);      /* they have become more, or fewer */
+unsigned places__frames(const struct bus_conn *c);   /* frames to process per loop iteration */
+void places__count_streams(struct bus_conn *c);      /* call when the count changes */
 bool places__takes_stream(const struct bus_conn *c); /* may its peer open one more? */
-void places__take(struct bus_conn *c); /* may end another one, or C itself without memory */
+void places__take(struct bus_conn *c); /* may evict another, or close C if out of memory */
 void places__leave(struct bus_conn *c);
 void places__end(struct bus_conn *c, const char *why);
 

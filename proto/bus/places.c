@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Who finds a place at a listener: members of the cluster, whoever else is there, and each of them however many
- * connections another one makes. The oldest of a name makes room for its next one; of strangers, the oldest of the address
- * that has most. A name's connections share what one of them may take: memory, streams, and time. */
+/* Per-peer limits of a listener, so that no peer can lock out another.
+ * At the limit, a name's oldest connection is evicted; among unauthenticated peers, the oldest from the busiest
+ * address. Connections with the same name share one budget of memory, streams and CPU time. */
 #include <errno.h>
 
 #include "internal.h"
@@ -160,7 +160,8 @@ void places__take(struct bus_conn *c) {
                     "too many connections with the same certificate");
     else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
              (g = largest_of_tenants(c->listener, false)))
-        places__end(list_entry(g->conns.next, struct bus_conn, place), "too many tenant connections");
+        places__end(list_entry(g->conns.next, struct bus_conn, place),
+                    "too many tenant connections");
 }
 
 void bus_conn_disown(struct bus_conn *c) {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What waits for peers that have dialed us. Those that we have dialed are few, and each has its limit.
- *
- * Some connections are shared: a follower's, a node's with its session, a worker's. To end one hits all who use it, and any of
- * them can ask for much. So they count apart from the others, and answers are refused long before they have too much. */
+/* Send queue limits for accepted connections. Dialed connections are few and individually limited.
+ * Connections of followers, node sessions and HTTP workers carry many clients, so closing one affects them all. They
+ * have a separate budget, and responses are rejected long before it is exhausted. */
 #include <errno.h>
 
 #include "internal.h"
@@ -78,7 +77,8 @@ static void end_hoarders(struct bus *b) {
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
         if (waits(c) && is_shared(c) && !places__is_trusted(c) && c->group->held > MOST)
-            conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it", MOST >> 20);
+            conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it",
+                        MOST >> 20);
     }
 }
 

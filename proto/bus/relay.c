@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Two streams joined back to back. Each hop keeps its own credit: a message is consumed on one when
- * it was queued on the other, and what cannot be queued yet waits here, at most a window of it.
- * Credit once given cannot be taken back, so many that are not read must not add up: above
- * BUS_RELAY_BYTES the fullest one of the asker for whom most is kept is ended. Not the fullest of all: who
- * leaves many small ones unread would have the others' ended. */
+/* Stream forwarding with per-hop flow control. A message is consumed on one stream once it is queued on the other;
+ * until then it is buffered here, up to one window. Credit cannot be revoked, so above BUS_RELAY_BYTES the largest
+ * stream of the client with the most buffered data is aborted. Choosing the largest stream overall would let a
+ * client with many small ones abort those of others. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -113,9 +112,8 @@ static void keep_bounded(struct bus *b) {
         each_that_keeps(b, &n, choose);
         map_fini(&n.kept);
         if (!n.most) return;
-        fail_both(
-            n.most, -EBUSY,
-            "the stream is read too slowly, and the forwarding buffers are full");
+        fail_both(n.most, -EBUSY,
+                  "the stream is read too slowly, and the forwarding buffers are full");
     }
 }
 

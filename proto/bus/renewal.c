@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   tick, up -> RENEW "I have one of CA x" -> "y signs now": the same, or -> RENEW with a request
- *                                                          -> certificate -> files -> bus -> tick
- *
- * The last tick tells the scheduler that the new one is in use: then the old CA can go. */
+/* On a timer or a new connection, RENEW reports the certificate's issuer and learns the current CA. If needed, a
+ * second RENEW sends a signing request, and the new certificate is saved and given to the bus. A final RENEW reports
+ * that it is in use, so that the scheduler can retire the old CA. */
 #include "renewal.h"
 
 #include <errno.h>

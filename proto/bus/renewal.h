@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/bus/renewal.h - a node's certificate stays good, whatever becomes of the CA.
- *
- * Role     asks a scheduler from time to time whether there is a newer CA, and for a new certificate
- *          when there is, or when half of its days are over. A scheduler keeps the files in STATE/cluster
- *          itself: on its machine they are read again, and only its demotion is asked about.
- * Thread   [loop].
- * Limits   one small request each RENEWAL_ASK_MS.
- */
+/* Renews a node's certificate after a CA rotation or at half of its lifetime, polling a scheduler every
+ * RENEWAL_ASK_MS. On a scheduler node, the scheduler maintains STATE/cluster; this module only reloads the files and
+ * checks for demotion. Runs on the event loop. */
 #ifndef ORLOP_PROTO_BUS_RENEWAL_H
 #define ORLOP_PROTO_BUS_RENEWAL_H
 
@@ -17,16 +12,16 @@ enum { RENEWAL_ASK_MS = 5 * 60 * 1000 };
 struct renewal;
 
 struct renewal_ops {
-    /* BUS has another identity. EXPIRED: with the old one nobody has let us in; dial again. DEMOTED: it
-     * was a scheduler's, and is a node's. */
+    /* The bus has a new identity. EXPIRED: peers rejected the old one, so reconnect. DEMOTED: the role changed from
+     * scheduler to node. */
     void (*renewed)(void *ctx, bool expired, bool demoted);
 };
 
-/* DIR: STATE/cluster, where there is an identity. */
+/* DIR is STATE/cluster, and must contain an identity. */
 must_use int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir,
                          const struct renewal_ops *ops, void *ctx, struct renewal **ret,
                          struct err *err);
-/* CONN to a scheduler is up: asked at once, and again until it is down. */
+/* Polls over the scheduler connection CONN, now and periodically until renewal_down. */
 void renewal_up(struct renewal *r, struct bus_conn *conn);
 void renewal_down(struct renewal *r, const struct bus_conn *conn);
 /* When peers stop accepting the present certificate; 0: never, it is a scheduler's. */

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Streams: who may send how much, half-close, and the one end.
- *
- * Credit. Each side may have BUS_WINDOW bytes under way; a message is taken when the credit covers
- * it or is at least half the window, so that a message of any size goes once its reader has caught
- * up (the credit then turns negative). The reader gives credit back in quarters of the window: a
- * sender whose messages were all consumed always has more than half of it.
- *
- * Credit counts bytes, but a reader takes FRAMES_PER_TURN however short they are: behind a window of tiny ones all others
- * would wait for minutes. So a PING follows each MESSAGES_PER_PING, and its PONG says how far the peer has read.
- *
- * The end. ERROR in either direction, END in both, or the loss of the connection: out of the table
- * at once, so that late frames meet nobody, closed() at the next tick, then freed. */
+/* Streams: flow control, half-close and teardown.
+ * Each side may have BUS_WINDOW bytes in flight. A message is sent when the credit covers it or is at least half the
+ * window, so any size can be sent once the reader catches up (the credit goes negative). The reader returns credit
+ * in quarter windows, so a fully acknowledged sender always has more than half.
+ * Credit counts bytes, but a reader handles only FRAMES_PER_TURN frames at a time, so a window of tiny messages
+ * could delay other streams for minutes. A PING therefore follows every MESSAGES_PER_PING messages, and its PONG
+ * acknowledges them.
+ * A stream closes on ERROR, on END in both directions, or with its connection. It leaves the table at once, so late
+ * frames are ignored. The next tick calls closed() and frees it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -271,8 +268,7 @@ void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     if (s->over || s->local_end) return;
     size_t len = protobuf_c_message_get_packed_size(m);
     if (len > BUS_FRAME_MAX) {
-        bus_fail(s, -EFBIG, "the response has %zu bytes; the limit is %d", len,
-                 BUS_FRAME_MAX);
+        bus_fail(s, -EFBIG, "the response has %zu bytes; the limit is %d", len, BUS_FRAME_MAX);
         return;
     }
     if (!queues__take_answer(s->conn, len)) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The SSL object reads from `in` and writes to `out` through a BIO of ours: no copy more than TLS
- * itself needs, and nothing that an idle connection keeps. Tickets are off: a whole handshake costs
- * a millisecond, and what a certificate is worth is asked anew each time. */
+/* A custom BIO connects the SSL object to `in` and `out`, which avoids extra copies and idle buffers. Session
+ * tickets are off: a full handshake takes a millisecond, and revalidates the certificate. */
 #include "tls.h"
 
 #include <errno.h>
@@ -42,8 +41,7 @@ static const struct {
 static int no_trust(const SSL *ssl, struct err *err) {
     long why = SSL_get_verify_result(ssl);
     if (why == X509_V_ERR_CERT_HAS_EXPIRED)
-        return err_say(err, -EACCES,
-                       "the peer's certificate has expired; check the local clock");
+        return err_say(err, -EACCES, "the peer's certificate has expired; check the local clock");
     if (why == X509_V_ERR_INVALID_PURPOSE || why == X509_V_ERR_APPLICATION_VERIFICATION)
         return err_say(err, -EACCES, "the peer is not a scheduler");
     return err_say(err, -EACCES, "the scheduler there belongs to another cluster");

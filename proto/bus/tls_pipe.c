@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   outer --> tls.in --> up --> inner        Each socket is read only while all that came from it has gone on.
+/*   outer --> tls.in --> up --> inner        Each socket is read only while its buffer is empty.
  *   outer <-- tls.out <-- down <-- inner */
 #include "tls_pipe.h"
 

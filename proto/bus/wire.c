@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A stream's life: endpoint.c makes it; then at most one receive and one send are with nng. wire_close() closes the nng stream, which ends both aios; their mails, the last ones, free
- * it. When none is under way a mail of our own does, so that freeing always happens at the top of
- * the loop. What nng's threads touch is the aio, the buffer it was given and the mail: never a
- * field of ours.
- * What is received passes nng's poller, its worker, then the loop: nng calls back from a worker alone, and does not
- * give its descriptors away. */
+/* endpoint.c creates each connection, which then has at most one receive and one send pending in nng. wire_close()
+ * cancels both, and the last completion frees the connection. If none is pending, a synthetic completion does, so it
+ * is never freed inside a call. nng's threads touch only the aio, its buffer and the mailbox entry. Received data
+ * passes through nng's poller and a worker thread, because nng calls back only from workers and does not expose its
+ * descriptors. */
 #include "wire.h"
 
 #include <arpa/inet.h>

@@ -1,14 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/guest/frame.h - one end of the channel between orlop-vm and orlop-guest.
- *
- * Role     bytes <-> frames: u32 little-endian length, then a GuestDown or GuestUp (guest.proto).
- *          Nothing here blocks: the owner polls the descriptor, for writing while there is a rest.
- * Thread   one owner.
- * Owns     its buffers, not the descriptor.
- * Limits   a longer frame than the channel was made for is refused by its first four bytes; what the
- *          peer does not take is kept up to GUEST_DOWN_MAX, then sending fails.
- * See      session.h: who may say what, and when
- */
+/* Framing of the channel between orlop-vm and orlop-guest: a little-endian u32 length, then a GuestDown or GuestUp
+ * (guest.proto). session.h checks the order of messages.
+ * Non-blocking and not thread-safe. The caller owns the descriptor, and polls for writing while output is pending.
+ * An oversized frame is rejected by its length prefix. Sending fails above GUEST_DOWN_MAX queued bytes. */
 #ifndef ORLOP_PROTO_GUEST_FRAME_H
 #define ORLOP_PROTO_GUEST_FRAME_H
 
@@ -23,17 +17,17 @@ struct arena;
 enum {
     GUEST_PREFIX = 4,
     GUEST_DATA_MAX = 32 << 10,            /* input or output in one frame */
-    GUEST_UP_MAX = GUEST_DATA_MAX + 1024, /* what the host takes */
-    GUEST_DOWN_MAX = 12 << 20,            /* a start has its secrets and configs with it */
+    GUEST_UP_MAX = GUEST_DATA_MAX + 1024, /* largest frame that the host accepts */
+    GUEST_DOWN_MAX = 12 << 20,            /* a start includes secrets and configs */
     GUEST_UP_BUDGET = 2 * GUEST_UP_MAX,   /* for arena_init, to decode one frame */
     GUEST_DOWN_BUDGET = 2 * GUEST_DOWN_MAX,
 };
 
 struct guest_channel {
     int fd;
-    size_t frame_max; /* of what is read */
-    size_t taken;     /* of in: the frames that were looked at */
-    size_t sent;      /* of out */
+    size_t frame_max; /* for incoming frames */
+    size_t taken;     /* consumed bytes of `in` */
+    size_t sent;      /* written bytes of `out` */
     struct buf in, out;
 };
 
@@ -41,18 +35,17 @@ struct guest_channel {
 void guest_channel_init(struct guest_channel *c, int fd, size_t frame_max);
 void guest_channel_fini(struct guest_channel *c);
 
-/* What has come, up to a buffer full. -EAGAIN: nothing now; -EPIPE: the peer has gone. Ask for all
- * frames before the next read. */
+/* Reads up to one buffer. -EAGAIN: no data; -EPIPE: the peer closed. Consume all frames before reading again. */
 must_use int guest_channel_read(struct guest_channel *c);
 
-/* The next whole frame as a message of type DESC, in A. 1: *RET is set; 0: there is none yet;
- * -EMSGSIZE, -EBADMSG: the peer does not keep to the protocol, and the channel is of no more use. */
+/* Decodes the next frame as DESC, in A. Returns 1 and sets *RET, or 0 if it is incomplete. -EMSGSIZE and -EBADMSG
+ * are fatal protocol errors. */
 must_use int guest_channel_next(struct guest_channel *c, const ProtobufCMessageDescriptor *desc,
                                 struct arena *a, void *ret, struct err *err);
 
-/* Queue M behind what waits. -ENOBUFS: the peer takes nothing. */
+/* Queues M. -ENOBUFS: the peer is not reading. */
 must_use int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m);
-/* Write what can be written now. 0, also when something is left; -EPIPE. */
+/* Writes without blocking. Returns 0 even if output remains, or -EPIPE. */
 must_use int guest_channel_flush(struct guest_channel *c);
 static inline size_t guest_channel_rest(const struct guest_channel *c) {
     return c->out.len - c->sent;

@@ -35,7 +35,8 @@ static int add(struct guest_session *s, uint64_t number, struct err *err) {
 
 static int give(uint32_t *credit, uint32_t more, struct err *err) {
     if (more == 0 || more > GUEST_CREDIT_MAX - *credit)
-        return err_say(err, -EPROTO, "invalid credit of %u bytes with %u outstanding", more, *credit);
+        return err_say(err, -EPROTO, "invalid credit of %u bytes with %u outstanding", more,
+                       *credit);
     *credit += more;
     return 0;
 }
@@ -61,7 +62,8 @@ static int begin_exec(struct guest_session *s, const Orlop__GuestDown *m, struct
 
 static int put_input(struct guest_process *p, size_t n, struct err *err) {
     if (p->input_ended) return err_say(err, -EPROTO, "input after end of file");
-    if (n > GUEST_DATA_MAX) return err_say(err, -EPROTO, "input frame of %zu bytes is too large", n);
+    if (n > GUEST_DATA_MAX)
+        return err_say(err, -EPROTO, "input frame of %zu bytes is too large", n);
     if (n > p->input) return err_say(err, -EAGAIN, "input without credit");
     p->input -= (uint32_t) n;
     p->input_ended = n == 0;
@@ -122,7 +124,8 @@ static int greet(struct guest_session *s, const Orlop__GuestHello *h, struct err
     if (h->version != GUEST_VERSION)
         return err_say(err, -EPROTO, "the guest init uses protocol version %u, not %d", h->version,
                        GUEST_VERSION);
-    if (strlen(h->kernel) > KERNEL_MAX) return err_say(err, -EPROTO, "the guest's kernel version is too long");
+    if (strlen(h->kernel) > KERNEL_MAX)
+        return err_say(err, -EPROTO, "the guest's kernel version is too long");
     s->greeted = true;
     return 0;
 }

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/guest/session.h - who may say what on a channel, and when.
- *
- * Role     both ends pass every frame through here: what they send before they send it, what they get
- *          before they look at it. At the host this is what a guest that lies runs into: a process
- *          that nobody started, a second end, more output than there was credit for. Pure.
- * Thread   one owner.
- * Rules    each direction of a process begins with GUEST_WINDOW bytes of credit and never has more
- *          than GUEST_CREDIT_MAX: that is all that either end ever holds for it. Numbers of execs
- *          rise; 0 is the workload. `ended` and `failed` are the last that is said of a process.
- */
+/* State machine of the host-guest protocol. It does no I/O and is not thread-safe.
+ * Both ends validate every frame here, before sending and after receiving. This protects the host from a malicious
+ * guest: unknown processes, duplicate exits, output beyond the credit.
+ * Each direction of a process starts with GUEST_WINDOW bytes of credit and never exceeds GUEST_CREDIT_MAX, which
+ * bounds buffering. Process 0 is the workload; exec numbers increase. `ended` or `failed` is a process's last
+ * message. */
 #ifndef ORLOP_PROTO_GUEST_SESSION_H
 #define ORLOP_PROTO_GUEST_SESSION_H
 
@@ -22,7 +18,7 @@ enum {
     GUEST_VERSION = 1,
     GUEST_WINDOW = 64 << 10,
     GUEST_CREDIT_MAX = 256 << 10,
-    GUEST_PROCESSES_MAX = 128, /* at a time, with the workload */
+    GUEST_PROCESSES_MAX = 128, /* concurrent, including the workload */
 };
 
 struct guest_process {
@@ -32,21 +28,20 @@ struct guest_process {
 };
 
 struct guest_session {
-    bool greeted, asked; /* hello was said, by a copy once more; the workload's start was sent */
-    uint32_t stills;     /* that the guest has not answered yet */
+    bool greeted, asked; /* hello was sent (again by a cloned VM); the start was sent */
+    uint32_t stills;     /* unacknowledged freeze requests */
     uint64_t last_exec;
     struct guest_process processes[GUEST_PROCESSES_MAX];
 };
 
-/* May M go down? At the host before it is sent, in the guest when it has come. -ESRCH: its process has
- * ended meanwhile, which the other end did not know: forget M. -EAGAIN: more input than there is
- * credit for. -EMFILE: too many processes. Else -EPROTO. On failure nothing has changed. */
+/* Validates a host-to-guest message. -ESRCH: its process has just exited, so drop M. -EAGAIN: input exceeds the
+ * credit. -EMFILE: too many processes. Otherwise -EPROTO. The state is unchanged on failure. */
 must_use int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m,
                                 struct err *err);
-/* The same for what goes up. Whatever the host's end refuses ends the machine. */
+/* Validates a guest-to-host message. On failure, the host terminates the micro-VM. */
 must_use int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct err *err);
 
-/* NULL: there is none of this NUMBER now. */
+/* NULL if no such process exists. */
 const struct guest_process *guest_session_find(const struct guest_session *s, uint64_t number);
 
 #endif

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   age-encryption.org/v1
- *   -> scrypt SALT LOG  or  -> X25519 SHARE     one for each who may open it
- *   the file's key, sealed for that one
- *   --- HMAC of the lines above
- *   nonce, parts: each but the last has 64 KiB, and the last one says so in its own nonce */
+/* File format:
+ * age-encryption.org/v1
+ * per recipient: "-> scrypt SALT LOG" or "-> X25519 SHARE", then the wrapped file key
+ * --- HMAC of the lines above
+ * a nonce, then 64 KiB chunks; the last may be shorter, and is flagged in its nonce */
 #include "age.h"
 
 #include <errno.h>
@@ -244,7 +244,8 @@ static int open_head(struct lines *l, const char *begin, const struct age_who *w
     }
     if (!opened)
         return err_say(err, -EACCES,
-                       w->passphrase ? "the passphrase is wrong" : "the file is encrypted for another key");
+                       w->passphrase ? "the passphrase is wrong"
+                                     : "the file is encrypted for another key");
     if (len < 4 || line[3] != ' ' || !age__get_base64(line + 4, len - 4, want, sizeof want) ||
         !age__mac_of(file_key, begin, (size_t) (line + 3 - begin), mac) ||
         CRYPTO_memcmp(mac, want, sizeof mac) != 0)

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/age.h - a file for who has a passphrase, or a key.
- *
- * Role     the format of age (age-encryption.org/v1), so that its own program reads and writes the same files:
- *          scrypt or X25519 around a key of the file's own, HMAC over the head, ChaCha20-Poly1305 in parts of 64 KiB.
- *          All of it is OpenSSL's.
- * Thread   one for each file. scrypt needs AGE_SCRYPT_LOG's 128 MiB for a moment.
- * Limits   AGE_KEYS_MAX keys; a passphrase stands alone, as the format wants it.
- * See      tests/unit/identity/test_age.c
- */
+/* File encryption compatible with age (age-encryption.org/v1), using OpenSSL: a file key wrapped by scrypt or
+ * X25519, an HMAC over the header, and ChaCha20-Poly1305 in 64 KiB chunks.
+ * A file has one passphrase or up to AGE_KEYS_MAX keys, and is used by one thread. scrypt briefly needs 128 MiB. */
 #ifndef ORLOP_PROTO_AGE_H
 #define ORLOP_PROTO_AGE_H
 
@@ -19,19 +13,19 @@
 
 enum { AGE_KEY_LEN = 32, AGE_KEYS_MAX = 16, AGE_SCRYPT_LOG = 17 };
 
-/* Whom a file is for, or who opens it. */
+/* Recipients when encrypting; identities when decrypting. */
 struct age_who {
-    const char *passphrase; /* NULL: the keys */
+    const char *passphrase; /* NULL: use the keys */
     uint8_t keys[AGE_KEYS_MAX][AGE_KEY_LEN];
     size_t n_keys;
 };
-/* One more: a public key, "age1...", or a private one, "AGE-SECRET-KEY-1...". -EINVAL, -ENOSPC. */
+/* Add a public key ("age1...") or a private key ("AGE-SECRET-KEY-1..."). -EINVAL, -ENOSPC. */
 must_use int age_add_public(struct age_who *w, const char *text, struct err *err);
 must_use int age_add_private(struct age_who *w, const char *text, struct err *err);
 
-struct age; /* a file that is written as it comes */
+struct age; /* streaming encryptor */
 
-/* OUT gets its bytes, from within these calls; what it returns below 0 ends the file. */
+/* These functions call OUT synchronously with the ciphertext. A negative return value aborts. */
 must_use int age_begin(const struct age_who *w,
                        int (*out)(void *ctx, const uint8_t *data, size_t len), void *ctx,
                        struct age **ret, struct err *err);
@@ -40,8 +34,8 @@ must_use int age_end(struct age *a); /* without it the file cannot be opened */
 void age_free(struct age *a);        /* NULL allowed */
 
 enum age_lock { AGE_OPEN = 0, AGE_PASSPHRASE, AGE_KEY };
-enum age_lock age_look(const uint8_t *data, size_t len); /* OPEN: it is no such file */
-/* All of it, or nothing: -EACCES when W cannot open it, -EBADMSG when it was changed or cut short. *RET: mem_free. */
+enum age_lock age_look(const uint8_t *data, size_t len); /* AGE_OPEN: not an age file */
+/* Decrypts a whole file. -EACCES: wrong key or passphrase; -EBADMSG: modified or truncated. Free *RET with mem_free. */
 must_use int age_open(const uint8_t *data, size_t len, const struct age_who *w, uint8_t **ret,
                       size_t *ret_len, struct err *err);
 

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/age_int.h - the inside of age.c: what keys do, by OpenSSL (age_cipher.c), and how they are written
- * (age_text.c).
- *
- * Thread   [any]. Pure, but for memory.
- */
+/* Internals of age.c: cryptographic primitives (age_cipher.c) and text encodings (age_text.c). Thread-safe. */
 #ifndef ORLOP_PROTO_AGE_INT_H
 #define ORLOP_PROTO_AGE_INT_H
 
@@ -21,23 +17,23 @@ enum {
     AGE_MAC = 32,
 };
 
-/* --- age_cipher.c: false where OpenSSL has no memory, or a key is none --- */
+/* --- age_cipher.c: false means out of memory or an invalid key --- */
 
 bool age__hkdf(const uint8_t *key, size_t len, const uint8_t *salt, size_t salt_len,
                const char *info, uint8_t ret[static AGE_KEY_LEN]);
-/* LEN bytes and a tag behind them; IN may be OUT. */
+/* Encrypts LEN bytes and appends the tag. IN may equal OUT. */
 bool age__seal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, const uint8_t *in,
                size_t len, uint8_t *out);
 /* LEN: without the tag. */
 bool age__unseal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, const uint8_t *in,
                  size_t len, uint8_t *out);
-/* The file's key, as one who may open the file has it. */
+/* Wrap and unwrap the file key for one recipient. */
 bool age__wrap(const uint8_t *key, const uint8_t *file_key, uint8_t *ret);
 bool age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret);
 bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], unsigned log,
                   uint8_t ret[static AGE_KEY_LEN]);
 bool age__public_of(const uint8_t *secret, uint8_t ret[static AGE_KEY_LEN]);
-/* The key around the file's: SECRET is the file's own or the reader's, SHARE and RECIPIENT are public. */
+/* Derives the wrapping key. SECRET is the ephemeral or the recipient's private key; SHARE and RECIPIENT are public. */
 bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
                  const uint8_t *recipient, uint8_t ret[static AGE_KEY_LEN]);
 bool age__mac_of(const uint8_t *file_key, const char *head, size_t len,
@@ -47,7 +43,7 @@ bool age__mac_of(const uint8_t *file_key, const char *head, size_t len,
 
 /* base64 without its padding. */
 void age__put_base64(struct buf *b, const uint8_t *data, int len);
-/* TEXT has exactly LEN bytes, written in the one way there is. */
+/* TEXT must be the canonical encoding of exactly LEN bytes. */
 bool age__get_base64(const char *text, size_t n, uint8_t *ret, size_t len);
 
 #endif

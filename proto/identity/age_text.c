@@ -75,7 +75,8 @@ int age_add_public(struct age_who *w, const char *text, struct err *err) {
         return err_say(err, -EINVAL,
                        "this is a private key: encrypt the backup with the public key (age1...)");
     if (!get_key(text, "age", false, w->keys[w->n_keys]))
-        return err_say(err, -EINVAL, "'%.80s' is not an age public key (age1...); 'age-keygen' creates one",
+        return err_say(err, -EINVAL,
+                       "'%.80s' is not an age public key (age1...); 'age-keygen' creates one",
                        text);
     w->n_keys++;
     return 0;

@@ -186,7 +186,8 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
                     struct err *err) {
     auto_x509 X509 *of = cert__parse(cert), *by = cert__parse(by_cert);
     auto_key EVP_PKEY *by_k = cert__parse_key(by_key);
-    if (!of || !by || !by_k) return err_say(err, -EBADMSG, "cross-sign a CA: a certificate or key is damaged");
+    if (!of || !by || !by_k)
+        return err_say(err, -EBADMSG, "cross-sign a CA: a certificate or key is damaged");
     auto_x509 X509 *x = begin_ca(X509_get0_pubkey(of));
     if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !end_ca(x, by, by_k))
         return failed(err, "sign a CA");

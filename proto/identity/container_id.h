@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/container_id.h - what people's programs know a container by: 64 hexadecimal digits, as Docker's.
- *
- * Role     made of the id of its first task, its ROOT, so that it stays the same through stop, start and restart.
- * Thread   [any].
- */
+/* Docker-style container IDs of 64 hexadecimal digits. An ID is derived from the container's first task ID (ROOT),
+ * so it survives stop, start and restart. Thread-safe. */
 #ifndef ORLOP_PROTO_IDENTITY_CONTAINER_ID_H
 #define ORLOP_PROTO_IDENTITY_CONTAINER_ID_H
 

@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/fresh.h - a machine that has joined another cluster begins anew.
- *
- * Role     what scheduler and agent have stored is of the cluster before: each forgets it at its next
- *          start, when nobody else works on it. A file in STATE/cluster per process says that it is
- *          due, so that a machine that loses power in between goes on there.
- * Thread   [any]; blocks.
- */
+/* Resets a node's stored state after it joins another cluster. The scheduler and the agent each discard their store
+ * at their next start. A marker file per process in STATE/cluster makes this safe against power loss. Thread-safe;
+ * blocks. */
 #ifndef ORLOP_PROTO_IDENTITY_FRESH_H
 #define ORLOP_PROTO_IDENTITY_FRESH_H
 
 #include "runtime/base/paths.h"
 
-/* DIR: STATE/cluster. Before the new identity is written there. */
+/* Creates the markers in DIR (STATE/cluster). Call before writing the new identity. */
 must_use int fresh_mark(const char *dir, struct err *err);
-/* WHO: "scheduler" (STATE/raft) or "agent" (STATE/agent, and its key for WireGuard), which holds its lock and has opened nothing. */
+/* Performs a pending reset. WHO is "scheduler" (STATE/raft) or "agent" (STATE/agent and the WireGuard key). The
+ * caller holds its lock and has not opened its store. */
 must_use int fresh_begin(const struct paths *p, const char *who, struct err *err);
 
 #endif

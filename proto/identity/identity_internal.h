@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/identity_internal.h - an identity as OpenSSL's objects, for proto/bus/tls.c. */
+/* The OpenSSL objects of an identity, for proto/bus/tls.c. */
 #ifndef ORLOP_PROTO_IDENTITY_INTERNAL_H
 #define ORLOP_PROTO_IDENTITY_INTERNAL_H
 
@@ -8,7 +8,7 @@
 
 struct identity {
     STACK_OF(X509) * cas;   /* NULL: pinned */
-    STACK_OF(X509) * certs; /* ours first, then those that join it to an older CA; NULL: nobody */
+    STACK_OF(X509) * certs; /* ours, then cross-signed CAs; NULL: anonymous */
     EVP_PKEY *key;
     struct cert_info info;
     bool pinned;

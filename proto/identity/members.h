@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/members.h - STATE/cluster/members: the schedulers as last heard (agent.proto:
- * Members), so that a start needs nobody. [any]; blocks for a small file. */
+/* Caches the last known schedulers (Members in agent.proto) in STATE/cluster/members, so that a node can start
+ * offline. Thread-safe; blocks. */
 #ifndef ORLOP_PROTO_IDENTITY_MEMBERS_H
 #define ORLOP_PROTO_IDENTITY_MEMBERS_H
 

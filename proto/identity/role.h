@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/role.h - what a certificate allows its owner; the table is in
- * scheduler/cluster/README.md. [any] */
+/* Roles that a certificate can carry. deploy/manual/security.md lists their permissions. */
 #ifndef ORLOP_PROTO_IDENTITY_ROLE_H
 #define ORLOP_PROTO_IDENTITY_ROLE_H
 
@@ -10,7 +9,7 @@ enum role {
     ROLE_SCHEDULER,
     ROLE_VIEWER,
     ROLE_ADMIN,
-    ROLE_TENANT, /* an admin of one tenant; the scheduler's row says which */
+    ROLE_TENANT, /* administrator of one tenant, named in the member record */
     ROLE_TENANT_VIEWER,
     ROLE__COUNT
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* 0x00, version, 4 bytes that name the key, nonce, tag, ciphertext. Nonces are random: 2^32 entries
- * with one key, more than a log lives for, leave one chance in 2^33 that two are alike. */
+/* Format: 0x00, version, 4-byte key ID, nonce, tag, ciphertext. Nonces are random: even after 2^32 entries with one
+ * key, the probability of a collision is 2^-33. */
 #include "seal.h"
 
 #include <errno.h>
@@ -231,10 +231,9 @@ static bool decrypt(struct seal *s, const uint8_t *key, struct head *h, const ui
 }
 
 static int refuse_key(const struct seal *s, struct err *err) {
-    return err_say(
-        err, -ENOKEY,
-        "cannot decrypt: %s/key %s; restore it from a backup or from another scheduler",
-        s->dir, s->n ? "is the wrong key" : "is missing");
+    return err_say(err, -ENOKEY,
+                   "cannot decrypt: %s/key %s; restore it from a backup or from another scheduler",
+                   s->dir, s->n ? "is the wrong key" : "is missing");
 }
 
 int seal_expect_key(const struct seal *s, struct err *err) {
@@ -257,7 +256,8 @@ int seal_open(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret, si
     struct head h;
     *ret = NULL;
     if (len == 0 || data[0] != 0) return 0;
-    if (len < sizeof h || len > INT_MAX) return err_say(err, -EBADMSG, "the encrypted data is truncated");
+    if (len < sizeof h || len > INT_MAX)
+        return err_say(err, -EBADMSG, "the encrypted data is truncated");
     memcpy(&h, data, sizeof h);
     const uint8_t *key = NULL;
     int r = find_key(s, &h, &key, err);

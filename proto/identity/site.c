@@ -70,8 +70,9 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
         if (n == 0 && X509_check_private_key(x, key) != 1)
             return err_say(err, -EINVAL, "the key does not match the first certificate");
         if (!is_strong(x))
-            return err_say(err, -EINVAL,
-                           "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
+            return err_say(
+                err, -EINVAL,
+                "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
         if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
     }
 }
@@ -147,7 +148,8 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
     if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
     if (!rsa) return err_say(err, -EINVAL, "an ECDSA key must use P-256, P-384 or P-521");
-    return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits", MOST_RSA_BITS);
+    return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits",
+                   MOST_RSA_BITS);
 }
 
 static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {

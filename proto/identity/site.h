@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/site.h - certificates of routes, which are not of the cluster's CA; and the key of the ACME account.
- *
- * Thread   [any]; nothing blocks.
- */
+/* TLS certificates for ingress routes, issued by external CAs, and the ACME account key. Thread-safe and
+ * non-blocking. */
 #ifndef ORLOP_PROTO_IDENTITY_SITE_H
 #define ORLOP_PROTO_IDENTITY_SITE_H
 
@@ -17,19 +15,19 @@ struct site_times {
     int64_t from_s, until_s;
 };
 
-/* The first certificate in PEM is for HOST. -EINVAL with a sentence. */
+/* Checks that the first certificate in PEM matches HOST. -EINVAL otherwise. */
 must_use int site_look(const void *pem, size_t len, const char *host, struct site_times *ret,
                        struct err *err);
-/* The same, and PEM has its key, and all is strong enough for TLS today. CLEAN (NULL allowed) gets certificates and key written
- * anew, so nothing else that PEM had, and no empty line; the caller wipes it. */
+/* Also checks the private key and the strength of the chain. CLEAN (optional) receives only the re-encoded
+ * certificates and key, without empty lines; the caller wipes it. */
 must_use int site_read(const void *pem, size_t len, const char *host, struct site_times *ret,
                        struct buf *clean, struct err *err);
-/* PEM has a certificate. */
+/* Checks that PEM has a certificate and no private key. */
 must_use int site_check_root(const char *pem, struct err *err);
 
-/* Without padding, as JOSE has it. */
+/* Omits padding, as JOSE requires. */
 void site_base64url(struct buf *out, const void *data, size_t len);
-/* Of KEY, EC P-256 in PEM: its public part (RFC 7517), and the digest of that (RFC 7638). */
+/* Computes the public JWK (RFC 7517) and its thumbprint (RFC 7638) of KEY, an EC P-256 key in PEM. */
 must_use int site_account(const char *key, char jwk[static SITE_JWK_MAX],
                           char thumbprint[static SITE_THUMBPRINT_MAX], struct err *err);
 

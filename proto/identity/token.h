@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/identity/token.h - join tokens: "orlop-PIN-SECRET", both in hexadecimal.
- *
- * Role     the pin says whom to trust, the secret that one may come in. The scheduler knows a hash of
- *          the secret alone; the first digits of it are how people call the token.
- *          Those of the HTTP API are "orlop-api-SECRET", and have another hash: neither kind passes for the other.
- * Thread   [any].
- */
+/* Join tokens ("orlop-PIN-SECRET", in hexadecimal) and HTTP API tokens ("orlop-api-SECRET"). Thread-safe.
+ * The pin authenticates the cluster's CA, and the secret the client. The scheduler stores only the secret's hash,
+ * whose first digits are the token ID. The two kinds are hashed differently, so neither is accepted as the other. */
 #ifndef ORLOP_PROTO_IDENTITY_TOKEN_H
 #define ORLOP_PROTO_IDENTITY_TOKEN_H
 
@@ -23,7 +19,7 @@ struct token {
     uint8_t secret[TOKEN_SECRET_LEN];
 };
 
-/* Another secret. */
+/* Generates a random secret. */
 must_use int token_new(struct token *t, struct err *err);
 void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]);
 must_use int token_parse(const char *text, struct token *ret, struct err *err);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/anonymous.h - where a task's anonymous volumes lie. The agent mounts what it finds there; `orlop migrate`
- * puts files there before the first start. [any] */
+/* Location of a task's anonymous volumes. The agent mounts them; `orlop migrate` fills them before the first start. */
 #ifndef ORLOP_BASE_ANONYMOUS_H
 #define ORLOP_BASE_ANONYMOUS_H
 
@@ -10,9 +9,9 @@
 #include "paths.h"
 #include "str.h"
 
-#define ANONYMOUS_FOLDER "anon" /* in the task's */
+#define ANONYMOUS_FOLDER "anon" /* in the task directory */
 
-/* Of the one that is mounted at TARGET; its files are in `_data` there. */
+/* The directory of the volume mounted at TARGET. Its files are in `_data`. */
 static inline void anonymous_volume_dir(const struct paths *p, const char *task, const char *target,
                                         char *ret, size_t size) {
     snprintf(ret, size, "%s/tasks/%s/" ANONYMOUS_FOLDER "/%016llx", p->state, task,

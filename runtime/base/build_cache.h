@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/build_cache.h - the cache in STATE/build, which the CLI fills and the agent may collect.
- *
- * Thread   [any]; blocks. A build holds STATE/build/lock while it runs.
- */
+/* The build cache in STATE/build, which the CLI fills and the agent may collect. A running build holds
+ * STATE/build/lock. Thread-safe; blocks. */
 #ifndef ORLOP_BASE_BUILD_CACHE_H
 #define ORLOP_BASE_BUILD_CACHE_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/clock.h - the clocks, each under the name that says what it is for. [any] */
+/* Monotonic, boot-time and wall clocks. Thread-safe. */
 #ifndef ORLOP_BASE_CLOCK_H
 #define ORLOP_BASE_CLOCK_H
 
@@ -20,7 +20,7 @@ static inline int64_t clock_mono_ns(void) {
 static inline int64_t clock_boot_ms(void) { /* leases: counts suspend */
     return clock__ns(CLOCK_BOOTTIME) / 1000000;
 }
-static inline int64_t clock_unix_ns(void) { /* for people only, never compared for decisions */
+static inline int64_t clock_unix_ns(void) { /* for display only, never compared for decisions */
     return clock__ns(CLOCK_REALTIME);
 }
 static inline int64_t clock_unix_ms(void) {

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/disk.h - how full a file system is, in bytes and in inodes.
- *
- * Role     the thresholds and the wording that the scheduler, the agent and the CLI share.
- * Thread   [any]
- * See      tests/unit/base/test_disk.c
- */
+/* Free space and inodes of a file system, with the thresholds and wording that the scheduler, the agent and the CLI
+ * share. Thread-safe. */
 #ifndef ORLOP_BASE_DISK_H
 #define ORLOP_BASE_DISK_H
 

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/err.h - what went wrong, as a code and a sentence, without the heap.
- *
- * Role     every fallible function returns 0 or more, or a negative errno; the optional last
- *          argument `struct err *err` carries the sentence. Leaf: err_set(); on the way up:
- *          err_wrap().
- * Thread   [any], also in a child between clone and exec: no heap, no locks, no locale.
- * Owns     nothing: the caller provides the struct; a NULL `err` is allowed everywhere.
- */
+/* Error reporting. A fallible function returns a negative errno on failure, and puts a message in its last argument,
+ * a caller-provided `struct err *` that may be NULL. Use err_set() at the origin and err_wrap() to add context.
+ * Uses no heap, locks or locale, so it is safe in any thread and between clone and exec. */
 #ifndef ORLOP_BASE_ERR_H
 #define ORLOP_BASE_ERR_H
 
@@ -23,15 +18,14 @@ struct err {
     char text[ERR_TEXT_MAX];
 };
 
-/* Store CODE (negative errno) and the sentence FMT, followed by ": <text of the errno>" unless CODE
- * is -EINVAL or -EBADMSG, whose sentences say it all. Returns CODE. */
+/* Stores CODE (a negative errno) and the message, with ": <errno text>" appended unless CODE is -EINVAL or -EBADMSG.
+ * Returns CODE. */
 int err_set(struct err *err, int code, const char *fmt, ...) printf_like(3, 4);
 
 /* The same without the errno's text. */
 int err_say(struct err *err, int code, const char *fmt, ...) printf_like(3, 4);
 
-/* Put FMT and ": " before the sentence in ERR. Returns CODE. When the result is too long its end is
- * cut: the outermost text stays. */
+/* Prefixes the message with FMT and ": ", truncating its end if necessary. Returns CODE. */
 int err_wrap(struct err *err, int code, const char *fmt, ...) printf_like(3, 4);
 
 /* Text of a negative or positive errno; never NULL, static. */

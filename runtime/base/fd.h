@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/fd.h - file descriptors: ownership, whole reads and writes, files as a whole.
- *
- * Thread   [any]. All descriptors made here are CLOEXEC. A closed or never opened one is -1.
- */
+/* File descriptor and file helpers. Thread-safe. New descriptors are CLOEXEC; -1 means closed. */
 #ifndef ORLOP_BASE_FD_H
 #define ORLOP_BASE_FD_H
 
@@ -30,46 +27,44 @@ static inline int steal_fd(int *fd) {
  * that is opened later is taken for a standard stream. */
 void fd_fill_standard(void);
 
-/* All of BUF, through EINTR and short writes. 0 or negative errno. */
+/* Retries on EINTR and short writes. Returns 0 or a negative errno. */
 must_use int fd_write_all(int fd, const void *buf, size_t n);
 
 /* N bytes or the end of the file. Returns the count read, or negative errno. */
 must_use ssize_t fd_read_full(int fd, void *buf, size_t n);
 
-/* The whole of PATH below DIRFD, at most MAX bytes (-EFBIG above), with a NUL behind it.
- * *ret_data is the caller's (mem_free). Works for /proc files too. */
+/* Reads all of PATH below DIRFD and appends a NUL; -EFBIG above MAX bytes. Free *ret_data with mem_free. Works for
+ * /proc files too. */
 must_use int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data,
                           size_t *ret_len);
 
-/* EACH for every line of PATH, without its newline and cut at FD_LINE_MAX: for a file whose size strangers choose, as
- * users who may mount do that of mountinfo. */
+/* Calls EACH for every line, without the newline and truncated to FD_LINE_MAX. Meant for files whose size untrusted
+ * users control, such as mountinfo. */
 enum { FD_LINE_MAX = 8192 };
 must_use int fd_each_line(const char *path, void (*each)(const char *line, void *ctx), void *ctx);
 
 /* Write an existing control file (cgroup, proc) in one write(2). */
 must_use int fd_write_file(int dirfd, const char *path, const char *text);
 
-/* Replace PATH below DIRFD by a file with these bytes: temporary name, fsync, rename, fsync of the
- * directory. After 0 the new content survives power loss; after a failure the old one is untouched, but
- * with -EIO nobody knows which of them is there. */
+/* Replaces PATH below DIRFD atomically and durably: temporary file, fsync, rename, directory fsync. On failure the
+ * old file is intact, except that after -EIO either version may be present. */
 must_use int fd_replace_file(int dirfd, const char *path, const void *data, size_t n, mode_t mode);
 
 /* mkdir -p below DIRFD (AT_FDCWD allowed), every new level with MODE. */
 must_use int fd_mkdirs(int dirfd, const char *path, mode_t mode);
 
-/* What is in the directory DIRFD, which stays the caller's, from the first entry on; closedir()
- * ends it. NULL: errno says why. */
+/* Lists DIRFD (borrowed) from its first entry. Free with closedir(). Returns NULL and sets errno on failure. */
 must_use DIR *fd_entries(int dirfd);
 
 /* Delete PATH below DIRFD and all below it, by descriptors, never leaving its file system and never
  * following a symlink. A missing PATH is success. */
 must_use int fd_remove_tree(int dirfd, const char *path);
 
-/* Make PATH where it is missing, and take its fcntl lock, which a child does not inherit, for as long as
- * *ret_fd is open. -EAGAIN: another process holds it, and ERR says which. */
+/* Creates PATH if needed and holds its fcntl lock, which children do not inherit, while *ret_fd is open. -EAGAIN:
+ * another process holds it, and ERR names it. */
 must_use int fd_lock_file(const char *path, int *ret_fd, struct err *err);
 
-/* Pid of the process that holds the fcntl lock on PATH; 0 = nobody (also when PATH is missing). */
+/* Returns the PID that holds the fcntl lock on PATH; 0 if unlocked or missing. */
 pid_t fd_lock_holder(const char *path);
 
 #endif

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/host.h - where machines are: "HOST:PORT", and "[HOST]:PORT" for IPv6.
- *
- * Thread   [any].
- */
+/* Host addresses: "HOST:PORT", or "[HOST]:PORT" for IPv6. Thread-safe. */
 #ifndef ORLOP_BASE_HOST_H
 #define ORLOP_BASE_HOST_H
 
@@ -10,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Where there is IPv6, that is meant; all zeros: none. */
+/* IPv6 takes precedence if set. All zeros: no address. */
 struct host_ip {
     uint32_t v4; /* host byte order */
     uint8_t v6[16];
@@ -29,15 +26,14 @@ static inline bool host_is_known(const struct host_ip *ip) {
 enum { HOST_MAX = 256 };
 const char *host_of(const char *address, char ret[static HOST_MAX], const char **ret_port);
 
-/* False: it is a name, or no machine's address. */
+/* False if HOST is a name or not a usable host address. */
 bool host_to_ip(const char *host, struct host_ip *ret);
 enum { HOST_IP_MAX = 48 };
 const char *host_from_ip(const struct host_ip *ip, char buf[static HOST_IP_MAX]); /* returns BUF */
 
-/* By which address this machine reaches HOST: the kernel says so without sending anything. False: by
- * none, or HOST is a name. */
+/* Finds the local source address for HOST, without sending packets. False if HOST is unreachable or a name. */
 bool host_towards(const char *host, struct host_ip *ret);
-/* Is HOST an address of this machine? A name is left to its owner: true. */
+/* True if HOST is a local address. Names are not resolved, and always give true. */
 bool host_is_here(const char *host);
 
 #endif

@@ -23,11 +23,12 @@ int image_digest_parse(const char *text, char ret_hex[static IMAGE_HEX_MAX], str
     static const char prefix[] = "sha256:";
     const char *hex = text + sizeof prefix - 1;
     if (!str_starts(text, prefix))
-        return err_set(err, -EINVAL, "\"%.80s\" is not a sha256 digest; other algorithms are not supported",
+        return err_set(err, -EINVAL,
+                       "\"%.80s\" is not a sha256 digest; other algorithms are not supported",
                        text);
     if (strlen(hex) != IMAGE_HEX_LEN || !image_is_hex(hex, IMAGE_HEX_LEN))
-        return err_set(err, -EINVAL, "\"%.80s\" is not a valid digest: 64 hexadecimal digits are needed",
-                       text);
+        return err_set(err, -EINVAL,
+                       "\"%.80s\" is not a valid digest: 64 hexadecimal digits are needed", text);
     memcpy(ret_hex, hex, IMAGE_HEX_MAX);
     return 0;
 }

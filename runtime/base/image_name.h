@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/image_name.h - image names as Docker reads them, and digests as text.
- *
- * "nginx" = "docker.io/library/nginx:latest"; a first component with '.', ':' or an upper-case
- * letter, and "localhost", is a registry. Stored in full, shown short. "hex" is always 64
- * lower-case digits, a digest is "sha256:" and hex; other algorithms are refused.
- *
- * Role     one reading for the Compose file, the manifest's check and the image store.
- * Thread   [any]. Pure.
- */
+/* Parses image references and digests as Docker does. The functions are pure.
+ * "nginx" means "docker.io/library/nginx:latest". The first component is a registry if it is "localhost" or has '.',
+ * ':' or an upper-case letter. Names are stored in full and displayed short. "hex" means 64 lower-case digits, and a
+ * digest is "sha256:" plus hex; other algorithms are rejected. */
 #ifndef ORLOP_BASE_IMAGE_NAME_H
 #define ORLOP_BASE_IMAGE_NAME_H
 
@@ -18,7 +13,7 @@
 
 enum { IMAGE_HEX_LEN = 64, IMAGE_HEX_MAX = 65 };
 
-/* On a blob or a layer of the store: only tenants have brought it. The builder reads the store, too. */
+/* Marks a blob or layer that only tenants have supplied. The builder also reads the store. */
 #define IMAGE_PRIVATE_XATTR "trusted.orlop.private"
 
 /* The full name, registry/path:tag, without the @digest part. A digest in TEXT is checked and given
@@ -28,7 +23,7 @@ must_use int image_name_parse(const char *text, char **ret, char *ret_hex, struc
 /* Where the short form of a full name starts: "nginx:latest". Borrowed from FULL. */
 const char *image_name_short(const char *full);
 
-/* "sha256:HEX" reads as a repository with a tag, too. It means that digest, whoever has called an image so. */
+/* "sha256:HEX" also parses as repository:tag, but always means the digest, even if an image has that name. */
 bool image_name_is_digest(const char *name); /* full or short */
 
 bool image_is_hex(const char *s, size_t n); /* N lower-case hexadecimal digits */

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/lane.h - a thread for one kind of work: whatever fills the pool does not hold it up.
- *
- * Thread   [loop]; RUN is called on the lane's own thread, AFTER on the loop, never inside.
- * Limits   one job at a time: the next one when AFTER has been called.
- */
+/* A dedicated worker thread, for work that must not wait behind the thread pool.
+ * Call it from the event loop. RUN runs on the worker, then AFTER on the loop, asynchronously. Start the next job
+ * only once AFTER has been called. */
 #ifndef ORLOP_BASE_LANE_H
 #define ORLOP_BASE_LANE_H
 
@@ -16,6 +14,6 @@ typedef void (*lane_cb)(void *ctx);
 
 must_use int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane **ret);
 void lane_go(struct lane *l);
-void lane_close(struct lane *l); /* it has no job; NULL allowed */
+void lane_close(struct lane *l); /* must be idle; NULL allowed */
 
 #endif

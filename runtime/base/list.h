@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/list.h - intrusive doubly linked ring.
- *
- * Thread   one owner. A node that is in no list points at itself (list_init) or is zeroed.
- */
+/* Intrusive circular doubly linked list. Not thread-safe. An unlinked node points at itself or is zeroed. */
 #ifndef ORLOP_BASE_LIST_H
 #define ORLOP_BASE_LIST_H
 
@@ -30,14 +27,14 @@ static inline void list_add_tail(struct list *head, struct list *n) {
 static inline void list_add_head(struct list *head, struct list *n) {
     list_add_tail(head->next, n);
 }
-/* Out of whatever list it is in; harmless when it is in none. */
+/* Does nothing if N is not in a list. */
 static inline void list_del(struct list *n) {
     if (!n->next) return;
     n->prev->next = n->next;
     n->next->prev = n->prev;
     list_init(n);
 }
-/* All of FROM, in its order, behind what TO has. */
+/* Appends all of FROM to TO, in order. */
 static inline void list_move_all(struct list *to, struct list *from) {
     while (!list_empty(from)) {
         struct list *first = from->next;

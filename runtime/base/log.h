@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/log.h - logfmt lines on stderr: `ts= lvl= comp= ev= key=value ...`.
- *
- * Role     for the daemons only; libraries return context in struct err instead, and log at debug.
- *          EV is a stable dotted name ("task.start"); FMT makes the key=value pairs; values from
- *          outside go through %s in quotes: key=\"%s\" - control characters are escaped here.
- * Thread   [any]: one write(2) a line. Lines above 4 KiB are cut.
- */
+/* Daemon logging, as logfmt on stderr: `ts= lvl= comp= ev= key=value ...`. Libraries return a struct err instead,
+ * and log only at debug level.
+ * EV is a stable dotted name ("task.start"), and FMT produces the key=value pairs. Quote untrusted values
+ * (key=\"%s\"); control characters are escaped here. Thread-safe: one write(2) per line, truncated at 4 KiB. */
 #ifndef ORLOP_BASE_LOG_H
 #define ORLOP_BASE_LOG_H
 

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/machine_id.h - the id by which systemd and D-Bus tell machines apart, in a root file system.
- *
- * Thread   [any]; blocks. Nobody else uses ROOT meanwhile.
- * See      machine-id(5); tests/unit/agent/test_fill.c
- */
+/* Generates and replaces the machine-id(5) of a root file system. Blocks; the caller needs exclusive use of ROOT. */
 #ifndef ORLOP_RUNTIME_BASE_MACHINE_ID_H
 #define ORLOP_RUNTIME_BASE_MACHINE_ID_H
 
@@ -12,7 +8,7 @@
 enum { MACHINE_ID_DIGITS = 32 };
 
 must_use int machine_id_make(char ret[static MACHINE_ID_DIGITS + 1]);
-/* ID takes the place of the one in /etc/machine-id and in /var/lib/dbus/machine-id, durably. Where there is none, nothing is written. */
+/* Durably replaces the ID in /etc/machine-id and /var/lib/dbus/machine-id, where one exists. */
 must_use int machine_id_replace(int root, const char *id, struct err *err);
 
 #endif

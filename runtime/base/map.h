@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/map.h - string -> pointer, in insertion order.
- *
- * Thread   one owner. Keys are copied; values are the caller's. Iteration is in order of insertion
- *          (of the keys still there), so that everything computed from a map is reproducible.
- *          Hashes are not: they differ from process to process, so that nobody can choose keys that collide.
- */
+/* Hash map from strings to pointers. Not thread-safe. Keys are copied; the caller owns the values.
+ * Iteration follows insertion order, so results are reproducible. Hashes are keyed per process against collision
+ * attacks. */
 #ifndef ORLOP_BASE_MAP_H
 #define ORLOP_BASE_MAP_H
 
@@ -23,14 +20,14 @@ struct map {
     struct map_entry *entries;
     size_t n; /* used slots of entries, deleted ones too */
     size_t cap;
-    size_t live; /* what map_len answers */
+    size_t live; /* number of keys */
     uint32_t *index;
     size_t index_cap; /* a power of two */
 };
 
 void map_fini(struct map *m);                                      /* not the values */
 void *map_get(const struct map *m, const char *key);               /* NULL = not there */
-void map_expect(const struct map *m, const char *key);             /* it is soon asked for */
+void map_expect(const struct map *m, const char *key);             /* prefetches for a lookup */
 must_use int map_set(struct map *m, const char *key, void *value); /* adds or replaces; -ENOMEM */
 void *map_del(struct map *m, const char *key);                     /* the value, NULL = not there */
 static inline size_t map_len(const struct map *m) {

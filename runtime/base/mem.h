@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/mem.h - the heap, fallible, and scope-bound ownership.
- *
- * Role     all of base, proto, runtime, scheduler and agent allocate by mem_*: NULL means -ENOMEM.
- *          Tests make the Nth allocation fail (mem_fail_after).
- * Thread   [any]; mem_fail_after is process-wide and for single-threaded tests.
- */
+/* Fallible heap allocation and scope-based cleanup. All of proto, runtime, scheduler and agent allocate through
+ * mem_*, where NULL means -ENOMEM. Thread-safe, except for mem_fail_after, which is for single-threaded tests. */
 #ifndef ORLOP_BASE_MEM_H
 #define ORLOP_BASE_MEM_H
 
@@ -23,12 +19,10 @@ must_use void *mem_dup(const void *p, size_t n);
 must_use char *mem_printf(const char *fmt, ...) printf_like(1, 2);
 void mem_free(void *p); /* NULL allowed */
 
-/* For a daemon with a few threads: one arena for all of them instead of one each, and what a peak
- * needed goes back to the kernel. */
+/* Tunes malloc for a daemon: one arena for all threads, and freed memory is returned to the kernel. */
 void mem_be_thrifty(void);
 
-/* While it is so, such a daemon keeps blocks below 1 MiB that are freed: for who makes them again and
- * again, as a page that is new costs more than what is written there. */
+/* While set, the daemon keeps freed blocks below 1 MiB. This avoids page faults when they are allocated repeatedly. */
 void mem_keep_large(bool keep);
 
 /* Let the Nth allocation from now (1 = the next) fail, and only that one; 0 = none. */

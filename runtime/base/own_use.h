@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/own_use.h - what this process takes. [any] */
+/* CPU and memory usage of this process. Thread-safe. */
 #ifndef ORLOP_BASE_OWN_USE_H
 #define ORLOP_BASE_OWN_USE_H
 

@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/paths.h - where one Orlop lives: state and run directory, and the names derived from
- * them. Several can run beside each other, each in a network namespace of its own.
- *
- * Thread   [any]; filled once at start.
+/* The state and run directories of an Orlop instance, set once at startup and then read-only.
+ * Several instances can share a host, each in its own network namespace.
  *
  * STATE (default /var/lib/orlop; ORLOP_STATE_DIR), survives a reboot:
- *   raft/            the scheduler's log and snapshots          (scheduler)
+ *   raft/            Raft log and Raft snapshots                (scheduler)
  *   agent/           the agent's store                          (agent)
  *   images/          OCI store: blobs/, layers/, index.json     (agent, runtime/image)
  *   tasks/ID/        upper/, work/, log/N.log, log/N.idx        (agent; log/: keeper)
  *   volumes/NAME/    named volumes                              (agent)
- *   projects/        whose the quotas' projects are             (agent)
- *   ports            those that programs of the machine have    (agent)
- *   agent.lock scheduler.lock    one of each, whatever RUN is
+ *   projects/        owners of quota project IDs                (agent)
+ *   ports            ports used by host processes               (agent)
+ *   agent.lock scheduler.lock    one process each, regardless of RUN
  * RUN (default /run/orlop; ORLOP_RUN_DIR), may vanish at a reboot:
  *   api.sock         CLI, agent -> scheduler (bus)
- *   docker.sock      Docker's API, where it is wanted (http)
+ *   docker.sock      the Docker API, if enabled (http)
  *   keeper.sock  proxy.sock      agent -> keeper, proxy
  *   hold.sock  names.sock        anchor, agent -> keeper
  *   starts  exits  closed        start and exit records (keeper, anchor)
@@ -33,7 +31,7 @@ enum { PATHS_MAX = 108, PATHS_CGROUP_MAX = 32 };
 
 struct paths {
     char state[PATHS_MAX];
-    char run[PATHS_MAX];           /* short enough for a socket's name behind it */
+    char run[PATHS_MAX];           /* short enough to append a socket name */
     char cgroup[PATHS_CGROUP_MAX]; /* our parent in every hierarchy: "orlop", or "orlop-<8 hex>"
                                       when RUN is not the default */
 };
@@ -44,8 +42,8 @@ must_use int paths_init(struct paths *p, const char *state, const char *run, str
 
 /* "RUN/NAME" or "STATE/NAME" in a static-size buffer. */
 enum { PATHS_FULL_MAX = 256 };
-/* Can containers have their roots in P->state, which is there already? Not on overlayfs, what a
- * container's own root is on mostly: the kernel puts no writable layer on another. */
+/* Checks that the existing P->state can hold container roots. It cannot on overlayfs, as is common inside a
+ * container, because the kernel does not nest writable layers. */
 must_use int paths_check_state(const struct paths *p, struct err *err);
 
 const char *paths_run(const struct paths *p, const char *name, char buf[static PATHS_FULL_MAX]);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/program.h - other programs: where Orlop's own are, and starting one.
- *
- * Thread   [any].
- */
+/* Locates Orlop's helper executables and runs subprocesses. Thread-safe. */
 #ifndef ORLOP_BASE_PROGRAM_H
 #define ORLOP_BASE_PROGRAM_H
 
@@ -14,11 +11,10 @@
 
 enum { PROGRAM_PATH_MAX = 4096 };
 
-/* The executable that runs. After an upgrade its name ends with " (deleted)": what is beside it is
- * the new one's. */
+/* The path of this executable. After an upgrade it ends in " (deleted)", and its directory holds the new release. */
 must_use int program_self(char ret[static PROGRAM_PATH_MAX], struct err *err);
 
-/* NAME beside the one that runs, in ../libexec/orlop, or, in a build tree, in ../BUILT. -ENOENT. */
+/* Finds NAME next to this executable, in ../libexec/orlop, or in ../BUILT of a build tree. -ENOENT. */
 must_use int program_find(const char *name, const char *built, char ret[static PROGRAM_PATH_MAX],
                           struct err *err);
 
@@ -26,18 +22,17 @@ struct program_fd {
     int from, to; /* in the caller; in the program */
 };
 
-/* Start PATH with our environment, no signal blocked or ignored, and of our descriptors the N in
- * FDS (dup2, in this order) and the standard ones. SESSION: in one of its own. The caller waits for
- * *RET. */
+/* Starts PATH with our environment and no signal blocked or ignored. It inherits the standard descriptors and FDS
+ * (dup2, in order). SESSION starts a new session. The caller reaps *RET. */
 must_use int program_spawn(const char *path, char *const argv[], const struct program_fd *fds,
                            size_t n, bool session, pid_t *ret);
 
-/* Run PATH to its end with INPUT (at most 64 KiB) to read, and keep the beginning of what it writes in
- * OUTPUT. Its exit code, 128 + a signal that ended it, or negative errno; -ETIMEDOUT: it was killed. */
+/* Runs PATH with INPUT (at most 64 KiB) on stdin, capturing the start of its output. Returns the exit code, 128 +
+ * signal, or a negative errno; -ETIMEDOUT: it was killed. */
 must_use int program_run(const char *path, char *const argv[], const char *input, int timeout_ms,
                          char *output, size_t size);
 
-/* The same, but OUTPUT has its standard output alone; its stderr is ours. */
+/* The same, but captures only stdout; stderr is inherited. */
 must_use int program_ask(const char *path, char *const argv[], const char *input, int timeout_ms,
                          char *output, size_t size);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The half of reach.h that asks the kernel, and reads resolv.conf. */
+/* Collects the host's subnets from the kernel and resolv.conf. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>

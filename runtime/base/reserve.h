@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/reserve.h - disk space and inodes that the agent sets aside for a full disk.
- *
- * Role     removing something often needs a small write first. STATE/reserve holds files that are deleted
- *          just before such a write, a few at a time: whatever filled the disk soon takes the rest.
- * Thread   [any] after reserve_init. There is one reserve per process; without reserve_init there is none.
- * See      tests/integration/disk_recovery.sh
- */
+/* Disk space and inodes that the agent reserves for a full disk, because a removal often needs a small write first.
+ * Files in STATE/reserve are deleted just before such a write, a few at a time, since whatever filled the disk soon
+ * takes the rest.
+ * There is one reserve per process, and none without reserve_init. Thread-safe after that call. */
 #ifndef ORLOP_BASE_RESERVE_H
 #define ORLOP_BASE_RESERVE_H
 

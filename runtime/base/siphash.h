@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/siphash.h - SipHash-1-3, for tables whose keys strangers choose.
- *
- * Thread   [any]. No system call, so it works under every filter of ours.
- */
+/* SipHash-1-3, for hash tables with untrusted keys. Thread-safe. It makes no system call, so it works under every
+ * seccomp filter. */
 #ifndef ORLOP_BASE_SIPHASH_H
 #define ORLOP_BASE_SIPHASH_H
 
@@ -12,7 +10,7 @@
 enum { SIPHASH_KEY_LEN = 16 };
 
 uint64_t siphash(const uint8_t key[static SIPHASH_KEY_LEN], const void *p, size_t n);
-/* With a key of this process. The result is never stored, sent or shown, and nothing is ordered by it. */
+/* Uses a per-process key. Never store, send, display or sort by the result. */
 uint64_t siphash_secret(const void *p, size_t n);
 
 #endif

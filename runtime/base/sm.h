@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/sm.h - a table-checked state machine: one mover, every move in the table.
- *
- * Thread   one owner.
- */
+/* State machine whose transitions are checked against a table. Not thread-safe. */
 #ifndef ORLOP_BASE_SM_H
 #define ORLOP_BASE_SM_H
 

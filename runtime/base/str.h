@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/str.h - strings: strict numbers, checks, lists of strings.
- *
- * Thread   [any].
- */
+/* String helpers: strict parsing, UTF-8 and string vectors. Thread-safe. */
 #ifndef ORLOP_BASE_STR_H
 #define ORLOP_BASE_STR_H
 
@@ -27,16 +24,16 @@ bool str_ends(const char *s, const char *suffix);
 must_use int str_to_u64(const char *s, uint64_t max, uint64_t *ret);
 must_use int str_to_u32(const char *s, uint32_t max, uint32_t *ret);
 
-/* The character at S: its length in bytes, and its code point; 0 if no whole one is there within N
- * bytes, and *ret is 0. */
+/* Decodes the UTF-8 character at S and returns its length. If it is invalid or exceeds N bytes, the result and *ret
+ * are 0. */
 size_t str_utf8(const char *s, size_t n, uint32_t *ret);
 /* Valid UTF-8 without NUL, surrogates or overlong forms. */
 bool str_is_utf8(const char *s, size_t n);
-/* The words of V with blanks between them, cut behind a whole character where RET is full. */
+/* Joins V with spaces, truncating at a character boundary. */
 void str_join(char *const *v, size_t n, char *ret, size_t size);
 
-/* Control characters (C0, DEL, C1), but for those in KEEP, and what is not UTF-8 become '?': text
- * from outside must not drive the terminal that shows it. In place; it may get shorter. */
+/* Replaces invalid UTF-8 and control characters (C0, DEL, C1) not in KEEP with '?', so that untrusted text cannot
+ * control a terminal. Works in place; S may shrink. */
 void str_make_printable(char *s, const char *keep);
 
 /* Dotted quad, strict (four decimal numbers, no leading zeros). Host byte order. */
@@ -48,7 +45,7 @@ must_use int str_to_mac(const char *s, uint64_t *ret);
 /* "a.b.c.d/n" with no host bits set. */
 must_use int str_to_cidr4(const char *s, uint32_t *ret_addr, uint32_t *ret_prefix);
 
-/* A list of strings, NULL behind the last. */
+/* A NULL-terminated string vector. */
 struct strv {
     char **v;
     size_t n;
@@ -60,7 +57,7 @@ must_use int strv_take(struct strv *l, char *s);      /* TAKES S on success */
 bool strv_has(const struct strv *l, const char *s);
 void strv_sort(struct strv *l);
 
-/* FNV-1a, for hash tables and short names; not for anything hostile that needs a digest. */
+/* FNV-1a. Not collision-resistant. */
 uint64_t str_hash(const void *p, size_t n);
 
 #endif

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/sys.h - the system calls that glibc 2.36 does not wrap, and the privileged ones that
- * only this table may call. Every function returns >= 0 or a negative errno, never touches errno's
- * meaning for the caller, allocates nothing: usable between clone and exec.
- *
- * Thread   [any], [child].
- * See      man 2 of each name.
- */
+/* Wrappers for system calls that glibc 2.36 lacks, and for privileged ones that may be called only from here. They
+ * return a negative errno on failure and do not allocate, so they are safe in any thread and between clone and exec. */
 #ifndef ORLOP_BASE_SYS_H
 #define ORLOP_BASE_SYS_H
 
@@ -41,8 +36,7 @@ int sys_close_range(unsigned first, unsigned last, unsigned flags);
 int sys_execveat(int dirfd, const char *path, char *const argv[], char *const envp[], int flags);
 int sys_memfd_create(const char *name, unsigned flags);
 int sys_quotactl_fd(int fd, unsigned cmd, uint32_t id, void *data);
-/* What this thread writes from now on counts as that of others does. Else, with root's rights, it goes beyond the limit
- * of any project. */
+/* Subjects this thread's writes to project quotas, which root otherwise bypasses. */
 void sys_obey_quotas(bool yes);
 
 /* Open PATH inside the directory ROOT as if ROOT were "/": symlinks, ".." and absolute targets stay

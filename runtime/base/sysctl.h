@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/sysctl.h - which kernel settings a task may have of its own.
- *
- * Role     one answer for the Compose file, the manifest's check and the child that writes them:
- *          all else would change the node.
- */
+/* The sysctls that a container may set without affecting the node. Shared by the Compose loader, validation and
+ * container setup. */
 #ifndef ORLOP_BASE_SYSCTL_H
 #define ORLOP_BASE_SYSCTL_H
 
@@ -12,8 +9,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-/* Of the network namespace, the IPC namespace, or its mqueue file system, unless that is the
- * host's. */
+/* True if NAME belongs to a network or IPC namespace (including mqueue) that is not the host's. */
 static inline bool sysctl_is_namespaced(const char *name, bool host_network, bool host_ipc) {
     static const char *const ipc[] = {"kernel.msgmax", "kernel.msgmnb",         "kernel.msgmni",
                                       "kernel.sem",    "kernel.shmall",         "kernel.shmmax",

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/text.h - a text file as people's tools save it, as UTF-8.
- *
- * Role     UTF-16 with a byte order mark, which Windows' editors and shells write, becomes UTF-8; a mark goes. What
- *          is no character in the end, as a letter in Latin-1, becomes U+FFFD, as programs in Go read it.
- * Thread   [any].
- */
+/* Converts text files to UTF-8. UTF-16 with a byte order mark, as Windows tools write it, is converted, and the mark
+ * is removed. Invalid sequences become U+FFFD, as in Go. Thread-safe. */
 #ifndef ORLOP_BASE_TEXT_H
 #define ORLOP_BASE_TEXT_H
 
@@ -12,10 +8,10 @@
 
 #include "runtime/base/err.h"
 
-/* *TEXT (mem_free, *N bytes) is replaced where it has to be, and what it was is wiped. 1: some of it was no
- * character; 0; -ENOMEM: it is as it was. */
+/* Replaces *TEXT (mem_free, *N bytes) if needed, and wipes the original. Returns 1 if it had invalid sequences, else
+ * 0. On -ENOMEM it is unchanged. */
 must_use int text_to_utf8(char **text, size_t *n);
-/* The same for UTF-16 alone: other text stays as it is, whatever its letters are. */
+/* Converts only UTF-16; other text is left unchanged. */
 must_use int text_from_utf16(char **text, size_t *n);
 
 #endif

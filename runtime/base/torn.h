@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/torn.h - a write that never arrived whole, and damage, told apart.
- *
- * Files that are written front to back into zeros: what a power loss cuts short lacks whole sectors
- * (kill -9: whole pages). Bytes that are all there but wrong were changed afterwards. */
+/* Distinguishes torn writes from corruption in files that are written sequentially over zeros. A write interrupted
+ * by power loss lacks whole sectors (by kill -9, whole pages). Any other mismatch is corruption. */
 #ifndef ORLOP_BASE_TORN_H
 #define ORLOP_BASE_TORN_H
 
@@ -17,7 +15,7 @@ static inline bool torn_is_zero(const void *p, size_t n) {
     return n == 0 || (c[0] == 0 && memcmp(c, c + 1, n - 1) == 0);
 }
 
-/* Of the sectors of FILE in which its bytes FROM up to TO lie: is one still zero there? */
+/* True if the part of [FROM, TO) within some sector is all zeros. */
 static inline bool torn_lacks_sector(const void *file, size_t from, size_t to) {
     while (from < to) {
         size_t end = (from / TORN_SECTOR + 1) * TORN_SECTOR;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/words.h - words that people write and the kernel knows by numbers.
- *
- * Role     one reading for the Compose file, the manifest's check and what prepares a task.
- * Thread   [any], also [child]: no heap. Pure.
- */
+/* Parses names of signals, capabilities, resource limits and users. The functions are pure and use no heap, so they
+ * are safe between clone and exec. */
 #ifndef ORLOP_BASE_WORDS_H
 #define ORLOP_BASE_WORDS_H
 
@@ -24,17 +21,16 @@ uint64_t words_default_capabilities(void);        /* of every container, a tenan
 must_use int words_rlimit(const char *text, struct err *err);
 const char *words_of_rlimit(unsigned resource); /* "nofile" */
 
-/* The two halves of "user[:group]", names or numbers, each "" when absent. -EINVAL for what cannot
- * be either. */
+/* Splits "user[:group]" into names or numbers, each "" when absent. -EINVAL if malformed. */
 enum { WORDS_USER_MAX = 256 };
 struct words_user {
     char user[WORDS_USER_MAX];
     char group[WORDS_USER_MAX];
 };
 must_use int words_user(const char *text, struct words_user *ret, struct err *err);
-/* One decimal id that is no "nobody asked" value: at most 4294967294. */
+/* Parses a decimal ID up to 4294967294; (uid_t) -1 is reserved. */
 must_use int words_uid(const char *text, uint32_t *ret);
 bool words_is_number(const char *text);    /* digits only: never a name */
-bool words_is_user_name(const char *text); /* what may stand in field one of passwd */
+bool words_is_user_name(const char *text); /* valid as the first field of passwd */
 
 #endif

@@ -77,7 +77,8 @@ static bool exchange(struct acme_talk *t, const char *url, const char *body) {
     json_decref(steal_ptr(&t->json));
     if (code == CURLE_PEER_FAILED_VERIFICATION)
         return acme_fail(t,
-                         "the ACME server's own certificate is not trusted (%s): set its CA with `orlop route set --acme-root`",
+                         "the ACME server's own certificate is not trusted (%s): set its CA with "
+                         "`orlop route set --acme-root`",
                          why);
     if (code != CURLE_OK)
         return acme_fail(t, "the ACME server does not respond: %s",

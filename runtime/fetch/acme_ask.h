@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/fetch/acme_ask.h - signed requests to an ACME server: https alone, no redirects.
- *
- * Thread   one.
- * Limits   64 KiB and 30 s an answer.
- */
+/* Signed requests to an ACME server: HTTPS only, no redirects, 64 KiB and 30 s per response. Single-threaded. */
 #ifndef ORLOP_FETCH_ACME_ASK_H
 #define ORLOP_FETCH_ACME_ASK_H
 
@@ -17,28 +13,28 @@ struct acme_talk {
     char *refusal; /* ACME_REFUSAL_MAX bytes: why a function here has returned false */
     void *curl;
     char nonce_url[ACME_URL_MAX], nonce[ACME_URL_MAX];
-    char account[ACME_URL_MAX]; /* "": it is not known yet, and requests name its key */
+    char account[ACME_URL_MAX]; /* account URL; while "", requests carry the public key */
 
-    /* The last answer. */
+    /* The last response. */
     long status;
     struct buf body;
-    json_t *json; /* NULL: it is none */
+    json_t *json; /* NULL if the body is not JSON */
     char location[ACME_URL_MAX];
 };
 
 bool acme_open(struct acme_talk *t, const struct acme_order *order, char *refusal);
 void acme_close(struct acme_talk *t);
 
-/* These are true for a 2xx. URL may be NULL, as when an answer lacks it, and may be of the last answer. */
+/* These return true for a 2xx status. URL may point into the last response; NULL is reported as an error. */
 bool acme_fetch(struct acme_talk *t, const char *url);
-/* TAKES PAYLOAD; NULL: it only asks. */
+/* Takes ownership of PAYLOAD. NULL sends a POST-as-GET. */
 bool acme_post(struct acme_talk *t, const char *url, json_t *payload);
 
-/* Both return false. PROBLEM: as RFC 7807 has it; may be NULL. */
+/* Both record an error and return false. PROBLEM is an RFC 7807 object, or NULL. */
 bool acme_fail(struct acme_talk *t, const char *fmt, ...) printf_like(2, 3);
 bool acme_refused(struct acme_talk *t, const json_t *problem);
 
-/* The text at KEY; NULL: there is none. */
+/* The string at KEY, or NULL. */
 static inline const char *acme_text(const json_t *object, const char *key) {
     return json_string_value(json_object_get(object, key));
 }

@@ -167,8 +167,8 @@ static int take_token(struct auth *a, struct http *h, const struct http_answer *
         r = ask(a, h, c, answer, &body, err);
     }
     if (r == 0 && is_busy(answer->status))
-        r = err_say(err, -EIO, "%s, the token server of %s, returned HTTP %ld",
-                    answer->host, refused->host, answer->status);
+        r = err_say(err, -EIO, "%s, the token server of %s, returned HTTP %ld", answer->host,
+                    refused->host, answer->status);
     if (r == 0 && answer->status != 200) r = -EACCES;
     if (r == 0) r = auth_read_token(buf_str(&body), body.len, &token, err);
     if (r == 0) {

@@ -71,8 +71,7 @@ static int begin_answer(struct load *l, const struct http_answer *a, struct err 
     l->begun = true;
     l->skip = a->status == 200 ? l->from : 0;
     if (a->status != 206 || a->from == l->from) return 0;
-    return err_say(err, -EBADMSG, "%s returned the wrong byte range of a layer",
-                   a->host);
+    return err_say(err, -EBADMSG, "%s returned the wrong byte range of a layer", a->host);
 }
 
 static void tell(struct load *l) {

@@ -39,8 +39,8 @@ static int judge_answer(const struct http_answer *a, struct err *err) {
     char code[64] = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
     bool has_code = bucket_element(a->text, "Code", code, sizeof code);
-    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s rejected the upload: %s%sHTTP %ld", a->host,
-                   code, has_code ? ", " : "", a->status);
+    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s rejected the upload: %s%sHTTP %ld",
+                   a->host, code, has_code ? ", " : "", a->status);
 }
 
 /* QUERY is in the form in which it is signed: older libcurls do not bring it into that. HEX: NULL for CALL's text. */
@@ -84,7 +84,8 @@ static int begin_upload(struct upload *u, struct err *err) {
 static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct err *err) {
     char query[48];
     const char *tag = u->line.answer.etag;
-    if (++u->n_parts > FETCH_PARTS_MAX) return err_say(err, -EFBIG, "the upload has too many parts");
+    if (++u->n_parts > FETCH_PARTS_MAX)
+        return err_say(err, -EFBIG, "the upload has too many parts");
     (void) snprintf(query, sizeof query, "partNumber=%u&uploadId=", u->n_parts);
     int r = ask_bucket(u, query, (struct http_call){.method = "PUT", .body = fd, .size = b->size},
                        b->hex, err);
@@ -103,7 +104,8 @@ static int complete_upload(struct upload *u, struct err *err) {
         .method = "POST", .text = u->parts.data, .size = u->parts.len, .type = "application/xml"};
     int r = ask_bucket(u, "uploadId=", call, NULL, err);
     if (r < 0 || strstr(u->line.answer.text, "<CompleteMultipartUploadResult")) return r;
-    return err_say(err, -EBADMSG, "%s did not confirm that the upload is complete", u->line.answer.host);
+    return err_say(err, -EBADMSG, "%s did not confirm that the upload is complete",
+                   u->line.answer.host);
 }
 
 /* 1: it is complete. */

@@ -42,9 +42,10 @@ static int refused(const struct http_answer *a, const struct fetch_image *i, enu
     case CAUSE_LOGIN:
         break;
     }
-    return err_say(err, -EACCES,
-                   "%s has no %s, or the credentials lack access or have expired: `orlop login %s`%s",
-                   i->registry, i->repository, i->registry, why);
+    return err_say(
+        err, -EACCES,
+        "%s has no %s, or the credentials lack access or have expired: `orlop login %s`%s",
+        i->registry, i->repository, i->registry, why);
 }
 
 static int missing(const struct http_answer *a, const struct fetch_image *i, struct err *err) {
@@ -80,7 +81,8 @@ int fetch_cause(const struct http_answer *a, const struct fetch_image *i, enum c
         return err_say(err, -EACCES, "the proxy in HTTPS_PROXY requires valid credentials");
     if (str_starts(a->type, "text/html") && a->status < 500)
         return err_say(err, -EBADMSG,
-                       "%s returned a web page (HTTP %ld): it is not a registry, or a proxy intercepted the request",
+                       "%s returned a web page (HTTP %ld): it is not a registry, or a proxy "
+                       "intercepted the request",
                        a->host, a->status);
     if (a->status == 404) return missing(a, i, err);
     if (a->status == 429) return limited(a, i, login, err);
@@ -97,8 +99,8 @@ int fetch_cause_push(const struct http_answer *a, const struct fetch_image *i,
         return err_say(err, -EACCES, "%s requires credentials: `orlop login %s`", i->registry,
                        i->registry);
     if (refused)
-        return err_say(err, -EACCES, "%s denies these credentials write access to %s%s", i->registry,
-                       *i->repository ? i->repository : "it", why);
+        return err_say(err, -EACCES, "%s denies these credentials write access to %s%s",
+                       i->registry, *i->repository ? i->repository : "it", why);
     if (a->status == 404)
         return err_say(err, -ENOENT, "%s has no repository %s: you may need to create it first%s",
                        i->registry, i->repository, why);

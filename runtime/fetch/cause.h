@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/fetch/cause.h - why a registry gave no image, as a sentence for people.
- *
- * Errors   -EACCES refused (private and missing images look the same to whoever may see neither), -ENOENT,
- *          -EDQUOT its limit is reached, -EBADMSG not a registry, -EIO it has trouble of its own.
- * Thread   [any]. Pure.
- */
+/* Turns registry responses into errors for users. The functions are pure.
+ * -EACCES: denied (private and missing images can look the same); -ENOENT; -EDQUOT: rate limited; -EBADMSG: not a
+ * registry; -EIO: server error. */
 #ifndef ORLOP_FETCH_CAUSE_H
 #define ORLOP_FETCH_CAUSE_H
 
@@ -16,7 +13,7 @@ enum cause_login { CAUSE_NO_LOGIN, CAUSE_LOGIN, CAUSE_LOGIN_REFUSED };
 int fetch_cause(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
                 struct err *err);
 
-/* The same for what was to be written there. */
+/* The same for a push. */
 int fetch_cause_push(const struct http_answer *a, const struct fetch_image *i,
                      enum cause_login login, struct err *err);
 

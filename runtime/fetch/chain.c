@@ -35,7 +35,8 @@ static void on_message(int sent, int version, int type, const void *message, siz
     if (is_cheap_chain(body, len, SSL_version(ssl) >= TLS1_3_VERSION)) return;
     memset(body, 0xff, len);
     (void) err_say(why, -EKEYREJECTED,
-                   "server certificates rejected: there are more than %d, or one has explicit curve parameters",
+                   "server certificates rejected: there are more than %d, or one has explicit "
+                   "curve parameters",
                    CHAIN_MAX);
 }
 

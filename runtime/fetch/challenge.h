@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/fetch/challenge.h - what a registry wants to be shown: WWW-Authenticate, read.
- *
- * Role     several challenges in any order, in one header or several joined by ", "; schemes in any case.
- *          Of Bearer the first one counts; schemes that we don't have are passed over.
- * Thread   [any]. Pure.
- */
+/* Parses WWW-Authenticate: challenges in any order, with case-insensitive schemes, and several headers joined by ",
+ * ". The first Bearer challenge wins; unknown schemes are ignored. Thread-safe. */
 #ifndef ORLOP_FETCH_CHALLENGE_H
 #define ORLOP_FETCH_CHALLENGE_H
 
@@ -12,7 +8,7 @@
 
 struct fetch_challenge {
     bool bearer, basic;
-    char realm[1024], service[256]; /* of Bearer; "" = none, or too long to be one */
+    char realm[1024], service[256]; /* for Bearer; "" if missing or too long */
 };
 
 void fetch_challenge_parse(const char *text, struct fetch_challenge *ret);

@@ -399,19 +399,18 @@ static int say_refused(const struct http *h, const char *host, struct err *err) 
     long os = 0;
     (void) curl_easy_getinfo(h->curl, CURLINFO_OS_ERRNO, &os);
     if (h->barred && !h->elsewhere && h->o->foreign)
-        return err_say(
-            err, -EACCES,
-            "tenants may use only public registries and those configured on the node: %s is neither; to allow it, create the directory /etc/docker/certs.d/%s",
-            host, host);
+        return err_say(err, -EACCES,
+                       "tenants may use only public registries and those configured on the node: "
+                       "%s is neither; to allow it, create the directory /etc/docker/certs.d/%s",
+                       host, host);
     if (h->barred)
         return err_say(err, -EACCES, "%s redirects to %s, which %s: refused", h->o->host, host,
                        h->o->foreign ? "is not a public address" : "is local to this node");
     const char *why = os ? err_text((int) os) : "unreachable";
     if (h->proxied)
-        return err_say(
-            err, -ECONNREFUSED,
-            "the proxy for %s (HTTPS_PROXY or HTTP_PROXY) does not respond: %s",
-            host, why);
+        return err_say(err, -ECONNREFUSED,
+                       "the proxy for %s (HTTPS_PROXY or HTTP_PROXY) does not respond: %s", host,
+                       why);
     return err_say(err, -ECONNREFUSED, "%s does not respond: %s", host, why);
 }
 
@@ -425,11 +424,12 @@ static int say_untrusted(const struct http *h, const char *host, struct err *err
     const char *empty = h->o->trust.empty_ca;
     if (*empty)
         return err_say(err, -EKEYREJECTED,
-                       "the certificate of %s is not trusted, and %.150s has no PEM certificate", host,
-                       empty);
-    return err_say(err, -EKEYREJECTED,
-                   "the certificate of %s is not trusted (%.80s): put its CA in /etc/docker/certs.d/%s/ca.crt",
-                   host, h->why, h->o->host);
+                       "the certificate of %s is not trusted, and %.150s has no PEM certificate",
+                       host, empty);
+    return err_say(
+        err, -EKEYREJECTED,
+        "the certificate of %s is not trusted (%.80s): put its CA in /etc/docker/certs.d/%s/ca.crt",
+        host, h->why, h->o->host);
 }
 
 /* The proxy was asked for a way to HOST, and has none. */
@@ -449,8 +449,7 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
     switch ((int) code) {
     case CURLE_COULDNT_RESOLVE_HOST:
         return err_say(err, -EHOSTUNREACH,
-                       "cannot resolve host %s; check the name, DNS and the network",
-                       host);
+                       "cannot resolve host %s; check the name, DNS and the network", host);
     case CURLE_COULDNT_RESOLVE_PROXY:
         return err_say(err, -EHOSTUNREACH, "cannot resolve the proxy in HTTPS_PROXY or HTTP_PROXY");
     case CURLE_COULDNT_CONNECT:
@@ -464,7 +463,8 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
     case CURLE_SSL_CONNECT_ERROR:
         return err_say(err, -EPROTO, "TLS handshake with %s failed: %.80s%s", host, h->why,
                        h->o->insecure ? ""
-                                      : "; if it has no TLS, add it to insecure-registries in /etc/orlop/registries.json");
+                                      : "; if it has no TLS, add it to insecure-registries in "
+                                        "/etc/orlop/registries.json");
     case CURLE_OUT_OF_MEMORY:
         return err_set(err, -ENOMEM, "send a request to %s", host);
     default: /* cut off, in one of many ways */
@@ -519,11 +519,10 @@ static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place 
     if (r == 0) r = parse_place(url, p);
     if (r == -ENOMEM) return err_set(err, r, "follow a redirect");
     if (r < 0 || !(str_eq(p->scheme, "https") || str_eq(p->scheme, "http")))
-        return err_say(err, -EBADMSG, "%s redirects to an invalid or non-HTTP URL",
-                       before.shown);
+        return err_say(err, -EBADMSG, "%s redirects to an invalid or non-HTTP URL", before.shown);
     if (str_eq(before.scheme, "https") && str_eq(p->scheme, "http"))
-        return err_say(err, -EBADMSG, "%s redirects from https to http, to %s: refused", before.host,
-                       p->host);
+        return err_say(err, -EBADMSG, "%s redirects from https to http, to %s: refused",
+                       before.host, p->host);
     return !same_place(&before, p);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-fetch: speaks with one registry for the agent (image/fetch_protocol.h says how), apart from it; or with the receiver of
- * a webhook for the scheduler (webhook.h), or with its ACME server (acme.h). */
+/* orlop-fetch: the sandboxed helper that contacts one registry for the agent (image/fetch_protocol.h), or a webhook
+ * receiver (webhook.h) or ACME server (acme.h) for the scheduler. */
 #include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>

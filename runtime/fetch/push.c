@@ -41,9 +41,8 @@ static int cause(const struct push *p, struct err *err) {
 static int take_location(struct push *p, struct err *err) {
     const char *to = p->line->answer.location;
     int r = *to ? http_follow(p->url, to) : 0;
-    return r < 0
-               ? err_say(err, r, "%s returned an invalid upload location", p->line->answer.host)
-               : 0;
+    return r < 0 ? err_say(err, r, "%s returned an invalid upload location", p->line->answer.host)
+                 : 0;
 }
 
 /* The specification has a number for each step; registries answer with another of the 2xx (Amazon's with 201 for

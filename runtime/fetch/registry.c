@@ -195,7 +195,8 @@ int registry_greet(struct registry_line *l, struct err *err) {
         code = registry_ask(l, NULL, &call, err);
         for (size_t i = 0; i < r->n; i++)
             if (r->auth[i].login_refused)
-                return err_say(err, -EACCES, "%s rejected the credentials: user or password is wrong",
+                return err_say(err, -EACCES,
+                               "%s rejected the credentials: user or password is wrong",
                                r->image->registry);
         if (code == 0 || !has_spoken(r))
             return code; /* people wait for it, and may have mistyped */

@@ -68,8 +68,8 @@ static int read_mirrors(struct fetch_settings *s, const json_t *doc, struct err 
     if (r < 0) return r;
     json_object_foreach(map, registry, value) {
         if (strchr(registry, '/'))
-            return err_set(err, -EINVAL, "mirrors: \"%.80s\" is not a registry name such as ghcr.io",
-                           registry);
+            return err_set(err, -EINVAL,
+                           "mirrors: \"%.80s\" is not a registry name such as ghcr.io", registry);
         r = add_mirrors(s, registry, map, registry, err);
         if (r < 0) return r;
     }
@@ -101,7 +101,8 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
                    *host = scheme ? scheme + 3 : one; /* Docker takes it, too */
         if (!is_host(host) && fetch_network_has(host, "") < 0)
             r = err_set(err, -EINVAL,
-                        "insecure-registries: \"%.80s\" is invalid: use \"host\", \"host:5000\" or \"10.0.0.0/8\"",
+                        "insecure-registries: \"%.80s\" is invalid: use \"host\", \"host:5000\" or "
+                        "\"10.0.0.0/8\"",
                         one);
         else if (strv_add(&s->insecure, host) < 0)
             r = err_set(err, -ENOMEM, "insecure-registries");
@@ -160,7 +161,8 @@ static int check_keys(json_t *doc, struct err *err) {
         for (size_t i = 0; i < array_len(known); i++) is |= str_eq(key, known[i]);
         if (!is)
             return err_set(err, -EINVAL,
-                           "unknown key \"%.60s\": use registry-mirrors, insecure-registries, mirrors or auths",
+                           "unknown key \"%.60s\": use registry-mirrors, insecure-registries, "
+                           "mirrors or auths",
                            key);
     }
     return 0;
@@ -206,7 +208,6 @@ int fetch_settings_read(struct fetch_settings *ret, struct err *err) {
     explicit_bzero(text, strlen(text));
     mem_free(text);
     if (r == 0 && ret->n_logins && stat(path, &st) == 0 && st.st_mode & S_IROTH)
-        return err_say(err, -EINVAL, "%s has passwords and is world-readable: run chmod 600",
-                       path);
+        return err_say(err, -EINVAL, "%s has passwords and is world-readable: run chmod 600", path);
     return r;
 }

@@ -55,7 +55,8 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     struct source *s = &c->sources[c->n_sources++];
     struct statfs fs;
     s->folder = openat(from->folder, ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (s->folder < 0 || fstatfs(s->folder, &fs) < 0) return err_set(err, -errno, "open a directory");
+    if (s->folder < 0 || fstatfs(s->folder, &fs) < 0)
+        return err_set(err, -errno, "open a directory");
     s->honest_times = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
                       fs.f_type == BTRFS_SUPER_MAGIC;
     if (!from->only) return 0;

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/capture.h - what the files of a capture share.
- *
- * Role     each step is a pass over all names (scan.c). What a pass has learned stays with the inode, whatever its name
- *          is by the next one; only the last pass says which names there are.
- * Thread   the capture's owner; the crew fills spans.
- */
+/* Internals of a capture. Each step scans all names (scan.c). Results are kept per inode, so they survive renames;
+ * the last pass determines the names. The owning thread scans, and the thread pool fills the spans. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_CAPTURE_H
 #define ORLOP_RUNTIME_SNAPSHOT_CAPTURE_H
 
@@ -16,7 +12,7 @@
 
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
 
-/* Chunks of a file that follow each other. */
+/* Consecutive chunks of a file. */
 struct span {
     struct span *next;
     uint64_t place;
@@ -27,7 +23,7 @@ struct span {
 struct stamp {
     uint64_t dev, ino;
     int64_t ctime_s, ctime_ns;
-    uint64_t trusted; /* while its ctime is this, it is what we have read */
+    uint64_t trusted; /* an unchanged ctime implies unchanged content */
 };
 
 struct inode {
@@ -36,8 +32,8 @@ struct inode {
     char *extra;              /* xattrs; a symlink's target */
     struct span *spans;
     struct reflink reflink;
-    unsigned pass;  /* that has met it last ... */
-    uint32_t entry; /* ... first under this name */
+    unsigned pass;  /* the last pass that saw it */
+    uint32_t entry; /* its first name in that pass */
 };
 
 struct found {
@@ -49,7 +45,7 @@ struct found {
 struct source {
     int folder;
     char *only;
-    bool honest_times; /* its file system stamps a write through mmap, once the page is clean */
+    bool honest_times; /* an mmap write to a clean page updates the timestamps */
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
     struct found *found;
@@ -68,29 +64,30 @@ struct snapstore_capture {
     enum capture_step step;
     unsigned pass;
     uint64_t room_bytes;
-    _Atomic uint64_t memory_bytes;      /* of all sources, unless the options name another place */
-    char reflinks_name[SHELF_NAME_MAX]; /* a folder in work/ */
+    _Atomic uint64_t memory_bytes; /* total of all sources, unless the options supply a counter */
+    char reflinks_name[SHELF_NAME_MAX]; /* a directory in work/ */
     int reflinks;
     uint64_t n_reflinks;
-    bool flushed; /* this pass has left a file to a reflink */
+    bool flushed; /* this pass has reflinked a file */
 };
 
-/* scan.c: one pass. The crew may still be at work after it. */
+/* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */
 must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
-must_use struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino); /* or a new one */
-/* -EDQUOT: with what S has now, all sources take more memory than they may. */
+must_use struct inode *scan_inode(struct source *s, uint64_t dev,
+                                  uint64_t ino); /* finds or creates */
+/* Updates the memory accounting of S. -EDQUOT if all sources together exceed the limit. */
 must_use int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err);
 void scan_forget(struct source *s);
 
-/* content.c: sees to the bytes of the file FD, as the step wants it. */
+/* content.c: captures the data of the file FD as the current step requires. */
 must_use int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
                           struct err *err);
 must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
 must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n);
 void content_forget(struct inode *i);
 
-/* known.c: what the last capture of a folder has learned, for the next. All of it may be lost at any time. */
-/* Returns the bytes of the tree that the folder was last; 0: none is known. */
+/* known.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
+/* Returns the size of the directory's previous tree; 0 if unknown. */
 uint64_t known_load(struct snapstore_capture *c, struct source *s);
 /* FOUND: one for each entry of the tree, or none. */
 void known_save(const struct shelf *shelf, int folder, const char *only,

@@ -197,7 +197,8 @@ static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struc
     uint64_t most = c->shelf->options.most_written_bytes;
     if (most && c->new_bytes + is->len > most)
         return err_say(err, -EDQUOT,
-                       "the snapshot exceeds the tenant's snapshot quota: free space with `orlop snapshot rm`");
+                       "the tenant's snapshots would grow above its quota: free space with `orlop "
+                       "snapshot rm`");
     int r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
     if (r == 0) r = append(c, is, has_id);
@@ -263,8 +264,7 @@ int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
 int chunks_fill(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
     struct chunk_record *is = &c->all[number].is;
     int r = printer_print(&h->printer, h->data, is->len, &is->print);
-    return r < 0 ? err_set(err, r, "add to the snapshot store")
-                 : write_chunk(c, h, is, false, err);
+    return r < 0 ? err_set(err, r, "add to the snapshot store") : write_chunk(c, h, is, false, err);
 }
 
 /* ---- keeping the used ones of a segment, whose chunks are FROM to TO ---- */
@@ -324,7 +324,8 @@ static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
     if (r < 0) return err_set(err, r, "read the snapshot store");
     if (n <= most + bytes / SMALL_BYTES) return 0;
     return err_say(err, -EDQUOT,
-                   "the tenant's snapshots would have too many small files on a node: remove some with `orlop snapshot rm`");
+                   "the tenant's snapshots would have too many small files on a node: remove some "
+                   "with `orlop snapshot rm`");
 }
 
 int chunks_commit(struct chunks *c, struct err *err) {

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/cipher.h - a pipe that nobody else can read.
- *
- * Role     AES-256 in counter mode, for one direction, with a key that is used for nothing else. That nothing was changed
- *          is the pack's to find: each of its bytes is held against a digest.
- * Thread   [any], one owner.
- */
+/* Encrypts one direction of a snapshot stream with AES-256-CTR. The key must not be reused. Integrity comes from the
+ * pack format, which verifies every byte against a digest. Not thread-safe. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_CIPHER_H
 #define ORLOP_RUNTIME_SNAPSHOT_CIPHER_H
 
@@ -17,10 +13,10 @@ struct snapstore_cipher {
     void *ctx; /* EVP_CIPHER_CTX */
 };
 
-/* *PIPE goes through C from now on. */
+/* Wraps *PIPE with the cipher. */
 must_use int snapstore_cipher_init(struct snapstore_cipher *c,
                                    const uint8_t key[static SNAPSTORE_KEY_BYTES],
                                    struct snapstore_pipe *pipe, struct err *err);
-void snapstore_cipher_fini(struct snapstore_cipher *c); /* {0} too */
+void snapstore_cipher_fini(struct snapstore_cipher *c); /* accepts a zeroed struct */
 
 #endif

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The bytes of a file, for a capture.
+/* Captures file data. The action depends on the step and on the file:
  *
- *            quiet                     being written, reflinks    being written, none
+ *            idle                      being written, reflinks    being written, no reflinks
  *   warm     written back, then read   reflinked                  read
  *   settle   nothing                   the reflink catches up     read again; what differs is stored
  *
- * A page that is mapped and dirty changes without a trace. Once it was written back, the next write stamps the file. */
+ * Writes to a dirty mapped page do not update the ctime. After writeback, the next write does. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/crew.h - a few threads that read and write files for one that walks folders.
- *
- * Thread   one owner; a job runs on any of the crew's.
- * Limits   a thread for each processor, 2 to 8; 32 jobs wait, each with a descriptor.
- */
+/* Thread pool for file I/O, fed by one thread that walks directories. It has one thread per CPU (2 to 8), and queues
+ * up to 32 jobs, each with a descriptor. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_CREW_H
 #define ORLOP_RUNTIME_SNAPSHOT_CREW_H
 
@@ -19,9 +16,9 @@ struct crew_job {
 };
 
 must_use int crew_new(const struct shelf *s, bool obey_quotas, struct crew **ret, struct err *err);
-/* Blocks while too many wait. Both give the first failure of any job; none is begun after that. */
+/* crew_give blocks while the queue is full. Both return the first job failure, after which no job starts. */
 must_use int crew_give(struct crew *c, const struct crew_job *job, struct err *err);
 must_use int crew_wait(struct crew *c, struct err *err);
-void crew_free(struct crew *c); /* waits for those that have begun; NULL allowed */
+void crew_free(struct crew *c); /* waits for running jobs; NULL allowed */
 
 #endif

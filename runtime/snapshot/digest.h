@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/digest.h - the two ways in which a chunk is known.
- *
- * Role     its id is its SHA-256. Its print is its GMAC under a key that never leaves the store, nor do prints: several
- *          times faster, and without the key two chunks have the same with a chance of 2^-116, whoever chooses them.
- * Thread   [any], one owner.
- */
+/* Chunk hashes. The ID is a SHA-256. The fingerprint is a GMAC, which is several times faster. Neither its key nor
+ * fingerprints leave the store, so even chosen chunks collide with a probability of only 2^-116. Each context is
+ * used by one thread. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_DIGEST_H
 #define ORLOP_RUNTIME_SNAPSHOT_DIGEST_H
 
@@ -24,7 +21,7 @@ struct printer {
 };
 
 must_use int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret);
-/* Our own files end with the digest of what is before it. */
+/* Metadata files end with a checksum of their contents. */
 must_use int snapstore__add_sum(struct buf *b);
 must_use int snapstore__check_sum(const char *data, size_t len); /* -EBADMSG */
 

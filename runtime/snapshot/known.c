@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* known/NAME: which tree a folder was last, and a stamp for each of its entries. With it a file that has not changed is
- * not read. Stamps count for one boot: after a power cut a file may have its new time and its old bytes. */
+/* Stat cache: known/NAME holds a directory's previous tree and each entry's inode and ctime, so that unchanged files
+ * are not read. It is valid for one boot, because after power loss a file can have a new time but old data. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/listing.h - a tree as bytes, and back.
- *
- * Format   LISTING_MAGIC, then an entry for the top and for all below it: a folder before what is in it, names in the order
- *          of strcmp. Numbers are little-endian.
- *              entry   depth:1 name NUL head xattrs data
- *              xattrs  each: name NUL length:4 value
- *              data    of a symlink: its target, NUL. Of a file: pieces, ascending; what has none is a hole
- * Thread   [any]. Pure.
- */
+/* Serialized directory trees. The functions are pure.
+ * The format is LISTING_MAGIC, then entries in pre-order, sorted by strcmp. Numbers are little-endian.
+ * entry   depth:1 name NUL head xattrs data
+ * xattrs  each: name NUL length:4 value
+ * data    a symlink's target and NUL, or a file's pieces in ascending order; gaps are holes */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_LISTING_H
 #define ORLOP_RUNTIME_SNAPSHOT_LISTING_H
 
@@ -20,7 +16,7 @@
 
 enum {
     CHUNK_BYTES = 64 << 10,
-    LISTING_MAX = 512 << 20, /* about 800 GiB in one folder */
+    LISTING_MAX = 512 << 20, /* about 800 GiB in one tree */
     LISTING_ENTRIES_MAX = 4 << 20,
     LISTING_XATTRS_MAX = 1 << 20, /* bytes of one entry */
 };
@@ -32,20 +28,20 @@ struct __attribute__((packed)) listing_head {
     uint32_t uid, gid;
     uint32_t mtime_ns;
     int64_t mtime_s;
-    uint64_t size; /* of a device: its number. Of a hard link: which earlier entry it is */
+    uint64_t size; /* for a device, its number; for a hard link, an earlier entry's index */
     uint32_t xattrs_len, data_len;
 };
 
 struct __attribute__((packed)) listing_piece {
-    uint64_t place; /* in chunks */
+    uint64_t place; /* file offset, in chunks */
     struct snapstore_id id;
 };
 
 struct listing_entry {
-    const char *name; /* the top's is "." */
+    const char *name; /* "." for the root */
     const struct listing_head *head;
     uint32_t parent;
-    uint32_t end; /* the first entry that is not this one or below it */
+    uint32_t end; /* the first entry after this subtree */
 };
 
 struct listing {
@@ -56,16 +52,16 @@ struct listing {
     uint64_t pieces, bytes; /* of all files */
 };
 
-/* TAKES DATA, also when it fails. What passes names nothing outside of its top. -EBADMSG. */
+/* Takes ownership of DATA, even on failure. A valid listing names nothing outside its root. -EBADMSG. */
 must_use int listing_parse(char *data, size_t len, struct listing *ret, struct err *err);
 void listing_fini(struct listing *l);
 #define auto_listing __attribute__((cleanup(listing_fini)))
 
-/* What is to follow is the caller's to add. */
+/* The caller appends the xattrs and data. */
 void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h);
 void listing_put_xattr(struct buf *b, const char *name, const void *value, uint32_t len);
 bool listing_is_name(const char *name);
-/* False for those that only mean something on the file system or the machine that has them. */
+/* False for attributes that are specific to one file system or node. */
 bool listing_keeps_xattr(const char *name);
 
 static inline const char *listing_xattrs(const struct listing_head *h) {

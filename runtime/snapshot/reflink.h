@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/reflink.h - a reflink that follows its file.
- *
- * Role     a reflink costs a transaction for each extent, and each one that is written under leaves more extents. But
- *          a shared block is never written in place: where file and copy still have the same block, they have the same
- *          bytes. To compare where the blocks are is many times cheaper than to share them again.
- * Thread   [any], one owner.
- */
+/* Incrementally updated reflink copies. Not thread-safe.
+ * Cloning costs a transaction per extent, and writes to a cloned file fragment it further. Shared blocks are never
+ * overwritten, so equal block addresses imply equal data. Comparing them is much cheaper than cloning again. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_REFLINK_H
 #define ORLOP_RUNTIME_SNAPSHOT_REFLINK_H
 
@@ -13,14 +9,14 @@
 
 #include "runtime/base/buf.h"
 
-/* Of a copy; begins as {0}. */
+/* State of one copy. Initialize to {0}. */
 struct reflink {
-    uint64_t number; /* its name among the capture's; 0: there is none */
+    uint64_t number; /* file name within the capture; 0: no copy */
     struct buf extents;
-    bool unread; /* it is the file's content */
+    bool unread; /* the copy holds the file's content, still to be read */
 };
 
-/* COPY becomes what FILE is, if nobody writes that meanwhile. AGAIN: it will be asked to once more. */
+/* Updates COPY to match FILE, provided that FILE is not being written. AGAIN: another update will follow. */
 must_use int reflink_follow(struct reflink *l, int copy, int file, bool again);
 
 #endif

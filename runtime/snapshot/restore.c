@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A folder becomes a tree, in three walks: names and bytes; owners, modes and times; sync. A restore into an empty folder is
- * the difference from nothing. */
+/* Restores a tree in three passes: names and data; owners, modes and times; sync. A full restore is an incremental
+ * one from an empty tree. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/snapshot/restore_attrs.h - owner, mode, extended attributes and time of what was restored. [any] */
+/* Restores a file's owner, mode, extended attributes and modification time. Thread-safe. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_RESTORE_ATTRS_H
 #define ORLOP_RUNTIME_SNAPSHOT_RESTORE_ATTRS_H
 
 #include "runtime/snapshot/listing.h"
 
-/* E is in DIR, and of the type that it says. Extended attributes that it should not have are removed. */
+/* E must exist in DIR with the listed type. Unlisted extended attributes are removed. */
 must_use int restore_attrs(int dir, const struct listing_entry *e);
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One pass over a folder that others may be changing, and may have laid out to mislead us: each name is opened by itself
- * with O_PATH, and what counts is what was opened. */
+/* One pass over an untrusted directory that may change concurrently. Each name is opened separately with O_PATH, and
+ * all checks use that descriptor. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -78,8 +78,7 @@ static int too_much(const struct scan *w) {
 }
 
 static int too_many(struct err *err) {
-    return err_say(err, -EDQUOT,
-                   "too many files on one node for a tenant's snapshots in progress");
+    return err_say(err, -EDQUOT, "too many files on one node for a tenant's snapshots in progress");
 }
 
 int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err) {
@@ -253,7 +252,8 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) 
     int r = shelf_go_on(&w->capture->shelf, w->err);
     if (r < 0) return r;
     if (depth > SNAPSTORE_DEPTH_MAX)
-        return err_say(w->err, -ELOOP, "directories are nested more than %d deep", SNAPSTORE_DEPTH_MAX);
+        return err_say(w->err, -ELOOP, "directories are nested more than %d deep",
+                       SNAPSTORE_DEPTH_MAX);
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0) {
         struct inode *i = map_get(&w->source->inodes, key_of(st.st_dev, st.st_ino, key));
         if (i && is_unchanged(i, &st))

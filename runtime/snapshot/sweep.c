@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Mark and sweep, with the store to itself. Trees go before their chunks do. */
+/* Mark-and-sweep garbage collection under an exclusive lock. Trees are deleted before their chunks. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>

@@ -227,7 +227,8 @@ int tar_learn(struct tar_extra *x, char type, const char *data, size_t len, stru
     if (type == 'L') ok = take_path(x->path, &x->has_path, data, strnlen(data, len));
     if (type == 'K') ok = take_path(x->link, &x->has_link, data, strnlen(data, len));
     if (type == 'x') ok = take_records(x, data, len);
-    return ok ? 0 : err_say(err, -EBADMSG, "an extended header is damaged, or describes a sparse file");
+    return ok ? 0
+              : err_say(err, -EBADMSG, "an extended header is damaged, or describes a sparse file");
 }
 
 void tar_apply(struct tar_extra *x, struct tar_member *m) {

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/tree/tar.h - one member of a tar.
- *
- * Role     headers as bytes and back. What is longer than ustar's fields goes into a pax header before
- *          it; GNU's long names are read, too.
- * Thread   [any]. Pure.
- * Limits   TAR_PATH_MAX a name, TAR_EXTRA_MAX a pax header.
- */
+/* Encodes and decodes tar headers. Values too long for ustar go into a pax header; GNU long names are also read.
+ * Names are limited to TAR_PATH_MAX and pax headers to TAR_EXTRA_MAX. The functions are pure. */
 #ifndef ORLOP_RUNTIME_TREE_TAR_H
 #define ORLOP_RUNTIME_TREE_TAR_H
 
@@ -19,21 +14,21 @@ enum { TAR_BLOCK = 512, TAR_PATH_MAX = 4096, TAR_EXTRA_MAX = 64 << 10 };
 
 struct tar_member {
     char
-        type; /* '0' file, '1' hard link, '2' symlink, '5' folder, 'x' 'g' 'L' 'K': about the next */
+        type; /* '0' file, '1' hard link, '2' symlink, '5' directory, 'x' 'g' 'L' 'K' extended header */
     char path[TAR_PATH_MAX], link[TAR_PATH_MAX];
     uint32_t mode, uid, gid;
     uint64_t size;
     int64_t mtime, mtime_ns;
 };
 
-/* Its header, with a pax header before it where that is needed. */
+/* Appends the header of M, preceded by a pax header if needed. */
 must_use int tar_put(struct buf *b, const struct tar_member *m);
-/* Bytes behind the content of SIZE to the next block. */
+/* Padding from SIZE bytes to the next block boundary. */
 static inline size_t tar_padding(uint64_t size) {
     return (size_t) (-size % TAR_BLOCK);
 }
 
-/* What extra headers say of the next member; begin with {0}. */
+/* Overrides for the next member, from extended headers. Initialize to {0}. */
 struct tar_extra {
     char path[TAR_PATH_MAX], link[TAR_PATH_MAX];
     bool has_path, has_link, has_size, has_uid, has_gid, has_mtime;
@@ -42,13 +37,13 @@ struct tar_extra {
     int64_t mtime, mtime_ns;
 };
 
-/* 1: a member, by itself; 0: an empty block, the end; -EBADMSG with a sentence. */
+/* Decodes one header. Returns 1, 0 for the empty block at the end, or -EBADMSG. */
 must_use int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret,
                      struct err *err);
-/* The content (LEN bytes, a NUL behind them) of a member of type x, g, L or K. */
+/* Parses the NUL-terminated content of an extended header of type x, g, L or K. */
 must_use int tar_learn(struct tar_extra *x, char type, const char *data, size_t len,
                        struct err *err);
-/* M as X says, which is spent. */
+/* Applies X to M and resets X. */
 void tar_apply(struct tar_extra *x, struct tar_member *m);
 
 #endif

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/tree/tree.h - a file or folder as a tar, and a tar as files.
- *
- * Role     `cp` and `export` at both ends. Everything is opened by descriptor and looked at then: what
- *          changes meanwhile is copied as it is found, or refused, but never left.
- * Thread   [any]: blocks for as long as files and the other end do.
- * Limits   TREE_DEPTH_MAX folders deep.
- */
+/* Creates and extracts tar archives for `cp` and `export`, up to TREE_DEPTH_MAX directories deep.
+ * Files are checked through their descriptors, so a concurrent change is copied as found or rejected, and cannot
+ * cause an escape from the tree. Thread-safe; blocks. */
 #ifndef ORLOP_RUNTIME_TREE_TREE_H
 #define ORLOP_RUNTIME_TREE_TREE_H
 
@@ -17,44 +13,44 @@
 enum { TREE_DEPTH_MAX = 200 };
 
 struct tree_pack {
-    int top;          /* opened with O_PATH: a file, a folder, a symlink; borrowed */
-    const char *name; /* what it is called in the tar; ".": what is in it alone */
-    bool one_mount;   /* what is mounted below is an empty folder */
+    int top;          /* borrowed O_PATH descriptor of a file, directory or symlink */
+    const char *name; /* name in the archive; ".": only the contents */
+    bool one_mount;   /* archive submounts as empty directories */
     int out;          /* borrowed */
 };
 
-/* -EPIPE: nobody reads any more. *RET_LEFT_OUT: devices, pipes and sockets. */
+/* -EPIPE: the reader has closed. *RET_LEFT_OUT counts skipped devices, pipes and sockets. */
 must_use int tree_pack(const struct tree_pack *p, size_t *ret_left_out, struct err *err);
-/* One line for people, to FD; none when N is 0. */
+/* Prints a warning to FD, unless N is 0. */
 void tree_tell_left_out(size_t n, int fd);
 
 struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */
-    int root; /* of a container, where TO is; -1: TO is ours, and no symlink below it is followed */
-    const char *to;   /* a folder that is there gets what comes; else it becomes that */
-    const char *name; /* what was asked for, by tree_name_of: all else is refused; NULL, ".": any */
-    bool into;        /* it must be a folder that is there */
-    bool changes;     /* DIR/.wh.NAME takes NAME away, with all that is in it */
-    bool owners;      /* as the tar says, with the setuid bits; else they are the caller's */
-    bool disks_only; /* nothing is made in a tmpfs: its pages would count for the caller's cgroup */
+    int root; /* container root for TO; -1: TO is local, and symlinks below it are not followed */
+    const char *to;   /* an existing directory to extract into, or the new name */
+    const char *name; /* the only top-level name allowed (tree_name_of); NULL, ".": any */
+    bool into;        /* TO must be an existing directory */
+    bool changes;     /* apply whiteouts: DIR/.wh.NAME removes NAME recursively */
+    bool owners;      /* preserve owners and setuid bits */
+    bool disks_only;  /* reject tmpfs, whose pages would be charged to the caller's cgroup */
 };
 
-/* -ENODATA: not all of it came, or nothing. */
+/* -ENODATA: the archive is truncated or empty. */
 must_use int tree_unpack(const struct tree_unpack *u, size_t *ret_left_out, struct err *err);
 
-/* The tar goes from IN to OUT, both borrowed, as far as it is that of PATH (sieve.h). */
+/* Copies the archive of PATH from IN to OUT, both borrowed, through the filter in sieve.h. */
 must_use int tree_pass(int in, int out, const char *path, struct err *err);
 
-/* What PATH is called in a tar: "/a/b" and "/a/b/" are b; what ends in "/." or is the root itself is ".", which means
- * what is in it. The result is BUF, or constant. */
+/* Returns the archive name of PATH: "b" for "/a/b" and "/a/b/"; "." (only the contents) for the root or a path
+ * ending in "/.". The result is BUF or a constant. */
 enum { TREE_NAME_MAX = 256 };
 const char *tree_name_of(const char *path, char buf[static TREE_NAME_MAX]);
 
-/* What `cp` asks of a container. */
+/* A `cp` request for a container. */
 struct tree_copy {
     const char *path;
-    const char *name; /* what is read is called so in the tar; NULL: as PATH says */
-    bool write;       /* the tar becomes files */
+    const char *name; /* name in the archive when reading; NULL: derived from PATH */
+    bool write;       /* extract into the container */
     bool follow, one_mount;
     bool into, owners, changes, disks_only;
 };

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Members come one by one, and each is put into its folder, which is opened anew: what was a folder a
- * moment ago may be a symlink now. */
+/* Extracts entries one at a time. Each parent directory is reopened, because it may have been replaced by a symlink. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -162,7 +161,8 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
     if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
         if (fd >= 0) fd_close(&fd);
         return err_say(u->err, -EPERM,
-                       "cannot copy %s into a tmpfs of a tenant's container: pipe it to `orlop exec ... tar x`",
+                       "cannot copy %s into a tmpfs of a tenant's container: pipe it to `orlop "
+                       "exec ... tar x`",
                        path);
     }
     return fd < 0 ? err_set(u->err, fd, "open the directory of %s", path) : fd;
@@ -201,7 +201,8 @@ static uint32_t mode_of(const struct unpacker *u) {
 static int finish(struct unpacker *u, int fd) {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
                                       {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "set the owner of");
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+        return say(u, -errno, "set the owner of");
     if (fchmod(fd, mode_of(u)) < 0) return say(u, -errno, "set the mode of");
     if (u->m.mtime) (void) futimens(fd, times); /* it is as good without */
     return 0;
@@ -227,7 +228,8 @@ static int make_folder(struct unpacker *u, int folder, const char *name) {
     auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && u->how->root >= 0 && !made) return 0; /* a symlink to one: looked at when used */
     if (fd < 0) return say(u, -errno, "open directory");
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0) return say(u, -errno, "set the owner of");
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+        return say(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
     return ours && fchmod(fd, mode_of(u) | 0700) < 0 ? say(u, -errno, "set the mode of") : 0;
 }
@@ -266,8 +268,7 @@ static int take_member(struct unpacker *u) {
     if (r == 0) r = find_place(u, u->m.path, u->path);
     if (r < 0) return r;
     if (u->m.type == 'S')
-        return err_say(u->err, -EBADMSG, "%s is a sparse entry: use tar without --sparse",
-                       u->path);
+        return err_say(u->err, -EBADMSG, "%s is a sparse entry: use tar without --sparse", u->path);
     if (!strchr("0125", u->m.type)) {
         u->left_out++;
         return take_content(u, -1);
