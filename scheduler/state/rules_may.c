@@ -19,6 +19,8 @@ const struct task *rule_stays(const struct task *old, const struct task *newer, 
         return NULL;
     if (rule_settled(newer))
         return update_stands(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
+    if (rules_are(old->service, RULES_LAST_GOOD) && rule_abandoned(old) && rule_ready(newer))
+        return newer; /* OLD cannot take over again; NEWER is replaced in turn */
     if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
     if (rules_are(old->service, RULES_LAST_GOOD) && rule_ready(old) && update_is_last_good(old) &&
         !update_is_last_good(newer))
