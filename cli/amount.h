@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/amount.h - processors and memory as people type them.
- *
- * Thread   [any]. -EINVAL.
- */
+/* Parses CPU and memory quantities. Thread-safe. Invalid input returns -EINVAL. */
 #ifndef ORLOP_CLI_AMOUNT_H
 #define ORLOP_CLI_AMOUNT_H
 

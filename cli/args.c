@@ -162,7 +162,7 @@ static int parse_long(struct parser *p, const char *arg) {
     if (!args_takes_value(o)) {
         bool off = eq && str_eq(eq, "=false");
         if (eq && !off && !str_eq(eq, "=true"))
-            return args_wrong(p->usage, "option '--%s' is true or false", o->name);
+            return args_wrong(p->usage, "option '--%s' must be true or false", o->name);
         if (off) *(bool *) o->to = o->kind == OPT_CLEAR;
         return off ? 0 : set(p, o, arg, NULL);
     }
@@ -249,13 +249,13 @@ int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, b
     }
     if (!r) r = check_operands(&p, ret);
     if (!r && cli->dry_run && !u->dry_run)
-        r = args_wrong(u, "'%s' has no --dry-run: nothing was done", argv[0]);
+        r = args_wrong(u, "'%s' does not support --dry-run: nothing was done", argv[0]);
     return end(ret, r);
 }
 
 int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret) {
     static const struct usage u = {
-        .line = "[OPTIONS] VERB ...", .max = -1, .stop_at_operand = true};
+        .line = "[OPTIONS] COMMAND ...", .max = -1, .stop_at_operand = true};
     struct parser p = {.usage = &u};
     bool version = false;
     add(&p, (struct opt){'v', "version", NULL, OPT_FLAG, &version, "show the version"});

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/args.h - options from a table, which is also their help text.
- *
- * Role     "-f x", "-fx", "--file x", "--file=x", bundles ("-it"), "--" ends options. Options and
- *          operands may be mixed unless ARGS_STOP (exec: what follows belongs to the command).
- * Thread   one.
- */
+/* Table-driven option parser and help generator. Accepts "-f x", "-fx", "--file x", "--file=x" and bundles ("-it");
+ * "--" ends the options. Options may follow operands unless usage.stop_at_operand is set. */
 #ifndef ORLOP_CLI_ARGS_H
 #define ORLOP_CLI_ARGS_H
 
@@ -19,13 +15,13 @@ enum opt_kind {
     OPT_TEXT,     /* const char * */
     OPT_LIST,     /* struct strv, may be given again */
     OPT_NUMBER,   /* uint32_t */
-    OPT_REFUSED,  /* Docker has it; HELP says what to do instead */
+    OPT_REFUSED,  /* unsupported Docker option; HELP gives the alternative */
 };
 
 struct opt {
     char letter;       /* 0 = none */
     const char *name;  /* without "--"; NULL = none */
-    const char *value; /* how the help calls the value; NULL for flags */
+    const char *value; /* placeholder in the help; NULL for flags */
     enum opt_kind kind;
     void *to;
     const char *help; /* NULL: accepted, not shown */
@@ -34,11 +30,11 @@ struct opt {
 struct usage {
     const char *line; /* "up [OPTIONS] [SERVICE...]" */
     const char *summary;
-    const char *examples; /* a command a line; NULL: none */
+    const char *examples; /* one command per line; NULL: none */
     int min, max;         /* operands; max -1: any number */
     bool stop_at_operand;
-    bool dry_run;             /* it can say what it would do, or changes nothing anyway */
-    const struct opt *others; /* Docker's, refused or without effect; like OPTS below. NULL: none */
+    bool dry_run;             /* supports --dry-run, or is read-only */
+    const struct opt *others; /* rejected or ignored Docker options; may be NULL */
 };
 
 struct args {
@@ -46,7 +42,7 @@ struct args {
     int n;
 };
 
-enum { ARGS_HELP = -1 }; /* help was asked for and printed: the verb returns 0 */
+enum { ARGS_HELP = -1 }; /* help was printed; the command should exit with 0 */
 
 /* Parse ARGV[1..]. OPTS ends with a kind of 0; PROJECT adds -f -p --profile --env-file
  * --project-directory, --run-dir and --state-dir are always there. 0; ARGS_HELP; EXIT_USAGE with
@@ -56,18 +52,18 @@ must_use int args_parse(struct cli *cli, const struct usage *u, const struct opt
 static inline bool args_takes_value(const struct opt *o) {
     return o->kind != OPT_FLAG && o->kind != OPT_CLEAR && o->kind != OPT_REFUSED;
 }
-/* In the help, and what is made of the same tables. */
+/* Whether O appears in help, man pages and completions. */
 static inline bool args_is_shown(const struct opt *o) {
     return o->help && o->kind != OPT_REFUSED;
 }
-/* Parts of a help, each with its heading. EXAMPLES may be NULL. */
+/* Print one help section with its heading. EXAMPLES may be NULL. */
 void args_print_options(FILE *out, const struct opt *opts, int n);
 void args_print_examples(FILE *out, const char *examples);
-/* Used by main for what stands before the verb. */
+/* Parses the options before the command name. */
 must_use int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret);
 /* Prints what is wrong and the usage line. Returns EXIT_USAGE. */
 int args_wrong(const struct usage *u, const char *fmt, ...) printf_like(2, 3);
-/* Wherever ARGS_HELP may come: the exit code. */
+/* Converts a result of args_parse to an exit code. */
 static inline int args_exit(int r) {
     return r == ARGS_HELP ? EXIT_OK : r;
 }

@@ -62,9 +62,9 @@ int cli_group(struct cli *cli, int argc, char **argv, const struct verb *verbs) 
     for (const struct verb *v = verbs; verb && v->name; v++)
         if (str_eq(v->name, verb)) return v->run(cli, argc - 1, argv + 1);
     FILE *out = help ? stdout : stderr;
-    if (verb && !help) fprintf(out, "orlop: there is no verb '%s %s'\n", argv[0], verb);
-    fprintf(out, "usage: orlop %s VERB [OPTIONS]\n\nverbs:\n", argv[0]);
+    if (verb && !help) fprintf(out, "orlop: unknown command '%s %s'\n", argv[0], verb);
+    fprintf(out, "usage: orlop %s COMMAND [OPTIONS]\n\ncommands:\n", argv[0]);
     print_verbs(out, verbs);
-    fprintf(out, "\n'orlop %s VERB --help' tells more.\n", argv[0]);
+    fprintf(out, "\nRun 'orlop %s COMMAND --help' for more information.\n", argv[0]);
     return help ? EXIT_OK : EXIT_USAGE;
 }

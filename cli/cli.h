@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/cli.h - the verbs, and what all of them share.
- *
- * Role     a verb is `int cmd_<verb>(struct cli *cli, int argc, char **argv)`: argv[0] is the verb,
- *          the result an exit code, everything about a failure is printed before it returns.
- * Thread   one. Memory: the command line tool may abort when there is none.
- */
+/* Command entry points and their shared state. Each cmd_NAME gets the command name in argv[0], prints its own errors
+ * and returns an exit code. The CLI is single-threaded unless a header says otherwise, and aborts when out of
+ * memory. */
 #ifndef ORLOP_CLI_H
 #define ORLOP_CLI_H
 
@@ -16,7 +13,7 @@
 #include "runtime/base/paths.h"
 #include "runtime/base/str.h"
 
-/* What names a project; before or behind the verb. */
+/* Options that select the Compose project, before or after the command name. */
 struct project_flags {
     struct strv files, env_files, profiles;
     const char *name, *directory;
@@ -30,7 +27,7 @@ struct opt;
 struct simulator;
 struct compose_held;
 
-/* Who wants to know what there is, and runs nothing: completions, manual pages. */
+/* Visitor that lists commands and options without running them, for completions and man pages. */
 struct cli_reader {
     void (*verb)(void *ctx, const struct usage *u, const struct opt *opts, int n);
     void (*group)(void *ctx, const struct verb *verbs);
@@ -38,16 +35,16 @@ struct cli_reader {
 };
 
 struct cli {
-    const struct cli_reader *reader;   /* NULL: verbs do what they are for */
+    const struct cli_reader *reader;   /* NULL: commands run normally */
     const struct simulator *simulator; /* the planner, for `sim` */
     enum called called;
-    bool code_is_the_commands; /* of `exec` and its like: passed on as it is */
-    bool unknown_option;       /* what EXIT_USAGE is for */
-    bool no_file; /* what EXIT_MANIFEST or EXIT_USAGE is for: there is no such Compose file */
-    bool dry_run; /* only say what would change: dry_run.h */
+    bool code_is_the_commands;       /* pass on the container process's exit code unchanged */
+    bool unknown_option;             /* EXIT_USAGE was caused by an unknown option */
+    bool no_file;                    /* the failure was caused by a missing Compose file */
+    bool dry_run;                    /* see dry_run.h */
     const char *run_dir, *state_dir; /* NULL: environment, default */
     const char *context;             /* the same: context.h */
-    const char *tenant;              /* the same: for whom an administrator acts; NULL = none */
+    const char *tenant;              /* the tenant that an administrator acts for; NULL: none */
     struct paths paths;              /* valid after cli_paths() */
     struct project_flags project;
     struct compose_held *held; /* project_hold; NULL: files are read as they are */
@@ -134,13 +131,13 @@ int cmd_why(struct cli *cli, int argc, char **argv);
 
 /* "orlop: <sentence>" on stderr. Returns CODE. */
 int cli_fail(enum exit_code code, const char *fmt, ...) printf_like(2, 3);
-/* The exit code for a negative errno of the scheduler or of ours. */
+/* Maps a negative errno to an exit code. */
 enum exit_code cli_exit_of(int code);
 /* Fill cli->paths. An exit code; 0 = done. */
 must_use int cli_paths(struct cli *cli);
-/* `orlop GROUP VERB ...` */
+/* Dispatches `orlop GROUP COMMAND ...`. */
 int cli_group(struct cli *cli, int argc, char **argv, const struct verb *verbs);
-/* The tool has no use for going on without memory. Returns P. */
+/* Returns P; aborts if that allocation failed. */
 #define need(p)                                                                                    \
     ({                                                                                             \
         __auto_type need__p_ = (p);                                                                \

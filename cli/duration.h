@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/duration.h - times as people write them. [any] */
+/* Parses and formats durations and timestamps. Thread-safe. */
 #ifndef ORLOP_CLI_DURATION_H
 #define ORLOP_CLI_DURATION_H
 

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/exit_codes.h - what `orlop` exits with. People read it, with the exceptions, in
- * deploy/manual/reference/exit-codes.md, of which the help is made; check/manual compares the two. */
+/* Exit codes of `orlop`. check/manual compares them with deploy/manual/reference/exit-codes.md. */
 #ifndef ORLOP_CLI_EXIT_CODES_H
 #define ORLOP_CLI_EXIT_CODES_H
 
 enum exit_code {
     EXIT_OK = 0,
-    EXIT_FAILED = 1,        /* it was tried and did not work */
+    EXIT_FAILED = 1,        /* the operation failed */
     EXIT_USAGE = 2,         /* the command line is wrong; `login`: 1, as with Docker */
     EXIT_MANIFEST = 3,      /* the Compose file, or an image that it names, is wrong */
-    EXIT_NOT_RUNNING = 4,   /* nobody listens at RUN/api.sock */
+    EXIT_NOT_RUNNING = 4,   /* the scheduler is unreachable */
     EXIT_NOT_FOUND = 5,     /* no such app, service, task, node, image, volume */
     EXIT_DEPLOYMENT = 6,    /* written, but it cannot become ready, or was replaced */
     EXIT_NOT_PERMITTED = 7, /* needs root */

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/fdio.h - read and write descriptors that belong to others as well, without ever blocking.
- *
- * Role     stdin, stdout and stderr are shared with the shell: O_NONBLOCK must not be set on them.
- *          They are watched through an epoll of our own, and written through a description of our
- *          own where there can be one. A stopped terminal or pager therefore never stops the
- *          heartbeat.
- * Thread   one.
- */
+/* Non-blocking I/O on inherited descriptors, so that a stalled terminal or pager cannot stop heartbeats. The shell
+ * shares them, so O_NONBLOCK cannot be set: they are polled with a private epoll, and reopened for writing where
+ * possible. */
 #ifndef ORLOP_CLI_FDIO_H
 #define ORLOP_CLI_FDIO_H
 
@@ -24,20 +19,20 @@ struct watch {
 
 struct inlet {
     struct watch watch;
-    uv_idle_t idle; /* for what is always ready */
+    uv_idle_t idle; /* for descriptors that cannot be polled */
     int fd;
     bool on, over;
-    /* N > 0 bytes; 0: end; negative errno. After the last two nothing more comes. */
+    /* N is a byte count, 0 for EOF, or a negative errno. The last two are final. */
     void (*got)(void *ctx, const char *data, ssize_t n);
     void *ctx;
 };
 
-/* FD stays the caller's. 0 or negative errno. Nothing is read before inlet_on. */
+/* Borrows FD. Returns 0 or a negative errno. Reading starts with inlet_on. */
 must_use int inlet_open(struct inlet *in, uv_loop_t *loop, int fd,
                         void (*got)(void *ctx, const char *data, ssize_t n), void *ctx);
 void inlet_on(struct inlet *in);
 void inlet_off(struct inlet *in);
-void inlet_close(struct inlet *in); /* the loop must turn once more */
+void inlet_close(struct inlet *in); /* run the loop once more afterwards */
 
 struct outlet {
     struct watch watch;
@@ -52,11 +47,11 @@ struct outlet {
 
 must_use int outlet_open(struct outlet *out, uv_loop_t *loop, int fd, void (*drained)(void *ctx),
                          void *ctx);
-/* Writes what it can and keeps the rest. 0, or the first error, for ever. */
+/* Queues what cannot be written now. Returns 0 or the first error, which is sticky. */
 int outlet_write(struct outlet *out, const void *data, size_t n);
 static inline size_t outlet_queued(const struct outlet *out) {
     return out->queue.len;
 }
-void outlet_close(struct outlet *out); /* drops the queue; the loop must turn once more */
+void outlet_close(struct outlet *out); /* drops the queue; run the loop once more afterwards */
 
 #endif

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/ip_batch.h - links and routes by iproute2, for `dev --nodes` and builds.
- *
- * Thread   one.
- */
+/* Configures links and IP routes with iproute2, for `dev --nodes` and builds. */
 #ifndef ORLOP_CLI_IP_BATCH_H
 #define ORLOP_CLI_IP_BATCH_H
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The executable `orlop`: the command line, and the two daemons that are started by the anchor. Their
- * mains and the planner for `orlop sim` are all of scheduler/ and agent/ that cli/ knows. */
+/* Entry point of `orlop`: the CLI, the scheduler and the agent. This is the only file in cli/ that uses the daemons'
+ * code. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -23,12 +23,9 @@
 static const struct {
     const char *verb, *instead;
 } elsewhere[] = {
-    {"history", "'orlop image history' shows the steps of an image"},
-    {"load", "'orlop image load' does"},
-    {"rmi", "'orlop image rm' does"},
-    {"rollback", "'orlop app rollback' goes back to a revision, or to a snapshot"},
-    {"save", "'orlop image save' does"},
-    {"tag", "'orlop image tag' does"},
+    {"history", "use 'orlop image history'"}, {"load", "use 'orlop image load'"},
+    {"rmi", "use 'orlop image rm'"},          {"rollback", "use 'orlop app rollback'"},
+    {"save", "use 'orlop image save'"},       {"tag", "use 'orlop image tag'"},
 };
 
 enum { VERBS_MAX = 128 };
@@ -36,13 +33,13 @@ enum { VERBS_MAX = 128 };
 static int no_verb(const char *name) {
     for (size_t i = 0; i < array_len(elsewhere); i++)
         if (str_eq(elsewhere[i].verb, name))
-            return cli_fail(EXIT_USAGE, "there is no verb '%s'; %s", name, elsewhere[i].instead);
+            return cli_fail(EXIT_USAGE, "unknown command '%s'; %s", name, elsewhere[i].instead);
     const char *names[VERBS_MAX];
     size_t n = 0;
     for (const struct verb *v = cli_verbs; v->name && n < VERBS_MAX; v++) names[n++] = v->name;
     const char *near = nearest_name(name, names, n);
-    if (near) return cli_fail(EXIT_USAGE, "there is no verb '%s'; did you mean '%s'?", name, near);
-    return cli_fail(EXIT_USAGE, "there is no verb '%s'; 'orlop --help' lists them", name);
+    if (near) return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", name, near);
+    return cli_fail(EXIT_USAGE, "unknown command '%s'; see 'orlop --help'", name);
 }
 
 static int run_verb(struct cli *cli, const struct args *a) {
@@ -68,7 +65,7 @@ static int end_output(int r) {
     if (!wrong || r != EXIT_OK) return r;
     if (errno == EPIPE) return EXIT_FAILED;
     return cli_fail(EXIT_FAILED, "cannot write to the output: %s",
-                    errno ? err_text(errno) : "not all of it was taken");
+                    errno ? err_text(errno) : "incomplete write");
 }
 
 /* A program of its own, which is small while nobody asks. */

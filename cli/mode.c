@@ -24,7 +24,7 @@ const char *mode_missing_verb(const char *verb) {
         const char *verb, *why;
     } missing[] = {
         {"bridge", "Orlop runs the Compose file itself: nothing has to be converted"},
-        {"publish", "registries get images ('orlop push'); a Compose file is shared as a file"},
+        {"publish", "only images can be pushed to a registry ('orlop push')"},
     };
     for (size_t i = 0; i < array_len(missing); i++)
         if (str_eq(missing[i].verb, verb)) return missing[i].why;

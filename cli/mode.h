@@ -1,29 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/mode.h - what is different when Orlop is called as Docker Compose is: `orlop compose VERB`, or
- * by the name `docker-compose`.
- *
- * Role     MODES (.c) is the whole difference; verbs ask it and never how they were called.
- * Thread   one.
- */
+/* Docker Compose compatibility mode, active under `orlop compose` or the name `docker-compose`. struct mode lists
+ * all differences; commands consult it rather than their invocation. */
 #ifndef ORLOP_CLI_MODE_H
 #define ORLOP_CLI_MODE_H
 
 #include "cli.h"
 
 struct mode {
-    bool attaches;   /* `up` without -d shows what containers print until they end; ^C stops them */
-    const char *ps;  /* the template of its table; NULL: our own */
-    bool json_lines; /* --format json of lists: an object a line, with Docker's field names */
-    const char *version; /* of Docker Compose that we do as; NULL: ours */
+    bool attaches;       /* `up` without -d attaches to the containers; Ctrl-C stops them */
+    const char *ps;      /* table template for `ps`; NULL: Orlop's */
+    bool json_lines;     /* JSON lists have one object per line, with Docker's field names */
+    const char *version; /* emulated Compose version; NULL: Orlop's */
     bool service_images; /* pull and push take services, not images */
-    bool by_file;        /* what the file does not have stays as it is, unless it is named */
+    bool by_file;        /* skip services that are not in the file, unless named */
     bool docker_codes;   /* exit codes are Docker Compose's, not those of exit_codes.h */
 };
 
 const struct mode *mode_of(const struct cli *cli);
-/* Why Orlop has no VERB of Docker Compose; NULL: it has one, or Docker has none. */
+/* Explains why a Docker Compose command is unsupported; NULL for any other name. */
 const char *mode_missing_verb(const char *verb);
-/* The exit code for who called us. */
+/* Translates CODE to the current mode's exit code. */
 int mode_exit(const struct cli *cli, int code);
 
 #endif

@@ -18,7 +18,7 @@ static int open_itself(const char *path, struct err *err) {
     struct stat st;
     if (lstat(path, &st) < 0) return err_set(err, -errno, "write %s", path);
     if (!owner_is_trusted(st.st_uid))
-        return err_say(err, -EEXIST, "%s is no file, and somebody else has made it", path);
+        return err_say(err, -EEXIST, "%s is not a regular file, and belongs to another user", path);
     bool link = S_ISLNK(st.st_mode);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? 0 : O_NOFOLLOW));
     if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "write %s", path);

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/part_file.h - a file that is written as it comes, and appears under its name only when it is whole.
- *
- * Role     a pipe or a device is written itself: a file in its place would take it from everybody.
- * Thread   one.
- */
+/* Atomic output files: writes to a temporary file and renames it on success. Pipes and devices are written directly. */
 #ifndef ORLOP_CLI_PART_FILE_H
 #define ORLOP_CLI_PART_FILE_H
 
@@ -15,15 +11,15 @@
 struct part_file {
     int fd;
     const char *path; /* borrowed */
-    char *part;       /* what it is called until then; NULL: PATH */
-    bool over;        /* what PATH had is written over */
+    char *part;       /* temporary name; NULL: writing to PATH */
+    bool over;        /* overwriting in place */
 };
 
 /* MODE: of a new file. */
 must_use int part_file_open(struct part_file *f, const char *path, mode_t mode, struct err *err);
-/* The same, but one's own file, and where one's own link leads, is written in place. */
+/* The same, but overwrites the user's own file, or own symlink's target, in place. */
 must_use int part_file_open_over(struct part_file *f, const char *path, struct err *err);
-/* R: how the writing went. A part that is not whole goes, and what was there before stays. Returns R, or an error of its own. */
+/* Commits the file if R is 0; otherwise deletes the temporary file. Returns R or a new error. */
 must_use int part_file_end(struct part_file *f, int r, struct err *err);
 
 #endif

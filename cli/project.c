@@ -76,8 +76,8 @@ static int load_for_name(struct cli *cli, bool any, struct compose_project **ret
     if (absent && any) return 0;
     if (*ret && !absent) compose_print_issues(*ret, stderr);
     return cli_fail(absent ? EXIT_USAGE : EXIT_MANIFEST,
-                    absent ? "which app? There is no compose.yaml here or above; name it with -p"
-                           : "the Compose file is wrong; -p NAME names an app without it");
+                    absent ? "no compose.yaml here or above; name the app with -p"
+                           : "invalid Compose file; fix it, or name the app with -p");
 }
 
 int project_app(struct cli *cli, bool any, char **ret_name) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/signals.h - ^C and its like as something to wait for, so that what is half made can be undone.
- * Thread   one. */
+/* Delivers termination signals through a descriptor, so that a command can clean up. */
 #ifndef ORLOP_CLI_SIGNALS_H
 #define ORLOP_CLI_SIGNALS_H
 
@@ -8,9 +7,9 @@
 
 #include "cli.h"
 
-/* From now on INT, TERM and HUP make a descriptor readable instead of ending us. 0 or an exit code, the reason printed. */
+/* Returns a signalfd for INT, TERM and HUP in *RET. Prints errors and returns an exit code. */
 must_use int signals_catch(int *ret);
-/* FD: of these, a pidfd, or -1, which never is. */
+/* FD is a signalfd, a pidfd, or -1 (never readable). */
 bool signals_readable(int fd);
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Where images come from: `build`, `pull_policy`. Nothing of it is in the manifest: `up` and `build` ask. What is not
- * supported of a `build` is an issue only when something is built by it. */
+/* Reads `build` and `pull_policy`, which are not part of the manifest. Unsupported build options are reported only
+ * when the image is built. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -60,7 +60,7 @@ static void add_contexts(struct compose_project *c, struct compose_build *b,
         const char *value = value_of(c, v), *other = NULL;
         if (str_starts(value, "oci-layout://"))
             cf_refuse(c, v,
-                      "an OCI layout is not supported here: 'orlop image import' it, and say "
+                      "an OCI layout is not supported here: 'orlop image import' it, and use "
                       "docker-image://NAME");
         if (str_starts(value, prefix)) other = value + sizeof prefix - 1;
         if (other)
@@ -102,10 +102,10 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
     if (env) s->value = cf_env_get(cf_file(c, env->file)->env, env->s);
     if (env && !s->value)
         cf_issue(c, env, "environment", "environment variable \"%.100s\" is not set", env->s);
-    if (!file && !env)
-        cf_refuse(c, use, "a secret for a build comes from a `file` or the `environment`");
+    if (!file && !env) cf_refuse(c, use, "a build secret needs `file` or `environment`");
     if (cf_get(use, "uid") || cf_get(use, "gid") || cf_get(use, "mode"))
-        cf_warn(c, use, "ignored", "uid, gid and mode are said by `RUN --mount` of the Dockerfile");
+        cf_warn(c, use, "ignored",
+                "uid, gid and mode are ignored: set them with `RUN --mount` in the Dockerfile");
 }
 
 static const char *architecture(void) {
@@ -140,7 +140,7 @@ static void refuse_values(struct compose_project *c, const struct cf_node *n) {
     }
     for (uint32_t i = 0; rights && i < rights->n; i++)
         if (!str_eq(rights->items[i]->s, "network.host"))
-            cf_refuse(c, rights->items[i], "`%.60s` is not supported: network.host is",
+            cf_refuse(c, rights->items[i], "`%.60s` is not supported: only network.host is",
                       rights->items[i]->s);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Canonical values, the general ones. The tree has passed cf_check(), so kinds are known. */
+/* Canonicalizes generic values. The tree has passed cf_check(), so node kinds are valid. */
 #include <string.h>
 
 #include "schema.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The tree against the rows: kinds, unknown keys, words, patterns, repeats. All findings, not the
- * first. */
+/* Checks the tree against the schema: types, unknown keys, enums, patterns and duplicates. Reports all errors. */
 #include <math.h>
 #include <regex.h>
 #include <stdio.h>
@@ -124,7 +123,7 @@ static void check_named(struct compose_project *c, const struct cf_node *n,
         cf_check(c, n->entries[i].value, k->value);
         if (k->flags & CF_NAMES && !cf_name_ok(name) && !is_template(k, name)) {
             cf_issue(c, n->entries[i].value, "schema-unknown",
-                     "\"%.100s\" is not allowed as a name: letters, digits, . _ and - are", name);
+                     "\"%.100s\" is not allowed as a name: use letters, digits, . _ and -", name);
             n->entries[i].value->bad = true;
         }
         cf_leave(c, mark);

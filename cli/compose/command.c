@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A command written as one string -> words, by the shell's rules for quotes and nothing more. */
+/* Splits a command string into arguments, using only the shell's quoting rules. */
 #include <string.h>
 
 #include "schema.h"

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/compose/compose.h - Compose files in, manifest out.
- *
- * Role     load, interpolate, merge, extend, include, normalise, validate, convert. Every key is
- *          either used or refused with file:line:column: nothing is ignored in silence.
- * Thread   one caller. Reads files and the environment given; nothing else.
- * See      compose-spec (spec.md); deploy/manual/reference/keys.md
- */
+/* Loads Compose files and converts them to an app manifest. No key is ignored silently: unsupported ones are
+ * reported with file, line and column. A project must not be shared between threads. See the Compose specification
+ * and deploy/manual/reference/keys.md. */
 #ifndef ORLOP_COMPOSE_H
 #define ORLOP_COMPOSE_H
 
@@ -21,9 +17,9 @@
  * `network_mode: bridge` or `default`. As in Docker, it is separate from the app's default network. */
 #define COMPOSE_BRIDGE "default-bridge"
 
-#define COMPOSE_MORE "command line" /* the file of issues about options.more */
+#define COMPOSE_MORE "command line" /* file name in issues about options.more */
 
-/* A file that has come by the network. */
+/* A file uploaded through the API. */
 struct compose_sent {
     const char *path; /* relative */
     const char *text;
@@ -34,34 +30,34 @@ struct compose_held;
 struct compose_options {
     struct strv files; /* -f; empty: compose.yaml, compose.yml, docker-compose.y(a)ml here or above,
                           with their override */
-    struct strv env_files; /* --env-file; empty: .env in the project directory */
-    struct strv profiles;  /* --profile, COMPOSE_PROFILES; "*" = all */
-    struct strv services;  /* named by the user: their profiles are active */
-    bool only;  /* compose_select() will leave only these: what others lack does not matter */
-    bool alone; /* nor does what they depend on */
+    struct strv env_files;    /* --env-file; empty: .env in the project directory */
+    struct strv profiles;     /* --profile, COMPOSE_PROFILES; "*" = all */
+    struct strv services;     /* named by the user: their profiles are active */
+    bool only;                /* ignore errors in other services; compose_select() will drop them */
+    bool alone;               /* also ignore errors in dependencies */
     const char *project_name; /* -p, COMPOSE_PROJECT_NAME; NULL = from the file or the directory */
     const char *project_directory; /* NULL = of the first file */
     char *const *environ;          /* "K=V", NULL at the end */
-    const char *more; /* YAML that goes over all files: what the command line says; NULL: nothing */
-    bool no_files;    /* and it is all there is: no folder, no .env */
-    /* These are all the files that there are; kept until the project is freed. NULL: the machine's are read. */
+    const char *more;              /* YAML overrides from the command line; may be NULL */
+    bool no_files;                 /* load only `more`: no directory, no .env */
+    /* Used instead of local files, unless NULL. Must outlive the project. */
     const struct compose_sent *sent;
     size_t n_sent;
-    struct compose_held *held; /* of compose_hold(); kept until the project is freed. NULL: none */
-    unsigned time_ms; /* of the processor, for the load and its manifest together; 0: no limit */
+    struct compose_held *held; /* from compose_hold(), or NULL; must outlive the project */
+    unsigned time_ms;          /* CPU time limit for loading and conversion; 0: none */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
-    bool variables;  /* only read the files and note which variables they ask for */
+    bool variables;  /* only collect the referenced variables */
 };
 
-/* One ${...} that the files ask for; of several about the same name the first that says more. */
+/* A referenced variable. Of several references, the first with a modifier is kept. */
 struct compose_variable {
     const char *name;
     const char *fallback, *alternate; /* ${NAME:-fallback}, ${NAME:+alternate}; NULL: none */
     bool required;                    /* ${NAME:?} */
 };
 
-/* One finding. The text is a sentence; LINE 0 = the file as a whole. */
+/* An error or warning. LINE 0 means the whole file. */
 struct compose_issue {
     char *file;
     unsigned line, column;
@@ -78,8 +74,8 @@ struct compose_project;
 must_use int compose_load(const struct compose_options *o, struct compose_project **ret);
 void compose_project_free(struct compose_project *p);
 
-/* For loads that nobody looks at: with options.held, a file that the app's containers can write by a mount stays what it
- * is now, and a new one there is refused. NULL: no memory. */
+/* Freezes the files that the app's containers can write through a mount. Unattended reloads with options.held use
+ * their current contents, and reject new files there. Returns NULL if out of memory. */
 struct compose_held *compose_hold(const struct compose_options *o);
 void compose_held_free(struct compose_held *h); /* NULL allowed */
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
@@ -89,35 +85,32 @@ void compose_print_issues(struct compose_project *p, FILE *out);
 
 /* The canonical form: sorted keys, 2-space indent. */
 must_use int compose_print_json(const struct compose_project *p, FILE *out);
-/* A Compose file that means the same. */
+/* Print an equivalent Compose file. */
 must_use int compose_print_json_file(const struct compose_project *p, FILE *out);
 must_use int compose_print_yaml(const struct compose_project *p, FILE *out);
-/* Of a project that was not loaded: {"error": {...}} with the first error's kind, path, text and
- * place. */
+/* After a failed load: prints the first error as {"error": {...}}. */
 void compose_print_error(const struct compose_project *p, FILE *out);
-/* The model says IMAGE for SERVICE from now on. -ENOENT, -ENOMEM. */
+/* Sets the image of SERVICE. -ENOENT, -ENOMEM. */
 must_use int compose_pin(struct compose_project *p, const char *service, const char *image);
-/* Leave in the model the services with their images alone: an override file. */
+/* Reduces the model to service images, for an override file. */
 must_use int compose_keep_images(struct compose_project *p);
 /* Every profile that a service of the files has, active or not, sorted. */
 must_use int compose_profiles(const struct compose_project *p, struct strv *ret);
 /* The services of the model. */
 must_use int compose_services(const struct compose_project *p, struct strv *ret);
-/* The services that the files have and the model has not: of profiles that are not active, or not
- * selected. */
+/* Lists the services excluded by profiles or by selection. */
 must_use int compose_inactive(const struct compose_project *p, struct strv *ret);
-/* Services whose networks have priorities: the order of those in the manifest has a meaning. -ENOMEM. */
+/* Lists the services with network priorities, whose network order is significant. -ENOMEM. */
 must_use int compose_ranked(const struct compose_project *p, struct strv *ret);
-/* The model's `volumes` have KEY. */
 bool compose_has_volume(const struct compose_project *p, const char *key);
 /* `attach`: whether SERVICE's logs belong to those that `up --follow` shows. */
 bool compose_is_attached(const struct compose_project *p, const char *service);
-/* What `build` of a service says. Lists end with NULL, and are NULL when empty; paths are absolute. */
+/* A service's `build` section. Lists are NULL-terminated, or NULL if empty. Paths are absolute. */
 struct compose_build_secret {
     const char *id, *file, *value; /* one of the last two */
 };
 struct compose_build {
-    const char *service, *image; /* the name that it gets */
+    const char *service, *image; /* image: the resulting name */
     const char *context;
     const char *dockerfile,
         *dockerfile_inline;       /* one of them; the first may be relative to the context */
@@ -127,14 +120,14 @@ struct compose_build {
     char **args, **labels, **contexts, **ssh; /* "NAME=VALUE" */
     char **ulimits;                           /* "nofile=SOFT:HARD" */
     char **hosts;                             /* "NAME=ADDRESS" */
-    char **tags;                              /* names beside `image` */
-    char **services;                          /* whose images it takes: built before it */
+    char **tags;                              /* in addition to `image` */
+    char **services;                          /* dependencies, built first */
     struct compose_build_secret *secrets;
     size_t n_secrets;
 };
-/* "linux/arm64/v8": can such an image be built here? *ret_own: this machine's part of it. */
+/* Whether this host can build for PLATFORM ("linux/arm64/v8"). *ret_own is its architecture. */
 bool compose_builds_for(const char *platform, const char **ret_own);
-/* Until the project is freed. -ENOENT: SERVICE is not built; -EINVAL: issues say what of it is not supported. */
+/* The project owns *ret. -ENOENT: SERVICE has no `build`; -EINVAL: see the issues. */
 must_use int compose_build_of(struct compose_project *p, const char *service,
                               const struct compose_build **ret);
 
@@ -147,30 +140,30 @@ enum compose_watch_action {
     COMPOSE_WATCH_SYNC_EXEC,
 };
 struct compose_watch_mount {
-    const char *source, *target; /* source: a host path; NULL: it is none */
+    const char *source, *target; /* source: NULL unless a host path */
 };
 struct compose_watch {
     enum compose_watch_action action;
     const char *path, *target; /* absolute; in the container, "" = none */
     const char **ignore, **include;
-    bool initial_sync;             /* all of it at first, not only what is newer than the image */
+    bool initial_sync; /* start by syncing all files, not only those newer than the image */
     const char **exec, **exec_env; /* a command; "NAME=VALUE" */
     bool exec_privileged;
     const char *exec_user, *exec_directory;   /* NULL: as the container's */
     const struct compose_watch_mount *mounts; /* of its service */
     size_t n_mounts;
 };
-/* *ret is the project's. -ENOMEM. */
+/* The project owns *ret. -ENOMEM. */
 must_use int compose_watch_of(struct compose_project *p, const char *service,
                               const struct compose_watch **ret, size_t *ret_n);
 
-/* `pull_policy`: when the registry is asked what an image's name means. */
+/* `pull_policy`: when to resolve an image name at the registry. */
 enum compose_pull_when {
-    COMPOSE_PULL_MISSING = 1, /* when it is not there */
+    COMPOSE_PULL_MISSING = 1,
     COMPOSE_PULL_NEVER,
     COMPOSE_PULL_ALWAYS,
-    COMPOSE_PULL_STALE, /* when that is longer ago than stale_ms */
-    COMPOSE_PULL_BUILD, /* it is built, also when it is there */
+    COMPOSE_PULL_STALE, /* if last resolved more than stale_ms ago */
+    COMPOSE_PULL_BUILD, /* always build */
 };
 struct compose_pull {
     enum compose_pull_when when;
@@ -180,30 +173,28 @@ struct compose_pull {
 };
 struct compose_pull compose_pull_of(const struct compose_project *p, const char *service);
 
-/* Leave in the model the N services of NAMES, what they depend on and what all these use. -ENOENT
- * with *ret_missing: there is no such service. */
+/* Reduces the model to NAMES, their dependencies and the resources they use. An unknown service returns -ENOENT and
+ * sets *ret_missing. */
 must_use int compose_select(struct compose_project *p, char *const *names, size_t n,
                             const char **ret_missing);
 /* With options.variables: sorted by name. */
 size_t compose_variables(const struct compose_project *p, const struct compose_variable **ret);
-/* What ${...} is looked up in, "NAME=VALUE", sorted. */
+/* The interpolation environment, as sorted "NAME=VALUE". */
 must_use int compose_environment(const struct compose_project *p, struct strv *ret);
-/* An env file, below the present folder, as "NAME=VALUE"; its ${...} are the project's. -EINVAL with issues. */
+/* Reads an env file relative to the working directory, interpolating the project's variables. -EINVAL with issues. */
 must_use int compose_read_env(struct compose_project *p, const char *path, struct strv *ret);
-/* What would become of it: issues of the manifest are warnings here. How many of them would be
- * errors to compose_to_manifest(). */
+/* Tries compose_to_manifest(), and reports its errors as warnings. Returns their number. */
 size_t compose_foresee(struct compose_project *p);
 /* Markdown tables of the keys that differ from the specification, and of Orlop's own. */
 void compose_print_keys(FILE *out);
 /* A JSON schema of what this version accepts. */
 must_use int compose_print_schema(FILE *out);
 const char *compose_name(const struct compose_project *p);
-/* Its own files, absolute, with commas between them; "-": the standard input. In A; NULL: no memory. */
+/* Comma-separated absolute paths of the Compose files ("-": stdin), in A. NULL if out of memory. */
 char *compose_files(const struct compose_project *p, struct arena *a);
 
-/* The manifest, in A. Keys that the model knows and this version of Orlop cannot do yet are issues
- * (-EINVAL). Secrets' and configs' files are read here. Where service NAME's image stands in the
- * file is for messages about it. */
+/* Builds the manifest in A, and reads secret and config files. Unsupported keys give -EINVAL. compose_locate() finds
+ * the source position of a key path. */
 must_use int compose_to_manifest(struct compose_project *p, struct arena *a, Orlop__App **ret);
 bool compose_locate(const struct compose_project *p, const char *path, const char **ret_file,
                     unsigned *ret_line, unsigned *ret_column);

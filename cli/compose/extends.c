@@ -62,7 +62,7 @@ static struct cf_node *base_of(struct compose_project *c, struct cf_node *servic
     if (in_chain(chain, from, service)) {
         cf_issue(c, extends, "extends-cycle",
                  "Circular reference: service \"%.100s\" extends itself%s", service,
-                 str_eq(service, name) ? "" : " by way of others");
+                 str_eq(service, name) ? "" : " indirectly");
         return NULL;
     }
     if (chain->depth == CHAIN) {

@@ -59,8 +59,7 @@ int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char 
 void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, const char *path) {
     if (c->sent && path && str_starts(path, CF_SENT_FOLDER))
         cf_issue(c, at, "volume-spec",
-                 "files that were sent are on no node, and cannot be mounted: use `configs`, a "
-                 "volume, or an absolute path");
+                 "uploaded files cannot be mounted: use `configs`, a volume, or an absolute path");
 }
 
 int64_t cf_file_read(struct compose_project *c, const char *path, const char *shown,

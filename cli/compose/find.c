@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Which files, which directory, which name: before anything is read of the files' content. */
+/* Finds the project's Compose files, directory and name. */
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
@@ -17,8 +17,8 @@
 static bool is_found(struct compose_project *c, const char *full) {
     int r = c->sent || cf_is_held(c, full) ? 0 : owner_check(full);
     if (r == -EPERM)
-        cf_warn(c, NULL, "owner", "%s is not read: another user has put it into a shared folder",
-                full);
+        cf_warn(c, NULL, "owner",
+                "%s is not read: it is in a shared directory and belongs to another user", full);
     return r == 0 && cf_file_exists(c, full) == 0;
 }
 
@@ -143,7 +143,7 @@ static bool try_files(struct compose_project *c, const char *dir, const char *co
     while (i < 4 && !try_file(c, dir, names[i], paths)) i++;
     for (size_t k = i + 1; k < 4; k++)
         if (is_another(c, dir, names[k], names[i]))
-            cf_warn(c, NULL, "several", "%s is not read: %s is there too", names[k], names[i]);
+            cf_warn(c, NULL, "several", "%s is not read: %s takes precedence", names[k], names[i]);
     return i < 4;
 }
 
@@ -160,7 +160,7 @@ static bool search(struct compose_project *c, const char *dir, struct cf_node *p
         if (str_eq(d, "/")) break;
     }
     if (c->sent)
-        cf_issue(c, NULL, "io", "no compose.yaml is among the files");
+        cf_issue(c, NULL, "io", "no compose.yaml among the uploaded files");
     else
         cf_issue(c, NULL, "io", "no compose.yaml in %s or above it; name one with -f", dir);
     return false;
@@ -217,7 +217,7 @@ bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
         return true;
     }
     if (!c->sent && !getcwd(cwd, sizeof cwd)) {
-        cf_issue(c, NULL, "io", "the working directory: %s", err_text(-errno));
+        cf_issue(c, NULL, "io", "cannot get the working directory: %s", err_text(-errno));
         return false;
     }
     c->cwd = cf_strdup(c, cwd);
@@ -308,11 +308,10 @@ static const char *name_of_directory(struct compose_project *c) {
     const char *name = normal_name(c, strrchr(c->directory, '/') + 1);
     const char *link = strrchr(c->given_directory, '/') + 1;
     if (!str_eq(normal_name(c, link), name))
-        cf_warn(
-            c, NULL, "name",
-            "the app is called \"%.63s\", as the folder that %.200s leads to; `name:` in the file "
-            "gives it a name that stays",
-            name, link);
+        cf_warn(c, NULL, "name",
+                "the app is called \"%.63s\", after the target of the symlink %.200s; set `name:` "
+                "in the file for a stable name",
+                name, link);
     return name;
 }
 
@@ -324,7 +323,7 @@ bool cf_find_name(struct compose_project *c, const struct cf_node *files) {
     name = name_in_files(c, files);
     if (str_empty(name) && c->sent) {
         cf_issue(c, NULL, "name",
-                 "the app has no name: give one beside the files, or by `name:` in them");
+                 "the app has no name: set one in the request, or with `name:` in the file");
         return false;
     }
     if (str_empty(name)) name = name_of_directory(c);

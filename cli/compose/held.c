@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Files that the app's own containers can write, for who loads it again while nobody looks: they stay what they were. */
+/* Freezes project files that containers can write, so that unattended reloads ignore their changes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -123,8 +123,9 @@ int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char 
     bool held = cf_is_held(c, path);
     if (held ? has_changed(path, f) : c->held->begun && is_exposed(c->held, path)) {
         cf_warn(c, NULL, "held",
-                "%.300s %s, and a container can write it: look at it, and start the watch again",
-                path, held ? "has changed, which does not count" : "is new");
+                "%.300s %s, and is ignored because a container can write it: review it, then "
+                "restart the watch",
+                path, held ? "has changed" : "is new");
         if (!held) return -EPERM;
     }
     int r = held ? 0 : remember(c, path, max, &f);

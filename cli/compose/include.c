@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* include: another project's model, with its own directory and env files, put beside ours. */
+/* `include`: imports another project, which has its own directory and env files. */
 #include <string.h>
 
 #include "load.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* $NAME, ${NAME}, ${NAME:-word} and their relatives. One pass: what a variable holds is not looked
- * at again. */
+/* Variable interpolation: $NAME, ${NAME:-word} and so on. Values are not expanded recursively. */
 #include <ctype.h>
 #include <string.h>
 
@@ -37,8 +36,7 @@ const char *cf_utf8(struct compose_project *c, const char *name, const char *s,
         n = str_utf8(s + i, len - i, &ch);
         cf_text_add(c, &t, n ? s + i : "\xEF\xBF\xBD", n ? n : 3);
     }
-    cf_warn(c, at, "encoding",
-            "%.100s has a letter that is not UTF-8, as in Latin-1: it becomes U+FFFD", name);
+    cf_warn(c, at, "encoding", "%.100s contains invalid UTF-8, which is replaced by U+FFFD", name);
     return cf_text_str(c, &t);
 }
 
@@ -59,7 +57,7 @@ static size_t name_length(const char *s, size_t n) {
 
 static bool invalid(struct interp *x, const char *s, size_t n) {
     cf_issue(x->c, x->at, "interpolation-invalid",
-             "invalid interpolation format: \"%.*s\"; write $$ for a $ of its own",
+             "invalid interpolation format: \"%.*s\"; write $$ for a literal $",
              (int) (n < 60 ? n : 60), s);
     return false;
 }
@@ -100,7 +98,7 @@ static void say_unset(struct interp *x, const char *name) {
     if (!c->unset) c->unset = cf_new(c, CF_MAP, NULL);
     if (x->note || !x->at || cf_get(c->unset, name)) return;
     cf_put(c, c->unset, name, cf_new(c, CF_NULL, NULL));
-    cf_warn(c, x->at, "unset", "variable %.100s is not set: nothing is put in for it", name);
+    cf_warn(c, x->at, "unset", "variable %.100s is not set: using an empty string", name);
 }
 
 static bool missing(struct interp *x, const char *name, const char *message) {

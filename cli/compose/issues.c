@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Findings, and how they are shown: as a compiler shows them. */
+/* Collects errors and warnings, and prints them like a compiler. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schema as JSON Schema (draft 7), for editors: what this version of Orlop accepts. A key that
- * is refused is described with its reason, and only nothing (null, "", [], ...) may stand behind
- * it. Built as one of our own trees, so that the printer of models prints it. */
+/* Exports the schema as JSON Schema (draft 7) for editors. Unsupported keys show their reason and accept only empty
+ * values. It is built as a cf_node tree to reuse the model printer. */
 #include <string.h>
 
 #include "schema.h"
@@ -175,7 +174,7 @@ static void build(struct compose_project *c, void *arg) {
     (void) arg;
     struct cf_node *root = schema_of(c, &cf_root);
     put_text(c, root, "$schema", "http://json-schema.org/draft-07/schema#");
-    put_text(c, root, "title", "Compose files as this version of Orlop takes them");
+    put_text(c, root, "title", "Compose files supported by this version of Orlop");
     c->model = root;
 }
 

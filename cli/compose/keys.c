@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schema as tables for people: each key of which there is more to say than "it works". */
+/* Generates the manual's tables of Compose keys from the schema. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The order of a load. Findings do not stop it where going on makes sense: all that is wrong in a
- * file is said at once. What is wrong is marked (cf_node.bad), so that later steps leave it alone.
- */
+/* Runs the loading stages. Loading continues after errors where possible, to report them all; later stages skip
+ * nodes marked cf_node.bad. */
 #include "load.h"
 
 #include <errno.h>

@@ -1,29 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/compose/load.h - the steps of a load, in their order.
- *
- * Role     files -> documents -> (interpolate, include, extends, merge, check) -> one raw model ->
- *          canonical model -> normalised -> profiles -> consistent -> env files read.
- */
+/* The stages of loading a Compose project: parse, interpolate, include, extends, merge, check, canonicalize,
+ * normalize, apply profiles, validate, read env files. */
 #ifndef ORLOP_CLI_COMPOSE_LOAD_H
 #define ORLOP_CLI_COMPOSE_LOAD_H
 
 #include "schema.h"
 
-/* One set of files that makes a model: the project's own, or an included one's. */
+/* The files of the main project or of an included one. */
 struct cf_source {
-    const struct cf_node *paths; /* strings; relative ones are so to the project directory */
+    const struct cf_node *paths; /* strings, relative to the project directory */
     const struct cf_node *files; /* the documents of each when they have been read, or NULL */
     const char *base;            /* its own project directory, relative to the project's */
     const struct cf_env *env;
     const struct cf_node *at;   /* the include entry */
     const char *open;           /* which of the paths is being read */
-    const struct cf_source *up; /* who includes it */
+    const struct cf_source *up; /* the including source */
     unsigned depth;
 };
 
 /* load.c: the merged raw model, or NULL after issues. */
 struct cf_node *cf_load_source(struct compose_project *c, struct cf_source *s);
-/* DOCUMENT with variables replaced; its file's env is what they mean. */
+/* Interpolates DOCUMENT with its file's environment. */
 void cf_interpolate_document(struct compose_project *c, struct cf_node *document);
 void cf_list_variables(struct compose_project *c);
 /* Read one file: its documents. NULL after an issue. */
@@ -36,8 +33,7 @@ const char *cf_full_path(struct compose_project *c, const char *path);
 bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths);
 /* FILES: the documents of each. */
 bool cf_find_name(struct compose_project *c, const struct cf_node *files);
-/* The env files of the list PATHS into a new mapping, ENV before it; missing: an issue unless
- * OPTIONAL. */
+/* Reads env files into a new mapping; ENV takes precedence. A missing file is an error unless OPTIONAL. */
 struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_node *paths,
                                   const struct cf_env *env, bool optional,
                                   const struct cf_node *at);
@@ -55,17 +51,15 @@ void cf_validate_parts(struct compose_project *c, const struct cf_node *model); 
 void cf_validate(struct compose_project *c, const struct cf_node *model); /* of complete projects */
 void cf_resolve_env(struct compose_project *c, struct cf_node *model);
 void cf_resolve_paths(struct compose_project *c, struct cf_node *model);
-/* The `device` of a volume: as it is written, or, when it is a folder of the host, absolute. Like
- * any other path of a file a relative one begins where its project is. NULL: there is none. */
+/* A volume's `device`, or NULL. A host directory is made absolute, relative to its project. */
 const char *cf_volume_device(struct compose_project *c, const struct cf_node *volume);
 
 /* select.c: does a service use KEY of SECTION (networks, volumes, secrets, configs)? */
 bool cf_is_used(const struct cf_node *model, const char *section, const char *key);
-/* Whose container is called so: by container_name, or by the name that a first one has without. NULL:
- * none of SERVICES. */
+/* Finds the service whose container_name or first replica is named CONTAINER, or returns NULL. */
 const char *cf_service_of_container(struct compose_project *c, const struct cf_node *services,
                                     const char *container);
-/* Those of SERVICES that are named, and behind them, unless ALONE, what they depend on. */
+/* Returns the named services, followed by their dependencies unless ALONE. */
 struct cf_node *cf_choose_services(struct compose_project *c, const struct cf_node *services,
                                    char *const *names, size_t n, bool alone);
 

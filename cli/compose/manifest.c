@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The manifest as a whole, and where in the files a part of it stands. */
+/* Builds the top level of the manifest, and maps key paths to source positions. */
 #include "manifest.h"
 #include "load.h"
 
@@ -87,7 +87,8 @@ static void refuse_in_network(struct cf_manifest *m, const struct cf_node *n) {
     struct compose_project *c = m->c;
     const char *name = cf_get_str(n, "name");
     if (cf_get_bool(n, "external") && name && cf_is_word(name, dockers))
-        cf_refuse(c, n, "the network %s is Docker's own: write `network_mode: %s` at the service",
+        cf_refuse(c, n,
+                  "the network %s is predefined by Docker: write `network_mode: %s` in the service",
                   name, name);
     if (cf_get_bool(n, "enable_ipv6"))
         cf_refuse(c, cf_get(n, "enable_ipv6"),
@@ -160,7 +161,7 @@ static void volume_options(struct cf_manifest *m, Orlop__Volume *v, const struct
         while (k < array_len(keys) && !str_eq(e->key, keys[k])) k++;
         if (k == array_len(keys))
             cf_refuse(m->c, e->value,
-                      "driver option \"%.60s\" is not supported: type, device, o and size are",
+                      "driver option \"%.60s\" is not supported: use type, device, o or size",
                       e->key);
         else
             cf_put(m->c, known, keys[k],
@@ -204,7 +205,7 @@ static void each_used(struct cf_manifest *m, const char *section,
 
 static void refuse_extensions(struct compose_project *c, const struct cf_node *model) {
     const struct cf_node *x = cf_get(model, "x-orlop");
-    if (x) cf_refuse(c, x, "`x-orlop` belongs into a service");
+    if (x) cf_refuse(c, x, "`x-orlop` is only valid in a service");
 }
 
 static void convert(struct compose_project *c, void *arg) {

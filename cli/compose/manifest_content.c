@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Secrets and configs: their bytes are read here, and nowhere else kept or shown. External ones are
- * the scheduler's. */
+/* Reads the contents of secrets and configs. The scheduler supplies external ones. */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -32,7 +31,7 @@ static void set_data(struct cf_manifest *m, Orlop__Content *o, const void *data,
 static void read_file(struct cf_manifest *m, Orlop__Content *o, const struct cf_node *n) {
     struct compose_project *c = m->c;
     if (!*n->s) {
-        cf_issue(c, n, "io", "its path is empty");
+        cf_issue(c, n, "io", "the path is empty");
         return;
     }
     const char *full = cf_path_expand(c, n->s);
@@ -86,8 +85,8 @@ static Orlop__Content *make(struct cf_manifest *m, const char *name, const struc
     }
     if (own && own->line)
         cf_warn(m->c, own, "ignored",
-                "`name` has no effect without `external`: it belongs to the app, and its content "
-                "says which it is");
+                "`name` has no effect without `external`: an app's own secrets and configs are "
+                "identified by content");
     read_content(m, o, n);
     if (o->is_template) look_at_template(m, o, n);
     digest(m, o);

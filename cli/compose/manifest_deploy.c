@@ -28,7 +28,7 @@ static void mode(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
         if (str_eq(word, modes[i].word)) s->mode = modes[i].mode;
     if (is_global(s) && s->replicas > 1)
         cf_issue(m->c, cf_get(deploy, "mode"), "conflict",
-                 "a global service runs once on each node: it takes no number of replicas");
+                 "a global service runs once on each node: remove the replica count");
 }
 
 /* A job is done when it has succeeded: one that starts again for ever is none. */
@@ -45,7 +45,7 @@ static void job_restart(struct cf_manifest *m, Orlop__Service *s, const struct c
     if (s->restart->condition != ORLOP__RESTART_POLICY__CONDITION__ON_FAILURE &&
         s->restart->condition != ORLOP__RESTART_POLICY__CONDITION__NO)
         cf_issue(m->c, policy ? policy : cf_get(n, "restart"), "conflict",
-                 "a job is not started again when it has succeeded: on-failure and none are done");
+                 "a job cannot restart after it succeeds: use on-failure or none");
 }
 
 static void constraints(struct cf_manifest *m, Orlop__Placement *p, const struct cf_node *list) {
@@ -98,9 +98,9 @@ static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struc
     if (list && list->n > LIMIT_LEANINGS)
         cf_issue(m->c, list, "range", "%u items; at most %d", list->n, LIMIT_LEANINGS);
     if (list && list->n && is_global(s))
-        cf_issue(
-            m->c, list, "conflict",
-            "a global service runs on each node: `deploy.placement.constraints` leaves some out");
+        cf_issue(m->c, list, "conflict",
+                 "a global service runs on each node: use `deploy.placement.constraints` to "
+                 "exclude nodes");
     for (uint32_t i = 0; list && i < list->n; i++) {
         struct constraint c;
         struct err err;
@@ -159,7 +159,7 @@ static void rollback(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
         return;
     s->rollback->failure_action = ORLOP__UPDATE_CONFIG__ACTION__PAUSE;
     cf_warn(m->c, cf_get(n, "failure_action"), "ignored",
-            "a way back that fails has no way back: it pauses");
+            "a failed rollback cannot be rolled back: it pauses");
 }
 
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {

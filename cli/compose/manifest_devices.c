@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Devices: files of the node by path, what may be opened, and what the node's CDI files describe,
- * which `gpus` and reservations ask for as well, in the way of Docker's device requests. */
+/* Converts host devices, device cgroup rules, CDI devices and GPU requests. */
 #include <string.h>
 
 #include "manifest.h"
@@ -30,7 +29,7 @@ static void add_described(struct cf_manifest *m, Orlop__Service *s, const struct
 static void add_file(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n,
                      const char *source, const char *target, const char *access) {
     if (access && (!*access || strlen(access) > 3 || strspn(access, "rwm") != strlen(access)))
-        cf_issue(m->c, n, "device", "\"%.20s\" are no permissions: of r, w and m", access);
+        cf_issue(m->c, n, "device", "invalid permissions \"%.20s\": use r, w and m", access);
     Orlop__Device *d = cf_m_alloc(m, sizeof *d);
     orlop__device__init(d);
     d->source = cf_m_text(m, source);
@@ -47,10 +46,9 @@ static void add_device(struct cf_manifest *m, Orlop__Service *s, const struct cf
         add_file(m, s, n, source, target, access);
     else if (!cf_is_described_device(source))
         cf_issue(m->c, n, "device",
-                 "\"%.100s\" is no device: write a path of the node, or vendor.com/class=name",
-                 source);
+                 "invalid device \"%.100s\": use a host path, or vendor.com/class=name", source);
     else if (!str_eq(source, target) || (access && !str_eq(access, "rwm")))
-        cf_refuse(m->c, n, "the CDI files of the node say where \"%.100s\" is, and how it opens",
+        cf_refuse(m->c, n, "the node's CDI files define the target and permissions of \"%.100s\"",
                   source);
     else
         add_described(m, s, n, source);
@@ -81,7 +79,7 @@ static void add_rule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     good = good && *p++ == ' ' && *p && strlen(p) <= 3 && strspn(p, "rwm") == strlen(p);
     if (!good || major > 4095 || minor > 1048575) {
         cf_issue(m->c, n, "device",
-                 "\"%.60s\" is no device rule: write for example \"c 10:229 rwm\"", n->s);
+                 "invalid device rule \"%.60s\": write for example \"c 10:229 rwm\"", n->s);
         return;
     }
     Orlop__DeviceRule *r = cf_m_alloc(m, sizeof *r);
@@ -114,10 +112,10 @@ static const char *kind_of(struct cf_manifest *m, const struct cf_node *n) {
             return vendors[i].kind;
     if (!driver && (!can || has_word(can, "gpu"))) return "";
     if (driver)
-        cf_refuse(m->c, driver, "driver \"%.60s\" is not supported: nvidia, amd and cdi are",
+        cf_refuse(m->c, driver, "driver \"%.60s\" is not supported: use nvidia, amd or cdi",
                   driver->s);
     else
-        cf_refuse(m->c, can, "what is no GPU is asked for by name: `driver: cdi` and `device_ids`");
+        cf_refuse(m->c, can, "devices other than GPUs need `driver: cdi` and `device_ids`");
     return NULL;
 }
 
@@ -141,7 +139,8 @@ static void add_id(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
         cf_look_at_value(m->c, id, id->s, value_device_name);
         add_request(m, s, kind, id->s);
     } else {
-        cf_issue(m->c, id, "device", "\"%.100s\" is no name such as vendor.com/class=name", id->s);
+        cf_issue(m->c, id, "device", "invalid CDI device \"%.100s\": use vendor.com/class=name",
+                 id->s);
     }
 }
 
@@ -153,7 +152,7 @@ static void add_gpus(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     const char *kind = by_name ? NULL : kind_of(m, n);
     if (by_name && !ids)
         cf_issue(m->c, driver, "required",
-                 "the driver cdi wants `device_ids` such as vendor.com/class=name");
+                 "the driver cdi needs `device_ids` such as vendor.com/class=name");
     if (!kind && !by_name) return;
     if (kind && count) add_count(m, s, count, kind);
     for (uint32_t i = 0; ids && i < ids->n; i++) add_id(m, s, ids->items[i], kind);

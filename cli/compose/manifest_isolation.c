@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A container, or a machine of its own: `isolation`, or `runtime: microvm`. */
+/* Selects a container or a micro-VM: `isolation`, or `runtime: microvm`. */
 #include "manifest.h"
 #include "proto/microvm.h"
 
@@ -9,7 +9,7 @@ static const char *class_of(struct cf_manifest *m, const struct cf_node *n) {
     if (!runtime || !str_eq(runtime, MICROVM_CLASS)) return isolation;
     if (isolation && !str_eq(isolation, MICROVM_CLASS))
         cf_issue(m->c, cf_get(n, "runtime"), "conflict",
-                 "`runtime: microvm` and `isolation: %.20s` exclude each other", isolation);
+                 "`runtime: microvm` conflicts with `isolation: %.20s`", isolation);
     return runtime;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* network_mode, pid and ipc: whose namespaces a service has. */
+/* Converts shared namespaces: network_mode, pid and ipc. */
 #include <string.h>
 
 #include "load.h"
@@ -24,8 +24,7 @@ static const char *settle(struct cf_manifest *m, const struct cf_node *n, const 
             break;
         if (!next) {
             cf_refuse(m->c, cf_get(n, key),
-                      "container \"%.200s\" is none of this app's services: its namespaces cannot "
-                      "be shared",
+                      "container \"%.200s\" is not in this app: its namespaces cannot be shared",
                       mode + strlen("container:"));
             return NULL;
         }
@@ -65,7 +64,7 @@ static void no_place(struct cf_manifest *m, const struct cf_node *n, const char 
                      const char *beside) {
     const struct cf_node *v = cf_get(n, key);
     if (v && !cf_is_empty(v))
-        cf_refuse(m->c, v, "`%s` has no place beside `%s: %.60s`", key, beside,
+        cf_refuse(m->c, v, "`%s` cannot be used with `%s: %.60s`", key, beside,
                   cf_get_str(n, beside));
 }
 
@@ -74,7 +73,7 @@ static void no_effect(struct cf_manifest *m, const struct cf_node *n, const char
                       const char *beside) {
     const struct cf_node *v = cf_get(n, key);
     if (v && !cf_is_empty(v))
-        cf_warn(m->c, v, "ignored", "`%s` has no effect beside `%s: %.60s`", key, beside,
+        cf_warn(m->c, v, "ignored", "`%s` has no effect with `%s: %.60s`", key, beside,
                 cf_get_str(n, beside));
 }
 

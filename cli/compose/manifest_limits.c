@@ -36,7 +36,7 @@ static void storage_option(struct cf_manifest *m, Orlop__Resources *r, const cha
                            const struct cf_node *v) {
     int64_t size = 0;
     if (!str_eq(key, "size")) {
-        cf_refuse(m->c, v, "storage option \"%.60s\" is not supported: size is", key);
+        cf_refuse(m->c, v, "storage option \"%.60s\" is not supported: only size is", key);
         return;
     }
     const char *wrong = cf_parse_size(v->s, &size);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* logging. */
+/* Converts the `logging` section. */
 #include <string.h>
 
 #include "manifest.h"
@@ -54,10 +54,10 @@ static void mode(struct cf_manifest *m, const Orlop__Logging *l, const struct cf
 /* What of Docker's way with a log nobody misses here. */
 static bool has_no_effect(struct cf_manifest *m, const char *key, const struct cf_node *v) {
     static const char *const marks[] = {"tag", "labels", "labels-regex", "env", "env-regex", NULL};
-    const char *why = str_eq(key, "max-buffer-size") ? "what waits to be sent lies in the log"
-                      : str_eq(key, "compress")      ? "old files of a log stay as they are"
-                      : cf_is_word(key, marks) ? "the lines of a log have no marks of their own"
-                                               : NULL;
+    const char *why = str_eq(key, "max-buffer-size") ? "the log file is the send buffer"
+                      : str_eq(key, "compress")      ? "rotated logs are not compressed"
+                      : cf_is_word(key, marks)       ? "log lines have no extra attributes"
+                                                     : NULL;
     if (why) cf_warn(m->c, v, "ignored", "`%s` has no effect: %s", key, why);
     return why != NULL;
 }
@@ -72,7 +72,7 @@ static void option(struct cf_manifest *m, Orlop__Logging *l, const char *key,
         mode(m, l, v);
     else if (!sending_option(m, l, key, v) && !has_no_effect(m, key, v))
         cf_refuse(
-            m->c, v, "logging option \"%.60s\" is not supported: %smax-size and max-file are", key,
+            m->c, v, "logging option \"%.60s\" is not supported: use %smax-size or max-file", key,
             str_eq(l->driver, "syslog") ? "syslog-address, syslog-facility, syslog-format, tag, "
             : logging_sends(l->driver)  ? "tag, "
                                         : "");

@@ -31,7 +31,7 @@ static void bind(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_nod
                          *create = cf_get(options, "create_host_path");
     if (!full)
         cf_issue(m->c, v, "volume-spec",
-                 "\"%.200s\" cannot be the source of a bind mount: a path is wanted",
+                 "\"%.200s\" cannot be the source of a bind mount: expected a path",
                  source ? source : "");
     cf_refuse_sent_path(m->c, v, full);
     mount->kind = ORLOP__MOUNT__KIND__BIND;
@@ -40,11 +40,10 @@ static void bind(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_nod
     bool engine = full && is_engine_socket(full);
     mount->is_socket = engine && mount->create_host_path; /* else its absence is an error */
     if (engine && !docker_socket_is_path(full))
-        cf_warn(
-            m->c, v, "ignored",
-            "Orlop has no such socket: %.200s is mounted only where another engine has made it, "
-            "which knows nothing of this app",
-            full);
+        cf_warn(m->c, v, "ignored",
+                "Orlop has no such socket: %.200s is mounted only if another engine provides it, "
+                "and that engine cannot see this app",
+                full);
     const char *spread = cf_get_str(options, "propagation"),
                *recursive = cf_get_str(options, "recursive");
     if (spread && !str_eq(spread, "private") && !str_eq(spread, "rprivate"))
@@ -93,7 +92,7 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
     for (size_t i = 0; i < array_len(kinds); i++)
         if (i != k && cf_get(v, kinds[i].type))
             cf_warn(m->c, cf_get(v, kinds[i].type), "ignored",
-                    "a mount of type %s has no options of a %s", type, kinds[i].type);
+                    "a mount of type %s ignores %s options", type, kinds[i].type);
     Orlop__Mount *mount = new_mount(m, s, v, cf_get_str(v, "target"));
     mount->read_only = cf_get_bool(v, "read_only");
     kinds[k].read(m, mount, v);
@@ -123,8 +122,8 @@ static void tmpfs_option(struct cf_manifest *m, Orlop__Mount *mount, const struc
             mount->tmpfs_mode = mount->tmpfs_mode * 8 + (uint32_t) (*p - '0');
     } else if (!id || str_to_u32(option + 4, UINT32_MAX - 1, id) < 0) {
         cf_refuse(m->c, at,
-                  "tmpfs option \"%.60s\" is not supported: size=, mode=, uid=, gid= (numbers), ro "
-                  "and noexec are",
+                  "tmpfs option \"%.60s\" is not supported: use size=, mode=, uid=, gid= "
+                  "(numbers), ro or noexec",
                   option);
     }
 }
@@ -158,8 +157,8 @@ static void add_from(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     const struct cf_node *volumes = cf_get(other, "volumes"), *from = cf_get(other, "volumes_from");
     if (!other || (!str_eq(access, "ro") && !str_eq(access, "rw"))) {
         cf_refuse(m->c, n,
-                  "volumes from \"%.100s\" are not supported: from a service of this file, "
-                  "with :ro or :rw, they are",
+                  "volumes from \"%.100s\" are not supported: name a service in this file, "
+                  "optionally with :ro or :rw",
                   n->s);
         return;
     }
@@ -242,20 +241,20 @@ static void docker_api(struct cf_manifest *m, Orlop__Service *s, const struct cf
         if (docker_socket_is(s, v) && !v->read_only) writes = place_of(service, v);
         if (!docker_socket_is(s, v) && s->docker_api != ORLOP__SERVICE__DOCKER_API__NODE)
             cf_warn(m->c, place_of(service, v), "ignored",
-                    "%.200s lies in a folder of the node: it gets no socket of its own there, but "
-                    "what the node has at %.200s",
+                    "%.200s is inside a mounted host directory: the container gets the node's "
+                    "%.200s there, not its own socket",
                     v->target, v->source);
     }
     if (said && !mounted)
         cf_issue(m->c, said, "conflict",
-                 "it mounts no /var/run/docker.sock: add that to `volumes`");
+                 "the service does not mount /var/run/docker.sock: add it to `volumes`");
     if (!said && writes) s->docker_api = ORLOP__SERVICE__DOCKER_API__ALL;
     if (s->docker_api == ORLOP__SERVICE__DOCKER_API__ALL && docker_socket_wanted(s))
         cf_warn(m->c, said ? said : writes, "docker-api",
-                "by docker.sock it may do everything, as root on every node, and so runs on "
-                "schedulers' machines alone, unless a constraint names a node or a role (a "
-                "tenant's: all that the tenant may, anywhere); `:ro`, or `x-orlop: {docker_api: "
-                "app}`, gives less");
+                "docker.sock gives this service root access to every node, so it runs only on "
+                "scheduler nodes unless a constraint names a node or role (a tenant's service gets "
+                "the tenant's permissions and runs anywhere); restrict it with `:ro` or `x-orlop: "
+                "{docker_api: app}`");
 }
 
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {

@@ -40,7 +40,7 @@ Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name) {
 static uint64_t seconds_at_least(struct cf_manifest *m, const struct cf_node *x, const char *key) {
     const struct cf_node *n = cf_get(x, key);
     uint64_t ms = cf_m_ms(m, x, key);
-    if (n && cf_int(n) >= 0 && ms < 1000) cf_issue(m->c, n, "range", "%s is at least 1s", key);
+    if (n && cf_int(n) >= 0 && ms < 1000) cf_issue(m->c, n, "range", "%s must be at least 1s", key);
     return ms;
 }
 
@@ -52,14 +52,13 @@ static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     struct err err;
     for (size_t i = 0; !text && i < array_len(beside); i++)
         if (cf_get(x, beside[i]))
-            cf_issue(m->c, cf_get(x, beside[i]), "required",
-                     "it is for a service with a `schedule`");
+            cf_issue(m->c, cf_get(x, beside[i]), "required", "this key requires `schedule`");
     if (!text) return;
     if (schedule_parse(text->s, NULL, &when, &err) < 0)
         cf_issue(m->c, text, "value", "%s", err.text);
     if (s->replicas != 1)
         cf_issue(m->c, replicas_of(service), "conflict",
-                 "each run of a job is one container: it takes no number of replicas");
+                 "each run of a job is one container: remove the replica count");
     Orlop__Schedule *d = s->schedule = cf_m_alloc(m, sizeof *d);
     orlop__schedule__init(d);
     d->text = cf_m_text(m, text->s);
@@ -86,12 +85,13 @@ static void aims(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_nod
     const struct cf_node *cpu = cf_get(n, "cpu"), *memory = cf_get(n, "memory");
     int64_t bytes = 0;
     if (cpu && !(a->cpu_percent = percent(m, cpu)))
-        cf_issue(m->c, cpu, "value", "\"%.40s\" is no part of a replica's processor time, as 70%%",
+        cf_issue(m->c, cpu, "value", "invalid CPU target \"%.40s\": use a percentage such as 70%%",
                  cpu->s);
     if (memory && !(a->memory_percent = percent(m, memory)) &&
         (cf_parse_size(memory->s, &bytes) || bytes < 1 << 20))
         cf_issue(m->c, memory, "value",
-                 "\"%.40s\" is neither a part, as 70%%, nor a size of 1m or more", memory->s);
+                 "invalid memory target \"%.40s\": use a percentage, or a size of 1m or more",
+                 memory->s);
     a->memory_bytes = (uint64_t) bytes;
     a->requests = count(m, n, "requests", INT32_MAX, 0);
 }
@@ -99,10 +99,10 @@ static void aims(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_nod
 static void scale(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct cf_node *n = cf_get(cf_get(service, "x-orlop"), "scale");
     if (!n) return;
-    if (s->schedule) cf_issue(m->c, n, "conflict", "a job has runs, and no replicas to scale");
+    if (s->schedule) cf_issue(m->c, n, "conflict", "a job cannot be autoscaled");
     if (replicas_of(service))
         cf_issue(m->c, replicas_of(service), "conflict",
-                 "x-orlop.scale says how many replicas there are: it begins with its `min`");
+                 "x-orlop.scale controls the replica count: set its `min` instead");
     Orlop__Autoscale *a = s->autoscale = cf_m_alloc(m, sizeof *a);
     orlop__autoscale__init(a);
     s->replicas = a->max = count(m, n, "max", LIMIT_REPLICAS, LIMIT_REPLICAS);

@@ -15,7 +15,7 @@ static void health_test(struct cf_manifest *m, Orlop__Healthcheck *h, const stru
         h->disable = true;
         return;
     }
-    if (test->n < 2) cf_issue(m->c, test, "healthcheck", "%s wants a command behind it", kind);
+    if (test->n < 2) cf_issue(m->c, test, "healthcheck", "%s needs a command", kind);
     cf_m_texts(m, test, &h->test, &h->n_test);
 }
 
@@ -102,7 +102,7 @@ static uint64_t cpu_quota(struct cf_manifest *m, const struct cf_node *n, uint64
     const struct cf_node *quota = cf_get(n, "cpu_quota"), *period = cf_get(n, "cpu_period");
     double q = cf_number(quota), p = period ? cf_number(period) : 100000;
     if (cpus)
-        cf_issue(m->c, quota, "conflict", "cpu_quota and cpus say the same: write one");
+        cf_issue(m->c, quota, "conflict", "cpu_quota and cpus conflict: set only one");
     else if (p < 1000 || p > 1000000 || q > p * 1e6)
         cf_issue(m->c, period ? period : quota, "range", "cpu_period must be 1000 to 1000000");
     else if (q > 0)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* ports and expose, and two services that want the same port of the host. */
+/* Converts `ports` and `expose`, and detects host port conflicts. */
 #include <string.h>
 
 #include "manifest.h"
@@ -93,13 +93,13 @@ static void add_port(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
 /* "80", "80/udp", "3000-3005": the short syntax of ports without the host's part. */
 static void add_expose(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     struct cf_node *list = cf_new(m->c, CF_SEQ, n);
-    const char *wrong = strchr(n->s, ':') ? "a port of the container alone is wanted"
-                                          : cf_parse_port(m->c, n->s, n, list);
+    const char *wrong =
+        strchr(n->s, ':') ? "expected only a container port" : cf_parse_port(m->c, n->s, n, list);
     if (wrong) cf_issue(m->c, n, "port", "invalid exposed port \"%.60s\": %s", n->s, wrong);
     for (uint32_t i = 0; !wrong && i < list->n; i++) {
         const char *protocol = cf_get_str(list->items[i], "protocol");
         if (str_eq(protocol, "sctp")) {
-            cf_refuse(m->c, n, "protocol sctp is not supported: tcp and udp are");
+            cf_refuse(m->c, n, "protocol sctp is not supported: use tcp or udp");
             return;
         }
         Orlop__Expose *e = cf_m_alloc(m, sizeof *e);

@@ -61,7 +61,7 @@ static void add_written_route(struct cf_manifest *m, Orlop__Service *s, const st
     if (!cf_get(n, "port")) r->port = cf_m_usual_port(s);
     if (!r->port && !cf_get(n, "port"))
         cf_issue(m->c, n, "required",
-                 "the service has several ports: say which, as in {host: %.100s, port: 8080}",
+                 "the service has several ports: choose one, as in {host: %.100s, port: 8080}",
                  r->host);
     else if (route_check(r, &err) < 0)
         cf_issue(m->c, n, "value", "%s", err.text);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a task has of the machine: namespaces, settings of the kernel, names, groups. */
+/* Converts runtime options: namespaces, sysctls, names and groups. */
 #include <string.h>
 
 #include "manifest.h"
@@ -15,7 +15,7 @@ static void host_uts(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     s->host_uts = true;
     for (size_t i = 0; i < array_len(own); i++)
         if (cf_get(n, own[i]))
-            cf_refuse(m->c, cf_get(n, own[i]), "`%s` has no place beside `uts: host`", own[i]);
+            cf_refuse(m->c, cf_get(n, own[i]), "`%s` cannot be used with `uts: host`", own[i]);
 }
 
 /* ---- security_opt, sysctls, group_add ---- */
@@ -57,8 +57,10 @@ static void sysctls(struct cf_manifest *m, Orlop__Service *s, const struct cf_no
         if (sysctl_is_namespaced(key, host, ipc))
             cf_put(m->c, own, key, map->entries[i].value);
         else
-            cf_refuse(m->c, map->entries[i].value,
-                      "sysctl \"%.100s\" is not supported: it is not the container's own", key);
+            cf_refuse(
+                m->c, map->entries[i].value,
+                "sysctl \"%.100s\" is not supported: it is outside the container's namespaces",
+                key);
     }
     cf_m_pairs(m, own, &s->sysctls, &s->n_sysctls);
 }

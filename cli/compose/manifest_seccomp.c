@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A seccomp profile in Docker's JSON -> SeccompProfile. JSON is YAML, so that what is wrong in it
- * has a file, a line and a column like everything else. What its words mean for a machine is
- * decided where it runs. */
+/* Converts a Docker seccomp profile. The YAML parser reads it, so errors have source positions. The node resolves
+ * system call names. */
 #include <string.h>
 
 #include "load.h"
@@ -22,7 +21,7 @@ static bool is_known(const char *key, const char *const *known) {
 /* N is a mapping of these keys. */
 static bool is_object(struct cf_manifest *m, const struct cf_node *n, const char *const *keys) {
     if (n->kind != CF_MAP) {
-        cf_issue(m->c, n, "seccomp", "an object is wanted here, not %s", cf_kind_name(n));
+        cf_issue(m->c, n, "seccomp", "expected an object, not %s", cf_kind_name(n));
         return false;
     }
     for (uint32_t i = 0; i < n->n; i++)
@@ -66,7 +65,7 @@ static void names(struct cf_manifest *m, const struct cf_node *list, const char 
         const struct cf_node *item = list->items[i];
         const char *s = cf_is(item, CF_STR) ? item->s : "";
         if (!*s || strlen(s) > CHECK_SECCOMP_NAME_MAX)
-            cf_issue(m->c, item, "seccomp", "a name of at most %d letters is wanted here",
+            cf_issue(m->c, item, "seccomp", "expected a name of at most %d characters",
                      CHECK_SECCOMP_NAME_MAX);
         size_t skip = str_starts(s, prefix) ? strlen(prefix) : 0;
         CF_M_ADD(m, *ret, *ret_n, cf_m_text(m, s + skip));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One service. */
+/* Converts one service to its manifest form. */
 #include <ctype.h>
 #include <string.h>
 
@@ -198,11 +198,10 @@ static void on_partition(struct cf_manifest *m, Orlop__Service *s, const struct 
         const Orlop__Mount *v = s->mounts[i];
         if (v->kind != ORLOP__MOUNT__KIND__VOLUME || !*v->source || has_options(m, v->source))
             continue;
-        cf_issue(
-            m->c, at, "conflict",
-            "volume %s is on one machine, and so is what mounts it: it never runs twice, leave "
-            "out `on_partition: stop`",
-            v->source);
+        cf_issue(m->c, at, "conflict",
+                 "volume %s pins the service to one node, so it never runs twice: remove "
+                 "`on_partition: stop`",
+                 v->source);
     }
 }
 

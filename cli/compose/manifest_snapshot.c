@@ -42,7 +42,7 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     p->after = snapshot_hook(m, cf_get(x, "after"));
     cf_m_texts(m, cf_get(x, "copies"), &p->copies, &p->n_copies);
     if (!text && (keep || zone))
-        cf_issue(m->c, keep ? keep : zone, "required", "it is for snapshots with a `schedule`");
+        cf_issue(m->c, keep ? keep : zone, "required", "this key requires a snapshot `schedule`");
     if (!text) return;
     if (schedule_parse(text->s, NULL, &when, &err) < 0)
         cf_issue(m->c, text, "value", "%s", err.text);
@@ -50,6 +50,6 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     p->zone = cf_m_zone(m, zone);
     if (!read_keep(m, keep ? keep->s : "7d", p))
         cf_issue(m->c, keep, "value",
-                 "\"%.40s\" is neither a time, as 7d or 12h, nor a number from 1 to %d", keep->s,
-                 SCHEDULE_SNAPSHOTS_MAX);
+                 "invalid retention \"%.40s\": use an age such as 7d, or a count from 1 to %d",
+                 keep->s, SCHEDULE_SNAPSHOTS_MAX);
 }

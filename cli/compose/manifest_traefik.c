@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Traefik's labels, as routes. All of a service's or none: the router that is left out may be the one that guards a path. */
+/* Converts Traefik labels to routes, all or nothing per service: a skipped router might protect a path. */
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>

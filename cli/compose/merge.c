@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One value over another, as the rows say. The result may share nodes with both: neither is used
- * afterwards. Positions stay those of the file a value came from. */
+/* Merges values by the schema's rules. The result may share nodes with both inputs, which must not be used again.
+ * Source positions are kept. */
 #include <string.h>
 
 #include "schema.h"

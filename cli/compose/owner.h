@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/compose/owner.h - whose files are believed in a folder where others write, too. [any] */
+/* Ownership checks for files in shared directories such as /tmp. Thread-safe. */
 #ifndef ORLOP_CLI_COMPOSE_OWNER_H
 #define ORLOP_CLI_COMPOSE_OWNER_H
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* We, the machine, or who has become root to do this. */
+/* True for the current user, root, and the user who ran sudo. */
 bool owner_is_trusted(uid_t owner);
-/* -EPERM: another user has put PATH into a folder like /tmp; -ENOENT: it is not there. One that has passed cannot be
- * replaced there. */
+/* -EPERM: PATH is in a shared directory and has an untrusted owner; -ENOENT. Other users cannot replace a file that
+ * passes. */
 int owner_check(const char *path);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Lexical work on paths: the file system is not asked. */
+/* Lexical path operations, without file system access. */
 #include <ctype.h>
 #include <string.h>
 

@@ -106,7 +106,7 @@ struct cf_node *cf_canon_ports(struct compose_project *c, const struct cf_node *
         const struct cf_node *item = n->items[i];
         size_t mark = cf_enter_item(c, i);
         if (list->n >= CF_PORTS) {
-            cf_issue(c, item, "size", "more than %d ports, ranges counted out", CF_PORTS);
+            cf_issue(c, item, "size", "more than %d ports after expanding ranges", CF_PORTS);
             cf_leave(c, mark);
             break;
         }

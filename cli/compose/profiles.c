@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Services of profiles that are not active leave the model; who needs one of them says so. */
+/* Removes the services of inactive profiles from the model. */
 #include <string.h>
 
 #include "load.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Nothing is ignored in silence: each key that is in the model is looked up in the schema's `use`.
- */
+/* Reports unsupported and ignored keys, according to the schema's `use`. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>

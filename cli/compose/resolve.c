@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* env_file and label_file are read; what the service itself says wins. Paths become absolute. */
+/* Reads env_file and label_file; inline values take precedence. Makes paths absolute. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a plain YAML scalar is, and what a typed scalar reads as where a string is wanted. */
+/* Infers the type of plain YAML scalars, and converts scalars to strings. */
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The rows. Nothing but data; schema.h says what the columns mean. */
+/* The schema tables. schema.h describes the fields. */
 #include <string.h>
 
 #include "proto/limits.h"
@@ -142,7 +142,7 @@ static const struct cf_key i_port = {"", .type = &t_port, .table = &port_table};
 
 static const struct cf_key bind_keys[] = {
     {"propagation", TEXT,
-     ALL("there are no others", "private", "rprivate", "slave", "rslave", "shared", "rshared")},
+     ALL("unknown value", "private", "rprivate", "slave", "rslave", "shared", "rshared")},
     {"create_host_path", FLAG, .flags = CF_KEEP, DOES},
     {"recursive", TEXT, .words = WORDS("enabled", "disabled", "writable", "readonly"), DOES},
     {"selinux", TEXT, .words = WORDS("z", "Z"), WARNS("files are not relabelled")},
@@ -230,7 +230,7 @@ static const struct cf_table build_table = {KEYS(build_keys), .finish = cf_finis
 static const struct cf_key update_keys[] = {
     {"parallelism", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"delay", DURATION, DOES, .why = "measured from the start of the last replacement"},
-    {"failure_action", TEXT, ALL("there are no others", "pause", "continue", "rollback")},
+    {"failure_action", TEXT, ALL("unknown value", "pause", "continue", "rollback")},
     {"monitor", DURATION, DOES,
      .why = "default 5 s. Without this section: 10 s for the first of several replicas, 5 s for a "
             "single replica with no health check, otherwise 1 s"},
@@ -290,8 +290,8 @@ static const struct cf_table resources_table = {KEYS(resources_keys)};
 
 static const struct cf_key restart_keys[] = {
     {"condition", TEXT,
-     ALL("it is none of the specification's, nor of `restart`", "none", "on-failure", "any", "no",
-         "always", "unless-stopped")},
+     ALL("unknown restart condition", "none", "on-failure", "any", "no", "always",
+         "unless-stopped")},
     {"delay", DURATION, DOES},
     {"max_attempts", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"window", DURATION, DOES},

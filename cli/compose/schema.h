@@ -1,26 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/compose/schema.h - the one table of every key of the specification.
- *
- * Role     a row says what a key may hold, how two files' values are merged, how it becomes
- *          canonical, and what Orlop does with it. Everything else of this folder walks the tree
- *          along these rows.
- * See      README.md; the manual's table of keys is made from this one
- */
+/* The schema of Compose files. Each key's entry gives its type, merge rule, canonical form and level of support. All
+ * loading stages and the manual's table of keys are driven by it. */
 #ifndef ORLOP_CLI_COMPOSE_SCHEMA_H
 #define ORLOP_CLI_COMPOSE_SCHEMA_H
 
 #include "cf.h"
 
-/* What Orlop does with a key that is there and not empty. */
+/* Level of support for a non-empty key. */
 enum cf_use {
-    CF_DOES = 1, /* all of it */
-    CF_PARTLY,   /* does some values, refuses the others by name: `done`, or manifest code looks */
-    CF_WARNS,    /* takes it, says why nothing comes of it */
+    CF_DOES = 1, /* fully supported */
+    CF_PARTLY,   /* only the values in `done`, or those that the conversion accepts */
+    CF_WARNS,    /* ignored with a warning */
     CF_REFUSES,
 };
 
 enum cf_merge {
-    CF_MERGE_DEEP, /* mappings key by key, lists one behind the other, scalars replaced */
+    CF_MERGE_DEEP, /* mappings merged by key, lists appended, scalars replaced */
     CF_MERGE_REPLACE,
     CF_MERGE_KEYVALUE, /* list or mapping of key=value: the later key wins */
     CF_MERGE_TEXTS,    /* string or list: appended */
@@ -45,14 +40,14 @@ struct cf_type {
 };
 
 enum {
-    CF_NEED = 1,        /* the mapping must have it */
+    CF_NEED = 1,        /* required */
     CF_UNIQUE = 2,      /* list: no two items the same */
     CF_KEEP = 4,        /* like cf_type.keep */
     CF_HOSTPATH = 8,    /* relative to the file's base directory */
     CF_CONTEXT = 16,    /* the same, unless it is remote */
     CF_NOT_EMPTY = 32,  /* list: empty strings are dropped */
     CF_NAMES = 64,      /* mapping: keys are names of services and resources */
-    CF_ALL_WORDS = 128, /* `done` has all that the specification names */
+    CF_ALL_WORDS = 128, /* `done` lists every value of the specification */
 };
 
 struct cf_key {
@@ -61,20 +56,17 @@ struct cf_key {
     const struct cf_table *table; /* a mapping with keys of the specification */
     const struct cf_key *value;   /* a mapping with free keys: what each value is */
     const struct cf_key *item;    /* a list: what each item is */
-    /* A list in which each identity may stand once: the later item takes the earlier's place. NULL
-     * in return = no identity. */
+    /* Returns an item's deduplication key, or NULL. A later item replaces an earlier one with the same key. */
     const char *(*identity)(struct compose_project *c, const struct cf_node *item);
     unsigned flags;
     int64_t min, max;         /* of integers, unless both 0 */
     const char *const *words; /* the only strings allowed */
     const char *pattern;      /* extended regular expression, anywhere in the string */
-    /* proto/value.h, when it becomes manifest: of the string, of each string of a list, of each key
-     * of a mapping */
+    /* Validator from proto/value.h, run during conversion on the string, list items or mapping keys. */
     int (*fine)(const char *s, struct err *err);
-    /* The only strings that Orlop does ("service:NAME": any behind the colon); the rest is
-     * refused. */
+    /* Supported values; "service:NAME" matches any name. */
     const char *const *done;
-    const char *fallback; /* canonical: what stands before the name in a default (targets) */
+    const char *fallback; /* prefix of the default target */
     enum cf_use use;
     const char *why; /* for CF_WARNS, CF_REFUSES, CF_PARTLY: a clause */
 };
@@ -92,7 +84,7 @@ extern const struct cf_table cf_root_table;
 extern const struct cf_key cf_service;
 extern const struct cf_table cf_service_table;
 const struct cf_key *cf_key_of(const struct cf_table *t, const char *name);
-/* What the entry NAME of a mapping that K describes is; NULL: unknown or an extension. */
+/* The schema entry for child NAME of K; NULL if unknown or an extension. */
 const struct cf_key *cf_key_below(const struct cf_key *k, const char *name);
 
 /* check.c: kinds, unknown keys, words, patterns. Any number of issues. */
@@ -100,7 +92,7 @@ void cf_check(struct compose_project *c, struct cf_node *n, const struct cf_key 
 bool cf_name_ok(const char *s);                           /* of a service or resource */
 bool cf_is_word(const char *s, const char *const *words); /* one of a NULL-ended list */
 
-/* What the check has marked goes out of the tree: the steps after it need not look. */
+/* Removes the nodes that cf_check marked as invalid. */
 void cf_drop_bad(struct cf_node *n);
 
 /* merge.c */
@@ -109,8 +101,8 @@ struct cf_node *cf_merge(struct compose_project *c, struct cf_node *base, struct
 /* Keep one item per identity in every list below N. */
 void cf_unify(struct compose_project *c, struct cf_node *n, const struct cf_key *k);
 
-/* canon*.c: the functions of the rows */
-/* N has variables that stay as they are (--no-interpolate): it may mean anything. */
+/* canon*.c: canonicalization callbacks */
+/* Whether N contains unexpanded variables (--no-interpolate). */
 bool cf_is_unknown(const struct compose_project *c, const struct cf_node *n);
 struct cf_node *cf_canon(struct compose_project *c, const struct cf_node *n,
                          const struct cf_key *k);
@@ -160,13 +152,12 @@ const char *cf_id_port(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_volume(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_secret(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_config(struct compose_project *c, const struct cf_node *n);
-/* "vendor.com/class=name", by its shape. */
+/* Whether S looks like a CDI name, "vendor.com/class=name". */
 bool cf_is_described_device(const char *s);
 const char *cf_id_device(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_path(struct compose_project *c, const struct cf_node *n);
 
-/* values.c, ports.c, volumes.c, command.c: small parsers, also for the tests. NULL, or what is
- * wrong. */
+/* Parsers for short syntax. They return NULL or an error message. */
 const char *cf_parse_duration(const char *s, int64_t *ret_ns);
 const char *cf_parse_size(const char *s, int64_t *ret_bytes);
 bool cf_parse_bool(const char *s, bool *ret);
@@ -174,13 +165,12 @@ bool cf_parse_int(const char *s, int64_t *ret); /* decimal with a sign */
 /* Mappings {mode, protocol, target, published, host_ip} into LIST. */
 const char *cf_parse_port(struct compose_project *c, const char *s, const struct cf_node *at,
                           struct cf_node *list);
-/* *ret: a mapping {type, source, target, ...} as written, paths not made relative. *ret_ignored: an
- * option that means nothing to anybody, or NULL. */
+/* *ret is a mapping {type, source, target, ...} with paths as written. *ret_ignored is an unknown option, or NULL. */
 const char *cf_parse_volume(struct compose_project *c, const char *s, const struct cf_node *at,
                             struct cf_node **ret, const char **ret_ignored);
 const char *cf_split_command(struct compose_project *c, const char *s, const struct cf_node *at,
                              struct cf_node *list);
-/* A host path of the file that N stands in, as the canonical form has it. */
+/* Canonicalizes a host path, relative to the file that contains N. */
 const char *cf_host_path(struct compose_project *c, const char *path, const struct cf_node *n);
 struct cf_node *cf_new_path(struct compose_project *c, const char *path, const struct cf_node *n);
 

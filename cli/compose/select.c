@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A part of a project: some services and what they need. */
+/* Reduces a project to selected services and their dependencies. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/compose/traefik_rule.h - the hosts and paths that a rule of Traefik's means: Host, PathPrefix, && || ( ). Pure. */
+/* Parses a Traefik rule (Host, PathPrefix, &&, ||, parentheses) into host and path pairs. */
 #ifndef ORLOP_CLI_COMPOSE_TRAEFIK_RULE_H
 #define ORLOP_CLI_COMPOSE_TRAEFIK_RULE_H
 
@@ -13,7 +13,7 @@ struct traefik_places {
     size_t n;
 };
 
-/* NULL, or a clause that says what of RULE is more than that. */
+/* Returns NULL, or why RULE is unsupported. */
 const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_places *ret);
 
 #endif

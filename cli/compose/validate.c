@@ -77,7 +77,7 @@ static void check_neighbours(struct compose_project *c, const struct cf_node *mo
             constraint_is_service(&of) && !cf_get(cf_get(model, "services"), of.value) &&
             !cf_get(c->inactive, of.value))
             cf_issue(c, list->items[i], "undefined-service",
-                     "there is no service \"%.100s\" in this project", of.value);
+                     "no such service \"%.100s\" in this project", of.value);
     }
 }
 

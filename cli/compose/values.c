@@ -161,7 +161,7 @@ struct cf_node *cf_canon_bool(struct compose_project *c, const struct cf_node *n
     (void) k;
     bool b = n->kind == CF_BOOL && n->b;
     if (n->kind == CF_STR && !cf_parse_bool(n->s, &b)) {
-        cf_issue(c, n, "cast", "invalid boolean: \"%.60s\"; true or false is wanted", n->s);
+        cf_issue(c, n, "cast", "invalid boolean: \"%.60s\"; use true or false", n->s);
         return NULL;
     }
     return cf_new_bool(c, b, n);
@@ -245,7 +245,7 @@ struct cf_node *cf_canon_mode(struct compose_project *c, const struct cf_node *n
     }
     if (v > 07777777) {
         const char *text = cf_scalar_text(c, n);
-        cf_issue(c, n, "cast", "invalid %s \"%.60s\": invalid syntax, an octal number is wanted",
+        cf_issue(c, n, "cast", "invalid %s \"%.60s\": invalid syntax, expected an octal number",
                  k->name, text ? text : "");
         return NULL;
     }

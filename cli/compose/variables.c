@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The variables that the files ask for, and what they are looked up in. */
+/* Lists the referenced variables and the interpolation environment. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

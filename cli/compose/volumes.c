@@ -107,9 +107,7 @@ static struct cf_node *short_form(struct compose_project *c, const struct cf_nod
         cf_issue(c, n, "volume-spec", "invalid spec: %.200s: %s", n->s, wrong);
         return NULL;
     }
-    if (ignored)
-        cf_warn(c, n, "ignored", "mount option \"%.60s\" means nothing here and is left out",
-                ignored);
+    if (ignored) cf_warn(c, n, "ignored", "unknown mount option \"%.60s\" is ignored", ignored);
     if (cf_get(o, "read_only") && !cf_get_bool(o, "read_only")) cf_del(o, "read_only");
     return o;
 }

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* libyaml's events -> a tree that knows where everything stands.
- *
- * While a document is read, an alias shares what it stands for; at its end everything is copied
- * once, so that later steps may change a node without thinking. Each node knows how many it would
- * be when copied (cf_node.size), so a billion laughs is refused before anything is copied. Syntax
- * errors end the file, everything else (repeated keys, keys that are no strings) is reported and
- * read on.
- */
+/* Builds a tree with source positions from libyaml's events.
+ * Aliases share nodes during parsing, and are copied at the end so that later stages can modify them. cf_node.size
+ * tracks the expanded size, to reject a "billion laughs" input before copying. Only syntax errors stop parsing;
+ * duplicate and non-string keys are reported. */
 #include <string.h>
 
 #include "cf.h"
@@ -125,7 +121,7 @@ static void take_key(struct reader *r, struct frame *f, const struct cf_node *k,
         return;
     }
     if (plain && str_starts(k->s, "\xC2\xA0"))
-        give_up(r, m, "yaml-key", "this begins with a no-break space where YAML wants a space");
+        give_up(r, m, "yaml-key", "the key begins with a no-break space where YAML needs a space");
     f->key = k->s;
     f->merging = plain && str_eq(k->s, "<<");
     const struct cf_node *before = f->merging ? f->merges : cf_get(f->node, k->s);
@@ -342,7 +338,7 @@ static void syntax_error(struct reader *r, const struct cf_file *f) {
                             : cf_strdup(r->c, problem);
     size_t line = no_break_space(f, p->problem_mark.line + 1);
     if (line)
-        text = cf_printf(r->c, "%s; line %zu has a no-break space where YAML wants a space", text,
+        text = cf_printf(r->c, "%s; line %zu has a no-break space where YAML needs a space", text,
                          line);
     complain(r, &p->problem_mark, "yaml-syntax", text);
 }

@@ -87,7 +87,7 @@ int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, Orlop__Zon
         read_block(data, len, 4, &old) && read_block(data + old.bytes, len - old.bytes, 8, &b);
     size_t at = ok ? old.bytes + b.bytes : 0;
     if (!ok || b.n_leaps || len - at < 2 || data[at] != '\n' || data[len - 1] != '\n')
-        return err_say(err, -EINVAL, "%.64s is no time zone that a schedule can have", ret->name);
+        return err_say(err, -EINVAL, "time zone %.64s is not supported for schedules", ret->name);
     ret->rule = arena_alloc(a, len - at - 1);
     if (!ret->rule) return -ENOMEM;
     memcpy(ret->rule, data + at + 1, len - at - 2);
@@ -138,11 +138,10 @@ int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct 
     Orlop__Zone *z = arena_alloc(a, sizeof *z);
     if (!path || !z) return -ENOMEM;
     if (!kept && (!is_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0))
-        return err_say(
-            err, -EINVAL,
-            "there is no time zone \"%.64s\" in %.80s (of the package tzdata): names are "
-            "as Europe/Berlin",
-            name, dir);
+        return err_say(err, -EINVAL,
+                       "unknown time zone \"%.64s\" in %.80s (package tzdata): use a name such as "
+                       "Europe/Berlin",
+                       name, dir);
     orlop__zone__init(z);
     int r = (z->name = arena_strdup(a, name))
                 ? zone_file_parse(kept ? kept->iov_base : data, len, a, z, err)

@@ -85,7 +85,7 @@ static int make_key(int dir, char **ret, struct err *err) {
 /* That of the last attempt, or a new one. */
 static int get_key(const char *path, char **ret, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", path);
+    if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     char *request = NULL;
@@ -133,18 +133,17 @@ static int say_no_scheduler(const char *address, const struct err *err) {
     const char *why = err->text;
     switch (-err->code) {
     case ECONNREFUSED:
-        why = "nobody listens there; was 'orlop init' run on that machine?";
+        why = "connection refused; was 'orlop init' run on that node?";
         break;
     case ETIMEDOUT:
     case EHOSTUNREACH:
     case ENETUNREACH:
     case ECONNRESET: /* nng takes a machine that is not there for one that has hung up */
-        why = "no answer; is it the right address, and does a firewall let the port through?";
+        why = "no response; check the address, and that no firewall blocks the port";
         break;
     case EACCES:
         if (strstr(err->text, "another cluster"))
-            why = "the token is of another cluster than the scheduler there, or of before its "
-                  "'orlop ca rotate'";
+            why = "the token is for another cluster, or predates an 'orlop ca rotate'";
         break;
     default:
         break;
@@ -193,7 +192,7 @@ int admission_ask(const char *dir, const char *address, const char *token, const
     *ret = (struct admission){0};
     arena_init(&ret->arena, CLIENT_ARENA_MAX);
     if (!*address_full(address, full))
-        return cli_fail(EXIT_USAGE, "'%s' is no address: HOST or HOST:PORT", address);
+        return cli_fail(EXIT_USAGE, "invalid address '%s': use HOST or HOST:PORT", address);
     if (token_parse(token, &t, &err) < 0) return cli_fail(EXIT_USAGE, "%s", err.text);
     int r = get_key(dir, &ret->key, &err);
     if (!r) r = identity_new_pinned(t.pin, &pinned, &err);

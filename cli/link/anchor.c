@@ -57,10 +57,10 @@ static bool is_empty_dir(const char *path) {
 static int make_private(const char *path, mode_t others) {
     struct stat st;
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return cli_fail(EXIT_FAILED, "cannot make the directory %s: %s", path, err_text(r));
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot create directory %s: %s", path, err_text(r));
     if (stat(path, &st) < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
     if (st.st_uid != geteuid())
-        return cli_fail(EXIT_NOT_PERMITTED, "%s belongs to user %u, not to us", path,
+        return cli_fail(EXIT_NOT_PERMITTED, "%s belongs to user %u, not the current user", path,
                         (unsigned) st.st_uid);
     if ((st.st_mode & 077 & ~others) == 0) return 0;
     if (is_empty_dir(path) && chmod(path, 0700) == 0) return 0;
@@ -78,7 +78,7 @@ int anchor_make_dirs(const struct paths *p) {
     if (!r) r = make_private(p->state, 0);
     if (r) return r;
     r = fd_mkdirs(AT_FDCWD, paths_run(p, "logs", logs), 0700);
-    return r < 0 ? cli_fail(EXIT_FAILED, "cannot make %s: %s", logs, err_text(r)) : 0;
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot create %s: %s", logs, err_text(r)) : 0;
 }
 
 /* --- start ---------------------------------------------------------------------------------- */
@@ -115,7 +115,7 @@ int anchor_start(const struct paths *p, pid_t *ret_pid) {
     r = keeper_path(keeper);
     if (r) return r;
     if (setenv("ORLOP_RUN_DIR", p->run, 1) < 0 || setenv("ORLOP_STATE_DIR", p->state, 1) < 0)
-        return cli_fail(EXIT_FAILED, "no memory");
+        return cli_fail(EXIT_FAILED, "out of memory");
     /* Those of a service or a desktop's terminal that we were called from: no systemd starts this
      * anchor again, the keeper must. */
     (void) unsetenv("INVOCATION_ID");
@@ -145,15 +145,15 @@ static bool wait_end(int pidfd, const char *what, pid_t pid, const struct paths 
         if (n > 0) return true;
         if (n == 0 && left > SAY_EVERY_MS)
             fprintf(stderr,
-                    "orlop: still waiting for the %s (pid %d) to end; its log: %s/logs/%s.log\n",
-                    what, (int) pid, p->run, what);
+                    "orlop: still waiting for the %s (pid %d) to exit; see %s/logs/%s.log\n", what,
+                    (int) pid, p->run, what);
     }
     return false;
 }
 
 static int say_late(const struct paths *p, const char *what, pid_t pid) {
     return cli_fail(EXIT_FAILED,
-                    "the %s (pid %d) has not ended; see %s/logs, and try 'orlop dev --stop' again",
+                    "the %s (pid %d) has not exited; see %s/logs, and try 'orlop dev --stop' again",
                     what, (int) pid, p->run);
 }
 
@@ -165,16 +165,15 @@ int anchor_stop(const struct paths *p, bool keep, uint32_t timeout_s) {
     if (anchor < 0) return 0;
     int r = sys_pidfd_send_signal(anchor, keep ? SIGTERM : SIGUSR1);
     if (r < 0 && r != -ESRCH)
-        return cli_fail(EXIT_FAILED, "cannot signal the anchor: %s", err_text(r));
+        return cli_fail(EXIT_FAILED, "cannot signal the supervisor: %s", err_text(r));
     if (!wait_end(anchor, "anchor", anchor_pid, p, deadline))
         return say_late(p, "anchor", anchor_pid);
     if (keep || keeper < 0) return 0;
     if (wait_end(keeper, "keeper", keeper_pid, p, clock_mono_ms() + KEEPER_END_MS)) return 0;
-    return cli_fail(
-        EXIT_FAILED,
-        "orlop has ended, but its containers and networks have not: the agent could not "
-        "stop them, and %s/logs/agent.log says why; mend that, and run 'orlop dev --stop' again",
-        p->run);
+    return cli_fail(EXIT_FAILED,
+                    "orlop has exited, but the agent could not stop its containers and networks; "
+                    "fix the error in %s/logs/agent.log, and run 'orlop dev --stop' again",
+                    p->run);
 }
 
 static bool wait_holder(const struct paths *p, const char *role, int64_t deadline) {
@@ -200,8 +199,7 @@ int anchor_renew(const struct paths *p, uint32_t timeout_s) {
     }
     for (size_t i = 0; i < array_len(roles); i++)
         if (!wait_holder(p, roles[i], deadline))
-            return cli_fail(EXIT_FAILED, "the %s has not started again; see %s/logs", roles[i],
-                            p->run);
+            return cli_fail(EXIT_FAILED, "the %s has not restarted; see %s/logs", roles[i], p->run);
     return 0;
 }
 

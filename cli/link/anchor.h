@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/anchor.h - start and end the anchor, and with it all of Orlop on this machine. For `orlop
- * dev`.
- *
- * Thread   one. Processes are known by the locks that they hold (RUN/ROLE.lock) and waited for by
- *          pidfd.
- */
+/* Starts and stops the local supervisor (anchor) and its daemons, for `orlop dev`. Processes are found by their
+ * locks (RUN/ROLE.lock) and awaited by pidfd. */
 #ifndef ORLOP_CLI_ANCHOR_H
 #define ORLOP_CLI_ANCHOR_H
 
@@ -14,10 +10,10 @@
 
 #include "cli/cli.h"
 
-/* Pid of who holds RUN/<role>.lock, 0 = nobody. */
+/* PID that holds RUN/<role>.lock, or 0. */
 pid_t anchor_holder(const struct paths *p, const char *role);
 
-/* The last keeper has not ended in order (it unmounts RUN/fifo last): sandboxes may live. */
+/* Whether the keeper exited uncleanly (RUN/fifo is still mounted), so containers may still run. */
 bool anchor_was_killed(const struct paths *p);
 
 /* Make RUN and STATE, private to root. 0 or an exit code. */
@@ -26,18 +22,17 @@ must_use int anchor_make_dirs(const struct paths *p);
 /* Start `orlop-keeper anchor` in a session of its own; its output goes to RUN/logs/anchor.log. */
 must_use int anchor_start(const struct paths *p, pid_t *ret_pid);
 
-/* End everything (SIGUSR1), or with KEEP all but keeper and sandboxes (SIGTERM), and wait for it. 0
- * or an exit code. */
+/* Stops everything (SIGUSR1) and waits. KEEP leaves the keeper and containers running (SIGTERM). Returns an exit
+ * code. */
 must_use int anchor_stop(const struct paths *p, bool keep, uint32_t timeout_s);
 
-/* End scheduler and agent, and wait until the anchor has started the next ones. 0 or an exit code. */
+/* Restarts the scheduler and agent, and waits for them. Returns an exit code. */
 must_use int anchor_renew(const struct paths *p, uint32_t timeout_s);
 
-/* The last lines of those RUN/logs/ *.log that were written since (unix time, ms), on stderr. */
+/* Prints to stderr the tail of each daemon log modified since the given time. */
 void anchor_print_logs(const struct paths *p, int64_t since_unix_ms);
 
-/* The anchor with PID is a unit's main process by its cgroup (".../orlop.service"): systemd starts
- * it again when it ends, so only systemd may end it. */
+/* Whether PID is in the cgroup of orlop.service. Only systemd should stop it then, or it is restarted. */
 bool anchor_is_unit(pid_t pid);
 /* The same, of the text of a /proc/PID/cgroup. */
 bool anchor_cgroup_is_unit(const char *text);

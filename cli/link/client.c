@@ -73,11 +73,11 @@ static int setup(struct client *c, const struct identity *id, struct err *err) {
     c->patience_ms = CLIENT_RESTART_MS;
     c->tenant = need(mem_strdup(""));
     int r = uv_loop_init(&c->loop);
-    if (r < 0) return err_set(err, r, "make an event loop");
+    if (r < 0) return err_set(err, r, "create an event loop");
     (void) uv_timer_init(&c->loop, &c->timer);
     c->timer.data = c;
     r = bus_new(&c->loop, &c->bus);
-    if (r < 0) return err_set(err, r, "make a connection");
+    if (r < 0) return err_set(err, r, "create a connection");
     (void) !getrandom(c->id, sizeof c->id, 0); /* 16 bytes never come short */
     return id ? bus_set_identity(c->bus, id, err) : 0;
 }
@@ -107,7 +107,7 @@ static int dial(const char *url, const struct identity *id, unsigned wait_ms, bo
     if (c->dial_failures && c->dial_err.code != -EAGAIN)
         r = err_say(err, c->dial_err.code, "%s", c->dial_err.text);
     else
-        r = err_say(err, -ETIMEDOUT, "no answer");
+        r = err_say(err, -ETIMEDOUT, "no response");
     client_close(c);
     return r;
 }
@@ -131,7 +131,7 @@ static int select_scheduler(struct client *c, struct err *err) {
 int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
                     struct client **ret, struct err *err) {
     if (!schedulers || !schedulers->n_members)
-        return err_say(err, -ENOENT, "it has no scheduler's address");
+        return err_say(err, -ENOENT, "no scheduler address is configured");
     if (schedulers->n_members == 1) {
         const char *address = schedulers->members[0]->address;
         auto_free char *url = need(mem_printf("tls://%s", address));
@@ -308,7 +308,7 @@ static int ask_once(struct client *c, uint32_t method, const ProtobufCMessage *r
     int r = client_stream(c, method, request, collect, &all, err);
     if (r == 0) {
         *ret = arena_unpack(a, desc, buf_str(&all), all.len);
-        if (!*ret) r = err_say(err, -EBADMSG, "the scheduler's answer is malformed");
+        if (!*ret) r = err_say(err, -EBADMSG, "the scheduler's response is malformed");
     }
     buf_fini(&all);
     return r;
@@ -363,7 +363,7 @@ static void tell_left_out(const ProtobufCMessage *m) {
     char *text = *(char **) ((uintptr_t) m + f->offset);
     if (!*text) return;
     str_make_printable(text, "");
-    fprintf(stderr, "orlop: this is not all: %s\n", text);
+    fprintf(stderr, "orlop: incomplete result: %s\n", text);
 }
 
 int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,

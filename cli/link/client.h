@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/client.h - the connection to the scheduler, with calls that look synchronous.
- *
- * Role     one bus on a private loop. A call runs the loop until its stream is over.
- * Thread   one.
- * Limits   an answer: CLIENT_ANSWER_MAX bytes.
- */
+/* Blocking RPC client for the scheduler. Each call runs a private event loop until its stream ends. A response is
+ * limited to CLIENT_ANSWER_MAX bytes. Not thread-safe. */
 #ifndef ORLOP_CLI_CLIENT_H
 #define ORLOP_CLI_CLIENT_H
 
@@ -18,15 +14,15 @@
 #include "proto/bus/bus.h"
 
 enum { CLIENT_ANSWER_MAX = 64 << 20, CLIENT_ARENA_MAX = 512 << 20 };
-enum { CLIENT_RESTART_MS = 10000 }; /* the anchor starts a scheduler that died again within this */
+enum { CLIENT_RESTART_MS = 10000 }; /* time for a crashed scheduler to be restarted */
 
 struct client;
 struct identity;
 
-/* To RUN/api.sock without a word; tries again for WAIT_MS. 0 or a negative errno. */
+/* Connects to RUN/api.sock, retrying for WAIT_MS. Prints nothing. Returns 0 or a negative errno. */
 must_use int client_try_open(struct cli *cli, unsigned wait_ms, struct client **ret,
                              struct err *err);
-/* To any URL of bus_dial(), once, for at most WAIT_MS. ID (borrowed): for tls://. */
+/* Connects once to a bus_dial() URL, within WAIT_MS. ID is borrowed, for tls://. */
 must_use int client_dial(const char *url, const struct identity *id, unsigned wait_ms,
                          struct client **ret, struct err *err);
 /* To one of SCHEDULERS that can serve (failover.h). client_try selects again before each retry. */
@@ -39,25 +35,24 @@ bool client_acts_for_tenant(const struct client *c);
 
 uv_loop_t *client_loop(struct client *c);
 struct bus_conn *client_conn(struct client *c);
-/* Run the loop once: callbacks, or a wait for the next. */
+/* Runs one iteration of the event loop; may block. */
 void client_turn(struct client *c);
 /* 0, or -EINTR when ^C came (after client_catch_interrupt). */
 int client_wait(struct client *c, unsigned ms);
-/* How long client_try goes on asking a scheduler that starts or is being restarted (10 s). */
-unsigned client_set_patience(struct client *c, unsigned ms); /* what it was */
-/* From now on ^C and SIGTERM do not end the process but the present and every later wait and call.
- */
+/* Sets how long client_try retries an unavailable scheduler (default 10 s). */
+unsigned client_set_patience(struct client *c, unsigned ms); /* returns the previous value */
+/* Makes SIGINT and SIGTERM cancel current and later calls instead of killing the process. */
 void client_catch_interrupt(struct client *c);
 bool client_interrupted(const struct client *c);
-/* By any client of this process, also one that is closed: for who uses several. */
+/* Whether any client of this process, even a closed one, was interrupted. */
 bool client_ever_interrupted(void);
 
-/* One request, one answer of type DESC in A (all DATA messages of the stream together). Negative
- * errno with the scheduler's sentence in ERR. */
+/* Sends a request, and decodes all DATA messages as one response of type DESC in A. On failure, returns a negative
+ * errno and the scheduler's message in ERR. */
 must_use int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
                         const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                         struct err *err);
-/* The same, a failure is printed. 0 or an exit code. */
+/* Like client_try, but prints errors and returns an exit code. */
 must_use int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
                          const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
 
@@ -71,7 +66,7 @@ must_use int client_stream(struct client *c, uint32_t method, const ProtobufCMes
 must_use int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                             const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret);
 
-/* A fresh id for a write. */
+/* Generates the request ID that makes a write idempotent. */
 void client_request_id(struct client *c, Orlop__RequestId *id);
 
 #endif

@@ -63,6 +63,6 @@ int container_exit_code(const Orlop__TaskInfo *t) {
     bool ran = s->exit_known && s->attempt;
     if (!ran || (s->exit_code >= EXIT_NOT_STARTED && s->exit_code <= 127 && !str_empty(s->reason)))
         (void) cli_fail(EXIT_FAILED, "%s: %s", t->name,
-                        str_empty(s->reason) ? "it has not run" : s->reason);
+                        str_empty(s->reason) ? "the container never started" : s->reason);
     return ran ? s->exit_code : EXIT_NOT_STARTED;
 }

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/container.h - one container, followed step by step.
- *
- * Thread   one.
- */
+/* Long-polls the state of one container. */
 #ifndef ORLOP_CLI_CONTAINER_H
 #define ORLOP_CLI_CONTAINER_H
 
 #include "client.h"
 #include "wait.h"
 
-/* NAME, a container's name or id, at once the first time; from then on when it is at another step than
- * *SEEN, which begins as 0, or as CONTAINER_ABSENT for one that is about to come. *RET is in A.
- * -ENOENT: it is gone, or has not come within a second; -EINTR after ^C. */
+/* Returns when the state of NAME (or ID) differs from *SEEN. Start *SEEN at 0 to return immediately, or at
+ * CONTAINER_ABSENT to await creation. *RET is in A. -ENOENT: removed, or not created within a second; -EINTR after
+ * Ctrl-C. */
 enum { CONTAINER_ABSENT = 1 };
 must_use int container_step(struct client *c, const char *name, uint64_t *seen, struct arena *a,
                             const Orlop__TaskInspectAnswer **ret, struct err *err);
@@ -26,7 +23,7 @@ static inline const char *container_id(const char *container, const char *task) 
 }
 
 bool container_has_ended(const Orlop__TaskInfo *t);
-/* As a shell has it; of one that never ran 125, after the reason was printed. */
+/* Shell-style exit code. If the container never ran, prints the reason and returns 125. */
 int container_exit_code(const Orlop__TaskInfo *t);
 
 #endif

@@ -41,7 +41,7 @@ int context_check_name(const char *name) {
     size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
     if (n > 0 && !name[n] && n < CONTEXT_NAME_MAX && *name != '.' && *name != '-') return 0;
     return cli_fail(EXIT_USAGE,
-                    "'%s' is no name for a context: letters, digits, - _ and ., at most %d", name,
+                    "invalid context name '%s': use at most %d letters, digits, - _ and .", name,
                     CONTEXT_NAME_MAX - 1);
 }
 
@@ -122,8 +122,7 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
     const Orlop__Members *m;
     if (!context_path(name, dir)) return err_say(err, -ENOENT, "HOME is not set");
     int r = identity_load(dir, &id, err);
-    if (r == -ENOENT)
-        return err_say(err, r, "there is no such context: 'orlop context ls' lists them");
+    if (r == -ENOENT) return err_say(err, r, "no such context: 'orlop context ls' lists them");
     if (r < 0) return r;
     arena_init(&a, 1 << 20);
     r = members_load(dir, &a, &m, err);

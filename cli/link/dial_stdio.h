@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/dial_stdio.h - a socket as standard input and output: what `docker -H ssh://HOST` runs there.
- *
- * Thread   one; it blocks.
- */
+/* Relays stdin and stdout to a Unix socket, for `docker -H ssh://HOST`. */
 #ifndef ORLOP_CLI_DIAL_STDIO_H
 #define ORLOP_CLI_DIAL_STDIO_H
 
 #include "runtime/base/err.h"
 
-/* Until the socket at PATH sends no more. The end of the input closes it by half. */
+/* Blocks until the socket at PATH reaches EOF. EOF on stdin half-closes it. */
 must_use int dial_stdio(const char *path, struct err *err);
 
 #endif

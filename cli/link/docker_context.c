@@ -83,7 +83,7 @@ int docker_context_read(const char *name, struct docker_context *ret, struct err
     *ret = (struct docker_context){0};
     if (!host) return err_say(err, -ENOENT, "Docker has no context %s", name);
     if (!str_starts(host, "tcp://"))
-        return err_say(err, -EINVAL, "Docker's context %s leads to no port, but to '%.200s'", name,
+        return err_say(err, -EINVAL, "Docker's context %s is not a TCP endpoint: '%.200s'", name,
                        host);
     ret->host = need(mem_strdup(host + strlen("tcp://")));
     for (size_t i = 0; i < array_len(parts); i++) {

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/dry_run.h - --dry-run: what a write would change, and where, instead of the write.
- *
- * Thread   one.
- */
+/* --dry-run: prints the changes that a command would make. */
 #ifndef ORLOP_CLI_DRY_RUN_H
 #define ORLOP_CLI_DRY_RUN_H
 
@@ -10,7 +7,7 @@
 
 /* One line on stderr: " DRY-RUN MODE -  Image nginx  Pulled". */
 void dry_run_say(const char *kind, const char *name, const char *fmt, ...) printf_like(3, 4);
-/* A line a container that Q would change. Returns an exit code. */
+/* Prints one line per container that Q would change. Returns an exit code. */
 int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q);
 
 #endif

@@ -125,7 +125,7 @@ static int describe_failure(const struct failover *f, struct err *err) {
     const struct candidate *c = nth(f, 0);
     for (size_t i = 0; i < f->n; i++)
         if (nth(f, i)->health == FAILED && nth(f, i)->error.code == -EACCES) c = nth(f, i);
-    if (c->health != FAILED) return err_say(err, -ETIMEDOUT, "%s: no answer", c->address);
+    if (c->health != FAILED) return err_say(err, -ETIMEDOUT, "%s: no response", c->address);
     return err_say(err, c->error.code < 0 ? c->error.code : -ECONNRESET, "%s: %s", c->address,
                    c->error.text);
 }

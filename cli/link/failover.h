@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/failover.h - selects, from the schedulers of a context, one that can serve requests.
- *
- * Role     connection attempts overlap, as in RFC 8305: the next address is tried when the previous one fails or is slow, so
- *          a dead host costs a fraction of a second. A scheduler qualifies if it is in contact with a leader. If none is,
- *          any that responds is selected: it can explain the outage.
- * Thread   one.
- * Owns     no connections. They stay open until the bus is closed, because streams may still use an earlier selection.
- */
+/* Selects a scheduler of a context that can serve requests. Connection attempts overlap, as in RFC 8305, so a dead
+ * host costs a fraction of a second. A scheduler qualifies if it is in contact with a leader. If none is, any that
+ * responds is selected, to explain the outage.
+ * Connections stay open until the bus is closed, because streams may still use an earlier selection. */
 #ifndef ORLOP_CLI_FAILOVER_H
 #define ORLOP_CLI_FAILOVER_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/join_check.h - verifies the result of `orlop join`: a certificate alone does not make a working member. */
+/* Verifies that `orlop join` produced a working cluster member. */
 #ifndef ORLOP_CLI_JOIN_CHECK_H
 #define ORLOP_CLI_JOIN_CHECK_H
 

@@ -36,18 +36,18 @@ static int open_any(struct cli *cli, struct client **ret) {
     if (r == -EACCES || r == -EPERM)
         return cli_fail(EXIT_NOT_PERMITTED,
                         "%s belongs to root: run orlop as root, or as a member of the group orlop, "
-                        "which is as good as root",
+                        "which is equivalent to root",
                         path);
     if (of_nodes && (r == -ENOENT || r == -ECONNREFUSED)) {
-        fprintf(stderr, "no node has power: 'orlop dev --revive node1' gives it back\n");
+        fprintf(stderr, "all nodes are powered off: run 'orlop dev --revive node1'\n");
         return EXIT_NOT_RUNNING;
     }
     if (r == -ENOENT || r == -ECONNREFUSED) {
-        fprintf(stderr, "orlop is not running (nobody listens at %s): start it with 'orlop dev'\n",
+        fprintf(stderr, "orlop is not running (cannot connect to %s): start it with 'orlop dev'\n",
                 path);
         return EXIT_NOT_RUNNING;
     }
-    return cli_fail(EXIT_NOT_RUNNING, "%s does not answer: %s", path, err_text(r));
+    return cli_fail(EXIT_NOT_RUNNING, "%s does not respond: %s", path, err_text(r));
 }
 
 int client_open(struct cli *cli, struct client **ret) {

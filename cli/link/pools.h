@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/pools.h - `--pool` and `--vip-pool` of `orlop dev` and `orlop init`; what a new machine meets there.
- *
- * Thread   one. Functions that return int: 0 or an exit code, the reason printed.
- * See      proto/pools.h
- */
+/* The address pool options of `orlop dev` and `orlop init` (see proto/pools.h). Functions that return int print
+ * errors and return an exit code. */
 #ifndef ORLOP_CLI_POOLS_H
 #define ORLOP_CLI_POOLS_H
 
@@ -12,7 +9,7 @@
 #include "proto/pools.h"
 
 struct pools_wish {
-    const char *networks, *vips; /* NULL: as it is */
+    const char *networks, *vips; /* NULL: unchanged */
 };
 
 #define POOLS_OPTIONS(wish)                                                                        \
@@ -27,16 +24,16 @@ struct pools_wish {
             "address pool for the virtual IPs of services"                                         \
     }
 
-/* Do the words mean anything? EXIT_USAGE. */
+/* Validates the options. 0 or EXIT_USAGE. */
 must_use int pools_check_wish(const struct pools_wish *w, const struct usage *u);
-/* Tell the scheduler. Nothing is asked where nothing is wished. */
+/* Sends the pools to the scheduler, if any were given. */
 must_use int pools_set(struct client *c, const struct pools_wish *w);
 must_use int pools_set_here(struct cli *cli, const struct pools_wish *w);
 
-/* As this machine's agent has noted them; false: it has not. */
+/* Reads the pools that the local agent recorded; false if there are none. */
 bool pools_read_noted(const struct paths *p, struct pools *ret);
 
-/* Sentences to stderr: what this machine reaches where P are. */
+/* Warns if P overlaps networks that this host can reach. */
 void pools_warn(const struct pools *p);
 
 #endif

@@ -22,7 +22,7 @@ int routes_known(struct client *c, const Orlop__App *app, struct arena *a) {
         Orlop__Service *s = app->services[i];
         if (s->n_routes && !s->routes[0]->of_labels)
             return cli_fail(EXIT_FAILED,
-                            "service %s: the scheduler knows no routes yet: upgrade it", s->name);
+                            "service %s: the scheduler is too old for routes: upgrade it", s->name);
         s->n_routes = 0;
         s->unread_labels = nothing;
     }

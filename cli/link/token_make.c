@@ -12,7 +12,7 @@ int token_make(struct client *c, const Orlop__Cluster *cluster, const struct tok
     void *answer;
     if ((cluster && cluster->pin.len != sizeof t.pin) || token_new(&t, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s",
-                        err.text[0] ? err.text : "the scheduler's answer is malformed");
+                        err.text[0] ? err.text : "the scheduler's response is malformed");
     if (cluster) memcpy(t.pin, cluster->pin.data, sizeof t.pin);
     (wish->kind ? token_api_hash : token_hash)(t.secret, hash);
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/link/wait.h - decides when a command stops waiting for the cluster.
- *
- * Role     every command that waits for a change to take effect passes each status to wait_check. Slow work (a pull, a
- *          migration, a grace period) is waited for without limit. A blocker (scheduler/api/blocker.h) ends the wait
- *          after WAIT_BLOCKED_MS. An explicit timeout replaces that rule.
- * Thread   any. Pure: the caller passes CLOCK_MONOTONIC.
- */
+/* Decides when a command stops waiting for the cluster. Slow work (a pull, a migration, a grace period) has no time
+ * limit. A blocker (scheduler/api/blocker.h) ends the wait after WAIT_BLOCKED_MS. An explicit timeout replaces that
+ * rule. No I/O: the caller passes CLOCK_MONOTONIC. */
 #ifndef ORLOP_CLI_WAIT_H
 #define ORLOP_CLI_WAIT_H
 

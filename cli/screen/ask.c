@@ -23,15 +23,14 @@ void ask_forget(char *secret) {
 int ask_line(const char *question, bool secret, const char *otherwise, char **ret) {
     char line[WORD_MAX];
     if (!isatty(STDIN_FILENO))
-        return cli_fail(EXIT_USAGE, "the standard input is no terminal to ask for it: use %s",
-                        otherwise);
+        return cli_fail(EXIT_USAGE, "cannot prompt, stdin is not a terminal: use %s", otherwise);
     fputs(question, stderr);
     if (secret && term_hide(STDIN_FILENO) < 0)
-        return cli_fail(EXIT_FAILED, "the terminal would show the password");
+        return cli_fail(EXIT_FAILED, "cannot turn off terminal echo");
     char *got = fgets(line, sizeof line, stdin);
     if (secret) term_restore();
     if (secret) fputc('\n', stderr);
-    if (!got) return cli_fail(EXIT_FAILED, "there was no answer");
+    if (!got) return cli_fail(EXIT_FAILED, "no input was entered");
     line[strcspn(line, "\r\n")] = 0;
     *ret = need(mem_strdup(line));
     explicit_bzero(line, sizeof line);
@@ -57,8 +56,9 @@ int ask_passphrase(const char *file, bool twice, char **ret) {
     *ret = NULL;
     int r = file ? read_word(file, ret) : ask_line("Passphrase: ", true, otherwise, ret);
     if (!r && !**ret) r = cli_fail(EXIT_USAGE, "the passphrase is empty");
-    if (!r && !file && twice) r = ask_line("Once more: ", true, otherwise, &again);
-    if (!r && again && !str_eq(*ret, again)) r = cli_fail(EXIT_USAGE, "the two are not the same");
+    if (!r && !file && twice) r = ask_line("Repeat passphrase: ", true, otherwise, &again);
+    if (!r && again && !str_eq(*ret, again))
+        r = cli_fail(EXIT_USAGE, "the passphrases do not match");
     ask_forget(again);
     if (r) {
         ask_forget(*ret);

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/ask.h - what people type, and passwords: never from an argument or the environment, where others can read them.
- *
- * Thread   one. What is returned is the caller's: ask_forget, or mem_free when it is no secret.
- */
+/* Prompts for input and secrets; other users can read arguments and the environment. Functions print errors and
+ * return an exit code. Free secrets with ask_forget, and other results with mem_free. */
 #ifndef ORLOP_CLI_ASK_H
 #define ORLOP_CLI_ASK_H
 
@@ -10,13 +8,12 @@
 
 #include "runtime/base/err.h"
 
-/* One line of the terminal. SECRET: nothing of it is shown. OTHERWISE: what else to do where there is no terminal. 0 or
- * an exit code with the reason printed. */
+/* Reads a line from the terminal, without echo if SECRET. OTHERWISE is the option to suggest when there is no
+ * terminal. */
 must_use int ask_line(const char *question, bool secret, const char *otherwise, char **ret);
-/* The first line of FILE; "-": of the standard input; NULL: it is asked for, and TWICE to be sure. The same. */
+/* Reads the first line of FILE ("-": stdin). If FILE is NULL, prompts, with confirmation if TWICE. */
 must_use int ask_passphrase(const char *file, bool twice, char **ret);
-/* GIVEN: that of `--token`, which is overwritten there, where all users of the machine can read it; "-": it is asked for,
- * or is the standard input. The same. */
+/* Copies the --token argument GIVEN and erases it from argv. "-" prompts or reads stdin. */
 must_use int ask_token(const char *given, char **ret);
 void ask_forget(char *secret); /* NULL allowed */
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Upwards, what cannot be sent yet (no credit) waits in `pending`, and stdin is not read meanwhile.
- * Downwards, what the terminal does not take yet waits in the outlets, and its credit is held back.
- * With a terminal ^C and all other keys are bytes for the process; without one SIGINT and SIGTERM
- * are passed on as signals, and the third of them ends this end only. */
+/* Flow control: input without credit waits in `pending`, and stdin is paused. Output that the terminal has not
+ * accepted is queued, and its credit is withheld. With a TTY, all keys go to the process. Without one, SIGINT and
+ * SIGTERM are forwarded, and the third one detaches. */
 #include "console.h"
 
 #include <errno.h>
@@ -298,11 +297,9 @@ enum console_end console_run(struct client *c, const struct console *how, uint32
 
 int console_choose_tty(bool wanted, bool refused, bool *ret) {
     bool in = isatty(STDIN_FILENO);
-    if (wanted && refused) return cli_fail(EXIT_USAGE, "-t and -T exclude each other");
+    if (wanted && refused) return cli_fail(EXIT_USAGE, "-t and -T cannot be combined");
     if (wanted && !in)
-        return cli_fail(
-            EXIT_USAGE,
-            "-t needs a terminal, and the standard input is none; leave it out or use -T");
+        return cli_fail(EXIT_USAGE, "-t needs a terminal on stdin; omit it or use -T");
     *ret = wanted || (!refused && in && isatty(STDOUT_FILENO));
     return 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Evaluated while it is read. What is not LIVE (the other side of an `if`) is read all the same, so
- * that its end is found; values there are null. A `range` reads its body once for each element. */
+/* Evaluates while parsing. Branches that are not taken (not LIVE) are parsed with null values. `range` parses its
+ * body once per element. */
 #include "go_template.h"
 
 #include <ctype.h>
@@ -68,7 +68,7 @@ static bool close_action(struct run *r) {
         return true;
     }
     if (take(r, "}}")) return true;
-    (void) wrong(r, *r->at ? "something is left over in an action" : "an action has no end: '}}'");
+    (void) wrong(r, *r->at ? "unexpected text in action" : "unclosed action: missing '}}'");
     return false;
 }
 
@@ -91,17 +91,17 @@ static json_t *text_value(struct run *r) {
         }
         buf_putc(&b, c);
     }
-    json_t *v = *r->at ? json_string(buf_str(&b)) : wrong(r, "a text has no end");
+    json_t *v = *r->at ? json_string(buf_str(&b)) : wrong(r, "unterminated string");
     if (*r->at) r->at++;
     buf_fini(&b);
-    return v ? v : wrong(r, "a text is not UTF-8");
+    return v ? v : wrong(r, "string is not UTF-8");
 }
 
 static json_t *number_value(struct run *r) {
     char *end;
     errno = 0;
     long long n = strtoll(r->at, &end, 10);
-    if (errno || end == r->at || is_word(*end) || *end == '.') return wrong(r, "a number is wrong");
+    if (errno || end == r->at || is_word(*end) || *end == '.') return wrong(r, "invalid number");
     r->at = end;
     return need(json_integer(n));
 }
@@ -116,7 +116,7 @@ static json_t *no_field(struct run *r, json_t *of, const char *name) {
         between = ", ";
     }
     if (!r->err->code)
-        err_say(r->err, -EINVAL, "there is no field '%s'%s%s", name, b.len ? "; there are: " : "",
+        err_say(r->err, -EINVAL, "unknown field '%s'%s%s", name, b.len ? "; available: " : "",
                 buf_str(&b));
     buf_fini(&b);
     return NULL;
@@ -138,7 +138,7 @@ static json_t *field_value(struct run *r, json_t *base, bool live) {
 
 static json_t *group_value(struct run *r, bool live) {
     r->at++;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "it is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
     json_t *v = pipeline(r, live);
     r->depth--;
     if (!v) return NULL;
@@ -162,11 +162,11 @@ static json_t *operand(struct run *r, bool live) {
     if (word(r, name)) {
         if (str_eq(name, "true") || str_eq(name, "false")) return json_boolean(*name == 't');
         if (!r->err->code)
-            err_say(r->err, -EINVAL, "there is no function '%s'; there are: %s", name,
+            err_say(r->err, -EINVAL, "unknown function '%s'; available: %s", name,
                     go_function_names());
         return NULL;
     }
-    return wrong(r, c == '$' ? "variables are not supported" : "an action is not understood");
+    return wrong(r, c == '$' ? "variables are not supported" : "invalid action");
 }
 
 /* What follows a function or an object that is called, and LAST, which came through a pipe (taken).
@@ -186,7 +186,7 @@ static json_t *arguments(struct run *r, json_t *last, bool live) {
 static json_t *look_up(struct run *r, json_t *in, json_t *args) {
     const char *key = json_string_value(json_array_get(args, 0));
     if (!json_is_object(in) || json_array_size(args) != 1 || !key)
-        return wrong(r, "only a function takes arguments, and Label a name");
+        return wrong(r, "only functions take arguments, and .Label takes one name");
     json_t *found = json_object_get(in, key);
     return found ? json_incref(found) : need(json_string(""));
 }
@@ -249,12 +249,12 @@ static bool otherwise(struct run *r, bool live) {
         return condition(r, live, false);
     }
     if (!close_action(r) || !body(r, r->dot, live, &stop)) return false;
-    return stop == STOP_END || wrong(r, "an 'else' follows another");
+    return stop == STOP_END || wrong(r, "duplicate 'else'");
 }
 
 static bool condition(struct run *r, bool live, bool with) {
     enum stop stop;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "it is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
     json_t *v = pipeline(r, live);
     bool is = v && live && go_truth(v);
     bool done = v && close_action(r) && body(r, with && live ? v : r->dot, is, &stop) &&
@@ -283,14 +283,14 @@ static json_t *members(json_t *v) {
 
 static bool range(struct run *r, bool live) {
     enum stop stop = STOP_END;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "it is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
     json_t *list = pipeline(r, live), *each;
     if (json_is_object(list)) list = members(list);
     size_t i, n = json_array_size(list);
     bool done = list && close_action(r);
     const char *begin = r->at;
     if (done && live && !json_is_array(list) && !json_is_null(list))
-        done = wrong(r, "'range' is for lists");
+        done = wrong(r, "'range' needs a list");
     json_array_foreach(list, i, each) {
         if (!done) break;
         r->at = begin;
@@ -323,11 +323,11 @@ static bool print(struct run *r, bool live) {
 static enum stop action(struct run *r, bool live) {
     char name[WORD_MAX];
     if (++r->steps > GO_TEMPLATE_STEPS_MAX || buf_error(r->out))
-        return wrong(r, "it makes too much"), STOP_ERROR;
+        return wrong(r, "output or step limit exceeded"), STOP_ERROR;
     skip_blanks(r);
     if (take(r, "/*")) {
         const char *end = strstr(r->at, "*/");
-        if (!end) return wrong(r, "a comment has no end"), STOP_ERROR;
+        if (!end) return wrong(r, "unclosed comment"), STOP_ERROR;
         r->at = end + 2;
         return close_action(r) ? STOP_TEXT : STOP_ERROR;
     }
@@ -381,8 +381,8 @@ static int run(const char *template, json_t *row, bool live, struct buf *out, st
     *err = (struct err){0};
     enum stop stop = block(&r, live);
     if (!err->code && (stop == STOP_END || stop == STOP_ELSE))
-        (void) wrong(&r, "an 'end' or 'else' is too much");
-    if (!err->code && buf_error(out)) (void) wrong(&r, "it makes too much");
+        (void) wrong(&r, "unexpected 'end' or 'else'");
+    if (!err->code && buf_error(out)) (void) wrong(&r, "output or step limit exceeded");
     return err->code;
 }
 

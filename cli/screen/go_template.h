@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/go_template.h - what people write into --format: the part of Go's text/template that prints a
- * row of a list.
- *
- * Role     "{{.Name}} {{.Label "tier"}} {{range .Publishers}}{{.PublishedPort}} {{end}}": fields, if,
- *          else, with, range, end, comments, "{{-", "|", and the functions of FUNCTIONS (.c).
- *          Anything else, variables too, is refused with a sentence.
- * Thread   one. Bounded: GO_TEMPLATE_OUT_MAX bytes of text, GO_TEMPLATE_STEPS_MAX actions.
- */
+/* A subset of Go's text/template for --format: fields, if, else, with, range, comments, "{{-", pipelines and
+ * functions, but no variables. Limited to GO_TEMPLATE_OUT_MAX bytes and GO_TEMPLATE_STEPS_MAX actions. */
 #ifndef ORLOP_CLI_GO_TEMPLATE_H
 #define ORLOP_CLI_GO_TEMPLATE_H
 
@@ -18,12 +12,11 @@
 
 enum { GO_TEMPLATE_STEPS_MAX = 100000 };
 
-/* Add to OUT (of GO_TEMPLATE_OUT_MAX) what TEMPLATE makes of ROW, an object. In a row an object may
- * be called with a key: ROW's "Label" is what {{.Label "tier"}} looks into, and `json` leaves it
- * out. 0, or -EINVAL with the sentence in ERR. */
+/* Renders TEMPLATE for the object ROW and appends to OUT. {{.Label "tier"}} indexes ROW's "Label" object, which
+ * `json` omits. Returns 0 or -EINVAL. */
 must_use int go_template_run(const char *template, json_t *row, struct buf *out, struct err *err);
 
-/* TEMPLATE can be read; which fields there are shows when it runs. As above. */
+/* Checks the syntax, but not field names. Returns 0 or -EINVAL. */
 must_use int go_template_check(const char *template, struct err *err);
 
 #endif

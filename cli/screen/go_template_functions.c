@@ -235,6 +235,6 @@ const char *go_function_names(void) {
 json_t *go_function_call(const struct go_function *f, json_t *args, struct err *err) {
     size_t n = json_array_size(args);
     json_t *r = n >= f->min && n <= f->max ? f->call(args) : NULL;
-    if (!r) err_say(err, -EINVAL, "'%s' is not called so", f->name);
+    if (!r) err_say(err, -EINVAL, "invalid arguments for '%s'", f->name);
     return r;
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/go_template_functions.h - what can be called in a template, and how values are printed.
- *
- * Thread   one. Values are of JSON; new references are returned.
- */
+/* Built-in functions and value formatting for Go templates. JSON results are new references. */
 #ifndef ORLOP_CLI_GO_TEMPLATE_FUNCTIONS_H
 #define ORLOP_CLI_GO_TEMPLATE_FUNCTIONS_H
 
@@ -18,7 +15,7 @@ struct go_function;
 
 const struct go_function *go_function_find(const char *name); /* NULL: there is none */
 const char *go_function_names(void);                          /* "json, lower, ..." */
-/* ARGS: a list. NULL with the sentence in ERR when they are not what it takes. */
+/* ARGS is an array. Invalid arguments return NULL and set ERR. */
 json_t *go_function_call(const struct go_function *f, json_t *args, struct err *err);
 
 /* Empty, zero and absent are false. */

@@ -13,7 +13,7 @@ int inspect_check(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format)) return 0;
     if (!strstr(format, "{{"))
-        return args_wrong(u, "--format: '%s' is neither json nor a template as '{{.Name}}'",
+        return args_wrong(u, "--format: '%s' is neither json nor a template such as '{{.Name}}'",
                           format);
     return go_template_check(format, &err) < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
 }

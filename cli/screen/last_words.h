@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/last_words.h - what a container printed before it ended, behind the line of `why` that tells of its end.
- *
- * Role     asks for the logs as `orlop logs` does: who may not read them gets none.
- * Thread   one.
- * Limits   LAST_WORDS_MS for all of them together; LAST_WORDS_MAX bytes of a line.
- */
+/* Adds the last log output of exited containers to `orlop why`, if the user may read logs. Limited to LAST_WORDS_MS
+ * in total and LAST_WORDS_MAX bytes per line. */
 #ifndef ORLOP_CLI_LAST_WORDS_H
 #define ORLOP_CLI_LAST_WORDS_H
 
@@ -12,8 +8,7 @@
 
 enum { LAST_WORDS_MS = 2000, LAST_WORDS_MAX = 200 };
 
-/* The lines of WHY that have some are in A then. A log that does not come is left out: the line says what is
- * known without it. */
+/* Extended lines are allocated in A. Unavailable logs are skipped. */
 void last_words_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a);
 
 #endif

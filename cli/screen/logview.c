@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A line that comes in parts is put together again first, so that no other line gets into it. Of
- * one that is too long for that the parts are written as they come, and no byte is added to it
- * unless another line comes between.
- *
- * When another scheduler leads, the rest is asked for from the newest line of each task on. Lines may
- * have the same time, so those that were written are counted. */
+/* Fragments are reassembled so that lines do not interleave. Overlong lines are streamed, and broken only if another
+ * line arrives. After a leader change, each task's log resumes from its cursor. */
 #include "logview.h"
 
 #include <jansson.h>

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/page.h - a page of the manual, from Markdown to plain text.
- *
- * Role     knows as much Markdown as deploy/manual has: headings, paragraphs, flat lists, fenced code, tables,
- *          links, emphasis, comments of one line. The pages are ours and built in: nothing from outside comes here.
- * Thread   one.
- */
+/* Renders the built-in manual from Markdown to plain text: headings, paragraphs, flat lists, fenced code, tables,
+ * links, emphasis and one-line comments. Not for untrusted input. */
 #ifndef ORLOP_CLI_PAGE_H
 #define ORLOP_CLI_PAGE_H
 
@@ -17,23 +13,23 @@ enum page_kind {
     PAGE_TEXT, /* a paragraph, in one line */
     PAGE_ITEM, /* LEAD is "-" or "1." */
     PAGE_CODE, /* a line, as it is */
-    PAGE_HEAD, /* of a table; as a row */
+    PAGE_HEAD, /* table header, as PAGE_ROW */
     PAGE_ROW,  /* LEAD is the first cell, TEXT the others with " | " between them */
 };
 
 struct page_part {
     enum page_kind kind;
-    bool apart; /* an empty line, or the start of code, is before it */
+    bool apart; /* follows a blank line or starts a code block */
     const char *lead, *text;
 };
 
-/* EACH for every part, in order; a part is borrowed. A link to another page has become the command that shows that. */
+/* Calls EACH with every part (borrowed). Links to pages become `orlop help` commands. */
 void page_read(const char *markdown, void (*each)(void *ctx, const struct page_part *part),
                void *ctx);
 
 void page_print(FILE *out, const char *markdown, size_t width);
 
-/* LEAD, then TEXT from column INDENT on, in lines of WIDTH columns; below a LEAD that is too long for that. */
+/* Prints LEAD, then TEXT wrapped between columns INDENT and WIDTH. A long LEAD gets its own line. */
 void page_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width);
 
 #endif

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/progress.h - how far the services are: redrawn in place on a terminal, a line per change
- * elsewhere. On stderr, so that the output proper stays clean.
- *
- * Thread   one.
- */
+/* Progress display on stderr: a live table on a terminal, otherwise one line per change. */
 #ifndef ORLOP_CLI_PROGRESS_H
 #define ORLOP_CLI_PROGRESS_H
 
@@ -17,15 +13,15 @@ struct progress {
     bool terminal;
     int lines;        /* drawn last time */
     struct map last;  /* subject -> the line printed last */
-    struct strv now;  /* the lines of this round, each behind its mark */
+    struct strv now;  /* this frame's lines, each prefixed with its mark */
     const char *kind; /* "Container": lines like those of Docker Compose; NULL: ours */
 };
 
 enum progress_mark { PROGRESS_BUSY, PROGRESS_DONE, PROGRESS_FAILED };
 
 void progress_begin(struct progress *p);
-/* A round: title, one line per subject, then show. Of more than the screen has room for, those that are done are counted
- * alone. */
+/* Per frame: set the title, add the lines, then call progress_show. Finished lines collapse into a count if the
+ * screen is too small. */
 void progress_title(struct progress *p, const char *fmt, ...) printf_like(2, 3);
 void progress_line(struct progress *p, enum progress_mark mark, const char *about, const char *fmt,
                    ...) printf_like(4, 5);

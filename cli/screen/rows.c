@@ -33,8 +33,8 @@ int rows_check(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format) || str_eq(format, "table")) return 0;
     if (!is_template(format))
-        return args_wrong(
-            u, "--format: '%s' is none of table, json, '{{.Name}}' and 'table {{.Name}}'", format);
+        return args_wrong(u, "--format: '%s' is not table, json, or a template such as '{{.Name}}'",
+                          format);
     return go_template_check(format, &err) < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
 }
 
@@ -274,7 +274,7 @@ int rows_line(const struct rows *r, json_t *row, struct buf *out) {
         buf_puts(out, text);
         free(text);
     } else if (str_starts(r->format, table_word)) {
-        err_say(&err, -EINVAL, "a table has to know all its rows: leave 'table' out");
+        err_say(&err, -EINVAL, "streamed output cannot be a table: omit 'table'");
     } else {
         json_t *shown = rows_shown(r, row);
         if (go_template_run(r->format, shown, out, &err) < 0) ensure(err.code);

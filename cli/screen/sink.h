@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/screen/sink.h - a stream of the scheduler that goes to stdout as fast as that takes it, no faster:
- * for logs and events.
- *
- * Role     what is followed goes on with the next leader, or when the scheduler is back: `again`
- *          then asks for what has not come yet. After SINK_PATIENCE_MS without one it ends.
- * Thread   one.
- */
+/* Writes a log or event stream to stdout with backpressure. A followed stream resumes after a leader change or
+ * scheduler restart, and fails after SINK_PATIENCE_MS without a scheduler. */
 #ifndef ORLOP_CLI_SINK_H
 #define ORLOP_CLI_SINK_H
 
@@ -17,7 +12,7 @@ enum { SINK_PATIENCE_MS = 30000 };
 struct sink {
     struct outlet out;
     struct client *client;
-    struct bus_stream *stream; /* NULL: over */
+    struct bus_stream *stream; /* NULL: ended */
     size_t held;
     struct err err;
     bool stopped; /* sink_stop */
@@ -26,11 +21,10 @@ struct sink {
 
 struct sink_ops {
     void (*message)(struct sink *s, const uint8_t *body, size_t len); /* may sink_write */
-    void (*last)(struct sink *s); /* the same, when nothing more comes; may be NULL */
-    /* The request for the rest. NULL: there is none, the end of the stream is the end. */
+    void (*last)(struct sink *s); /* at the end; may sink_write; optional */
+    /* Builds the request that resumes the stream. NULL: do not resume. */
     const ProtobufCMessage *(*again)(struct sink *s);
-    /* S->client is there, or is closed after this: for who has handles of their own in its loop, which
-     * are to be closed then. Both may be NULL. */
+    /* Optional: called after S->client connects and before it closes, to open and close handles on its loop. */
     void (*joined)(struct sink *s);
     void (*leaving)(struct sink *s);
     int fd; /* to write to; 0: the standard output */
@@ -41,7 +35,7 @@ struct sink_ops {
 must_use int sink_run(struct sink *s, struct cli *cli, struct client *c, uint32_t method,
                       const ProtobufCMessage *request, const struct sink_ops *ops);
 void sink_write(struct sink *s, const void *data, size_t n);
-/* End the stream: sink_run goes on to its end, without an error. */
+/* Ends the stream; sink_run then finishes without an error. */
 void sink_stop(struct sink *s);
 
 #endif

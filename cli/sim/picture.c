@@ -130,8 +130,7 @@ static void print_key(size_t place, unsigned top, const char *colour, const char
 }
 
 void picture_print(const Orlop__SimCluster *c, FILE *out) {
-    static const char *const measures[] = {"the processors that are reserved",
-                                           "the memory that is reserved",
+    static const char *const measures[] = {"reserved CPU", "reserved memory",
                                            "its replicas, as nothing is reserved"};
     struct map replicas = {0};
     struct legend l = {0};

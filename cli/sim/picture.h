@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/sim/picture.h - who is where, as SVG: a box for each node, filled by its apps.
- *
- * Thread   one.
- */
+/* Draws a simulated placement as SVG: one box per node, filled by its apps. */
 #ifndef ORLOP_CLI_SIM_PICTURE_H
 #define ORLOP_CLI_SIM_PICTURE_H
 

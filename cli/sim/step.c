@@ -40,11 +40,11 @@ static int take_size(const struct line *l, const char *name, const char *value,
                      uint64_t *cpu_millis, uint64_t *memory_bytes) {
     if (str_eq(name, "cpus"))
         return amount_cpus(value, cpu_millis) < 0
-                   ? err_say(l->why, -EINVAL, "'%s' is no number of CPUs: 2, 0.5", value)
+                   ? err_say(l->why, -EINVAL, "invalid CPU count '%s' (examples: 2, 0.5)", value)
                    : 0;
     if (!str_eq(name, "memory")) return 1;
     return amount_bytes(value, memory_bytes) < 0
-               ? err_say(l->why, -EINVAL, "'%s' is no size: 512m, 4g", value)
+               ? err_say(l->why, -EINVAL, "invalid size '%s' (examples: 512m, 4g)", value)
                : 0;
 }
 
@@ -62,7 +62,7 @@ static int add_label(const struct line *l, char *key, char *value, Orlop__SimNod
     open[strlen(open) - 1] = '\0';
     *open = '\0';
     if (closed && str_to_u32(open + 1, UINT32_MAX, &label->cycle) == 0 && label->cycle) return 0;
-    return err_say(l->why, -EINVAL, "a label that nodes get by turns is written as rack=r{40}");
+    return err_say(l->why, -EINVAL, "invalid round-robin label (example: rack=r{40})");
 }
 
 static int nodes(struct line *l, struct step *ret) {
@@ -73,18 +73,18 @@ static int nodes(struct line *l, struct step *ret) {
     n->memory_bytes = 32ull << 30;
     n->labels = need(arena_alloc(l->a, l->n * sizeof *n->labels));
     if (str_to_u32(l->words[0], UINT32_MAX, &n->count) < 0 || !n->count)
-        return err_say(l->why, -EINVAL, "'%s' is no number of nodes", l->words[0]);
+        return err_say(l->why, -EINVAL, "invalid node count '%s'", l->words[0]);
     int r = 0;
     for (size_t i = 1; !r && i < l->n; i++) {
         char *name = l->words[i], *value = cut_value(name);
         if (!value) return err_say(l->why, -EINVAL, "'%s' is not NAME=VALUE", name);
         if (str_eq(name, "cpu") || str_eq(name, "mem")) /* as labels they would be a riddle */
-            return err_say(l->why, -EINVAL, "the size of a node is said by cpus= and memory=");
+            return err_say(l->why, -EINVAL, "set the node size with cpus= and memory=");
         r = take_size(l, name, value, &n->cpu_millis, &n->memory_bytes);
         if (r > 0) r = add_label(l, name, value, n);
     }
     if (r || (n->cpu_millis && n->memory_bytes >= 1 << 20)) return r;
-    return err_say(l->why, -EINVAL, "a node has a processor and memory: cpus=2 memory=4g");
+    return err_say(l->why, -EINVAL, "a node needs CPU and memory: cpus=2 memory=4g");
 }
 
 static int up(struct line *l, struct step *ret) {
@@ -108,10 +108,9 @@ static int run(struct line *l, struct step *ret) {
         int r = value ? take_size(l, name, value, &cpu_millis, &memory_bytes) : 1;
         if (r > 0 && value && str_eq(name, "replicas"))
             r = str_to_u32(value, LIMIT_REPLICAS, &replicas) < 0
-                    ? err_say(l->why, -EINVAL, "replicas is a number up to %d", LIMIT_REPLICAS)
+                    ? err_say(l->why, -EINVAL, "replicas must be a number up to %d", LIMIT_REPLICAS)
                     : 0;
-        if (r > 0)
-            return err_say(l->why, -EINVAL, "'%s' is none of replicas=, cpus=, memory=", name);
+        if (r > 0) return err_say(l->why, -EINVAL, "'%s' is not replicas=, cpus= or memory=", name);
         if (r < 0) return r;
     }
     auto_free char *model = need(mem_printf(
@@ -138,7 +137,7 @@ static int times(struct line *l, struct step *ret) {
     t->app = l->words[0];
     if (l->n == 2 && l->words[1][0] == 'x' && amount_cpus(l->words[1] + 1, &t->thousandths) == 0)
         return 0;
-    return err_say(l->why, -EINVAL, "'%s' is neither SERVICE=NUMBER nor a factor as x2",
+    return err_say(l->why, -EINVAL, "'%s' is neither SERVICE=NUMBER nor a factor such as x2",
                    l->words[1]);
 }
 
@@ -166,7 +165,7 @@ static int which(struct line *l, Orlop__SimWhich **ret) {
         w->constraint = l->rest;
         return 0;
     }
-    if (l->n > 1) return err_say(l->why, -EINVAL, "one node, one LABEL=VALUE, or one constraint");
+    if (l->n > 1) return err_say(l->why, -EINVAL, "expected one node, LABEL=VALUE or constraint");
     const char *value = cut_value(l->words[0]);
     if (!value) w->node = l->words[0];
     if (!value) return 0;
@@ -220,8 +219,8 @@ static int no_verb(const char *verb, struct err *why) {
     const char *names[array_len(verbs)];
     for (size_t i = 0; i < array_len(verbs); i++) names[i] = verbs[i].verb;
     const char *near = nearest_name(verb, names, array_len(names));
-    if (near) return err_say(why, -EINVAL, "there is no step '%s'; did you mean '%s'?", verb, near);
-    return err_say(why, -EINVAL, "there is no step '%s'; 'orlop sim --help' lists them", verb);
+    if (near) return err_say(why, -EINVAL, "unknown step '%s'; did you mean '%s'?", verb, near);
+    return err_say(why, -EINVAL, "unknown step '%s'; 'orlop sim --help' lists them", verb);
 }
 
 int step_parse(const char *line, struct arena *a, struct step *ret, struct err *why) {
@@ -230,7 +229,7 @@ int step_parse(const char *line, struct arena *a, struct step *ret, struct err *
     char *save;
     *ret = (struct step){.what = ORLOP__SIM_STEP__INIT};
     if (strlen(line) > LINE_MAX_BYTES || !str_is_utf8(line, strlen(line)))
-        return err_say(why, -EINVAL, "a step is UTF-8, and has at most %d bytes", LINE_MAX_BYTES);
+        return err_say(why, -EINVAL, "a step must be UTF-8 of at most %d bytes", LINE_MAX_BYTES);
     line += strspn(line, blanks);
     size_t len = strcspn(line, blanks);
     const char *verb = need(arena_strndup(a, line, len));
@@ -244,7 +243,7 @@ int step_parse(const char *line, struct arena *a, struct step *ret, struct err *
     for (size_t i = 0; i < array_len(verbs); i++) {
         if (!str_eq(verbs[i].verb, verb)) continue;
         if (l.n >= verbs[i].least && l.n <= verbs[i].most) return verbs[i].parse(&l, ret);
-        return err_say(why, -EINVAL, "it is written '%s%s'", verb, verbs[i].form);
+        return err_say(why, -EINVAL, "expected '%s%s'", verb, verbs[i].form);
     }
     return no_verb(verb, why);
 }

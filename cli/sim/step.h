@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/sim/step.h - a line of `orlop sim` as a step.
- *
- * Thread   one.
- */
+/* Parses one step of an `orlop sim` scenario. */
 #ifndef ORLOP_CLI_SIM_STEP_H
 #define ORLOP_CLI_SIM_STEP_H
 
 #include "proto/simulator.h"
 
 struct step {
-    Orlop__SimStep what; /* of `up` and `run` without the app: */
-    const char *app;     /* NULL: as the file says */
-    const char *file;    /* of `up`; NULL: the one that any verb would find */
+    Orlop__SimStep what; /* for `up` and `run`, the app is described below */
+    const char *app;     /* NULL: the name in the file */
+    const char *file;    /* for `up`; NULL: the default Compose file */
     const char *model;   /* of `run`: a Compose file's text; else NULL */
 };
 

@@ -41,9 +41,10 @@ static int say_missing(const struct provider *p, const char *path, char *image,
     say_place(p, path);
     str_make_printable(image, "");
     if (*lost_on)
-        fprintf(stderr, "%s: image '%s' was on %s alone, which is away", path, image, lost_on);
+        fprintf(stderr, "%s: image '%s' was only on %s, which is unreachable", path, image,
+                lost_on);
     else
-        fprintf(stderr, "%s: there is no image '%s' on this machine", path, image);
+        fprintf(stderr, "%s: no such image '%s'", path, image);
     if (is_of_a_registry(image)) /* whose answer stands above */
         fputs(", and it was not pulled\n", stderr);
     else

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/up/app_images.h - the images of an app, before it is written: built, or got from their registries, and pinned by
- * digest, so that a tag that moves changes nothing that runs.
- *
- * Thread   one.
- */
+/* Builds or pulls an app's images before deployment, and pins them by digest so that a moved tag cannot change
+ * running services. */
 #ifndef ORLOP_CLI_APP_IMAGES_H
 #define ORLOP_CLI_APP_IMAGES_H
 
@@ -15,14 +12,13 @@ struct app_images {
     struct client *client;
     struct compose_project *project;
     const struct strv *only; /* services; empty: all */
-    bool build, no_build;    /* also what is there; nothing */
+    bool build, no_build;    /* --build, --no-build */
     bool dry_run;            /* only say what would be built and pulled */
     bool quiet;
     const char *pull; /* --pull: a policy for all; NULL: the file's */
 };
 
-/* Fills the digests of APP, and the logins that its nodes need for them. All that is missing is reported. 0 or an exit
- * code. */
+/* Sets APP's image digests and registry credentials. Reports every missing image. Returns an exit code. */
 must_use int app_images_provide(const struct app_images *i, Orlop__App *app, struct arena *a);
 
 #endif

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Beside the logs the app's status is asked for, each answer held until there is news. What ends is
- * said at once, except for the end of all: that comes behind the last lines. A lost connection takes
- * the question with it, the next one begins with it again. */
+/* Long-polls the app's status while following its logs, also after reconnecting. Exits are printed immediately,
+ * except the final one, which follows the last log lines. */
 #include "attached.h"
 
 #include <errno.h>

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/up/attached.h - `up` with the containers attached: what they print, until they have ended, one of
- * them has, or ^C; then they are stopped.
- *
- * Thread   one.
- */
+/* Attached `up`: shows container output until the end condition or Ctrl-C, then stops the containers. */
 #ifndef ORLOP_CLI_ATTACHED_H
 #define ORLOP_CLI_ATTACHED_H
 
@@ -11,22 +7,22 @@
 #include "cli/screen/logview.h"
 
 enum attached_end {
-    ATTACHED_ALL,     /* that are shown have ended */
-    ATTACHED_ANY,     /* one has: the others are stopped */
-    ATTACHED_FAILURE, /* one has, with an error */
+    ATTACHED_ALL,     /* all attached containers have exited */
+    ATTACHED_ANY,     /* any container has exited */
+    ATTACHED_FAILURE, /* any container has failed */
 };
 
 struct attached {
     const char *app;
     const struct strv *services; /* that were started */
-    const struct strv *shown;    /* of those, whose output is */
-    const struct strv *names;    /* and as people call its containers */
+    const struct strv *shown;    /* services whose output is shown */
+    const struct strv *names;    /* their container names */
     enum attached_end end;
-    bool stays; /* also when all have ended: they are watched, and a change starts them again */
-    const struct strv *jobs; /* others wait for their end: done without an error they end nothing */
+    bool stays;              /* watch mode: continue after all have exited */
+    const struct strv *jobs; /* one-shot dependencies, whose success does not end `up` */
     const Orlop__AppStatusAnswer *before; /* the app before `up`; NULL: there was none */
-    const char *code_from;                /* the service whose exit code is ours; NULL: none */
-    const char *timeout;                  /* -t SECONDS; NULL: as the services say */
+    const char *code_from;                /* --exit-code-from; may be NULL */
+    const char *timeout;                  /* -t SECONDS; NULL: stop_grace_period */
     struct logview how;
     int64_t since_unix_ns;
 };

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/up/attached_rules.h - when an attached `up` is over, and what it exits with. Pure. [any] */
+/* End condition and exit code of an attached `up`. No I/O. */
 #ifndef ORLOP_CLI_ATTACHED_RULES_H
 #define ORLOP_CLI_ATTACHED_RULES_H
 
 #include "api.pb-c.h"
 #include "attached.h"
 
-/* T runs no more, and nothing starts it again. */
+/* Whether T has exited and will not restart. */
 bool attached_has_ended(const Orlop__TaskInfo *t);
-/* What it ended with; 1 when it could not even start. */
+/* T's exit code, or 1 if it could not start. */
 int attached_code(const Orlop__TaskInfo *t);
-/* NOW: how the app is. *ret_code: of who ended it, 0 without ATTACHED_ANY or ATTACHED_FAILURE. */
+/* *ret_code is that of the container that ended `up`; 0 for ATTACHED_ALL. */
 bool attached_is_over(const struct attached *a, const Orlop__AppStatusAnswer *now, int *ret_code);
 
 #endif

@@ -69,8 +69,8 @@ static const Orlop__ServiceStatus *find(const Orlop__AppStatusAnswer *a, const c
 static int say_replaced(const Orlop__AppStatusAnswer *a, uint64_t revision, uint64_t by,
                         const char *service) {
     return cli_fail(EXIT_DEPLOYMENT,
-                    "revision %llu of %s was replaced: another command has written revision %llu "
-                    "meanwhile, and %s follows that one",
+                    "revision %llu of %s was replaced: another command has written revision %llu, "
+                    "which %s now uses",
                     (unsigned long long) revision, a->app, (unsigned long long) by, service);
 }
 
@@ -79,10 +79,10 @@ static int check_replicas(const Orlop__AppStatusAnswer *now, const struct deploy
     for (size_t i = 0; d->replicas && i < d->n_only; i++) {
         const Orlop__ServiceStatus *s = find(now, d->only[i]);
         if (s && s->replicas != d->replicas[i])
-            return cli_fail(EXIT_DEPLOYMENT,
-                            "service %s of %s is to have %u replicas, not %u: another command has "
-                            "said so meanwhile",
-                            s->service, d->app, s->replicas, d->replicas[i]);
+            return cli_fail(
+                EXIT_DEPLOYMENT,
+                "service %s of %s was scaled to %u replicas, not %u, by another command",
+                s->service, d->app, s->replicas, d->replicas[i]);
     }
     return 0;
 }
@@ -113,7 +113,7 @@ static const char *word_of(const Orlop__ServiceStatus *s) {
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK) return "rolled back";
     if (is_awaited(s)) return "running";
     if (is_stopped(s)) return "stopped";
-    if (s->settled && s->ended) return "ended with 0";
+    if (s->settled && s->ended) return "exited with code 0";
     if (s->settled && s->silent) return "running, nothing listens on its published port yet";
     if (s->settled) return s->oneshot_done ? "completed" : "ready";
     if (!str_empty(s->blocker)) return "blocked";
@@ -199,7 +199,7 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
 
 /* A blocker that includes the detail adds the remedy to it. */
 static const char *failure_reason(const Orlop__ServiceStatus *s) {
-    if (str_empty(s->detail)) return "no reason known";
+    if (str_empty(s->detail)) return "unknown reason";
     return strstr(s->blocker, s->detail) ? s->blocker : without_word(s->detail);
 }
 
@@ -212,8 +212,7 @@ static int say_failed(struct client *c, const struct deploy *d, const Orlop__App
                             failure_reason(s));
         else
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s: %s", s->service, d->app,
-                            is_stopped(s) ? "another command has stopped it meanwhile"
-                                          : s->update_text);
+                            is_stopped(s) ? "another command has stopped it" : s->update_text);
         deploy_print_why(c, d->app, s->service);
     }
     return EXIT_DEPLOYMENT;
@@ -222,7 +221,8 @@ static int say_failed(struct client *c, const struct deploy *d, const Orlop__App
 static const char *late_reason(const Orlop__ServiceStatus *s) {
     if (!str_empty(s->blocker)) return s->blocker;
     if (!str_empty(s->detail)) return s->detail;
-    return is_awaited(s) ? "it runs, others wait for its end" : "no reason known";
+    return is_awaited(s) ? "still running; other services wait for it to complete"
+                         : "unknown reason";
 }
 
 static int say_late(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
@@ -358,8 +358,7 @@ static int look_for_removal(struct client *c, const char *app, struct progress *
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     if (!a->exists) return EXIT_OK;
-    if (!a->removing)
-        return cli_fail(EXIT_FAILED, "%s is wanted again: somebody has deployed it meanwhile", app);
+    if (!a->removing) return cli_fail(EXIT_FAILED, "%s was redeployed during its removal", app);
     size_t tasks = 0;
     progress_title(p, "%s: removing", app);
     for (size_t i = 0; i < a->n_services; i++) {
@@ -392,6 +391,6 @@ int deploy_follow_removal(struct client *c, const char *app, uint32_t timeout_s)
     }
     progress_end(&p);
     if (r == EXIT_INTERRUPTED)
-        fprintf(stderr, "\norlop: no longer waiting; the removal of %s goes on\n", app);
+        fprintf(stderr, "\norlop: no longer waiting; the removal of %s continues\n", app);
     return r;
 }

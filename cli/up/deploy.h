@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/up/deploy.h - follow an app until it is as wanted: for up, scale, restart, down.
- *
- * Thread   one.
- */
+/* Waits for an app to reach its desired state, for up, scale, restart and down. */
 #ifndef ORLOP_CLI_DEPLOY_H
 #define ORLOP_CLI_DEPLOY_H
 
@@ -13,16 +10,15 @@ struct deploy {
     const char *app;
     char *const *only; /* services; NULL or empty: all */
     size_t n_only;
-    const uint32_t *replicas; /* of each of ONLY, that are asked for; NULL: as many as it has */
+    const uint32_t *replicas; /* expected count for each of ONLY; NULL: any */
     uint32_t timeout_s;       /* 0: until it is ready or blocked */
-    bool updates;             /* a new revision: one that was paused or rolled back has failed */
-    bool starts;              /* also what was stopped: who is, has been stopped meanwhile */
-    uint64_t revision;        /* 0: not a new one. When another one replaces it, that has failed */
+    bool updates;             /* treat a paused or rolled-back update as failure */
+    bool starts;              /* treat a stopped service as failure */
+    uint64_t revision;        /* fail if this revision is superseded; 0: none */
 };
 
-/* How an app is, at once the first time; from then on when it is different from what was SEEN, or
- * after HOLD_MS. The scheduler holds its answer so long: nobody asks again and again.
- * -EINTR after ^C. Begin with SEEN = {.revision}; *RET is in the arena. */
+/* Long-polls an app's status. The first call returns immediately; later ones when it differs from SEEN, or after
+ * HOLD_MS. Start with SEEN = {.revision}. *RET is in A. -EINTR after Ctrl-C. */
 struct deploy_seen {
     uint64_t revision; /* ServiceStatus.replaced_by is about it; 0: none */
     bool last_good;    /* AppStatusRequest.last_good */
@@ -32,14 +28,13 @@ struct deploy_seen {
 must_use int deploy_next_status(struct client *c, const char *app, struct deploy_seen *seen,
                                 uint32_t hold_ms, struct arena *a,
                                 const Orlop__AppStatusAnswer **ret, struct err *err);
-/* Somebody else's revision has taken the place of the one of number REVISION (0: none) in one of SERVICES (N = 0:
- * all): that is said. 0 or an exit code. */
+/* Prints an error and returns an exit code if REVISION (0: none) was superseded in any of SERVICES (N = 0: all). */
 must_use int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
                                    char *const *services, size_t n);
 /* Its last update was paused or rolled back. */
 bool deploy_update_failed(const Orlop__ServiceStatus *s);
-/* Wait, with progress. EXIT_OK when every service is settled and half a second later has not failed, EXIT_DEPLOYMENT when one failed (said
- * why), is blocked (wait.h) or the time is over, EXIT_INTERRUPTED after ^C (said that the app goes on). */
+/* Waits with a progress display. Returns EXIT_OK once all services have been settled for half a second;
+ * EXIT_DEPLOYMENT on failure, a blocker (wait.h) or timeout; EXIT_INTERRUPTED after Ctrl-C. Prints the reason. */
 must_use int deploy_follow(struct client *c, const struct deploy *d);
 /* NOW shows that D is not ready. 0: keep waiting; otherwise an exit code, and the reason was printed. */
 must_use int deploy_check_wait(struct wait *w, const struct deploy *d,

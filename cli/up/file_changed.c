@@ -44,7 +44,7 @@ static void say(const Orlop__DryRunAnswer *a, const struct args *names) {
         fprintf(stderr, "%s%s",
                 i ? ", " : "orlop: the Compose file, or an env_file, has changed for ",
                 changed.v[i]);
-    if (changed.n) fputs(" since: 'orlop up' applies that, a restart does not\n", stderr);
+    if (changed.n) fputs(": run 'orlop up' to apply it, a restart does not\n", stderr);
     strv_fini(&changed);
 }
 

@@ -193,8 +193,8 @@ static int choose_parts(struct run *x, const Orlop__TaskListAnswer *a) {
         const char *operand = x->names->operands[i];
         if (choose_service(x, a, operand) || choose_container(x, a, operand) || x->app) continue;
         return cli_fail(EXIT_NOT_FOUND,
-                        "%s is a service, and there is no compose.yaml here or above: name its app "
-                        "with -p, or a container as 'orlop ps' does",
+                        "no compose.yaml here or above for service %s: name its app with -p, or "
+                        "use a container name from 'orlop ps'",
                         operand);
     }
     return 0;
@@ -390,12 +390,12 @@ static void blame_unhealthy(struct run *x) {
 }
 
 static int say_failed(struct run *x, const struct container *c) {
-    const char *why = !c->now                       ? "it is gone"
+    const char *why = !c->now                       ? "it no longer exists"
                       : !str_empty(c->now->unknown) ? c->now->unknown
                       : !str_empty(c->now->waiting) ? c->now->waiting
                       : c->of && c->of->blocked     ? c->of->detail
                       : is_unhealthy(c)             ? "its health check fails"
-                      : c->now->stopped             ? "another command has stopped it meanwhile"
+                      : c->now->stopped             ? "another command has stopped it"
                       : c->now->status              ? c->now->status->reason
                                                     : "";
     if (c->held_ms) why = c->of->detail;
@@ -406,7 +406,7 @@ static int say_failed(struct run *x, const struct container *c) {
                         c->service, why);
     else
         (void) cli_fail(EXIT_DEPLOYMENT, "container %s failed: %s", c->name,
-                        str_empty(why) ? "no reason known" : why);
+                        str_empty(why) ? "unknown reason" : why);
     deploy_print_why(x->client, c->app, c->service);
     return EXIT_DEPLOYMENT;
 }
@@ -450,8 +450,7 @@ static int check_wait(struct run *x, Orlop__LifeVerb verb) {
     }
     if (result == WAIT_BLOCKED)
         return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; the request stays in effect");
-    return cli_fail(EXIT_DEPLOYMENT,
-                    "not all containers are there after %u s: 'orlop why' says more",
+    return cli_fail(EXIT_DEPLOYMENT, "timed out after %u s waiting for containers: see 'orlop why'",
                     x->life->wait_timeout_s);
 }
 
@@ -510,7 +509,8 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
         if (r < 0 && client_wait(x->client, pause) == -EINTR) r = EXIT_INTERRUPTED;
     }
     progress_end(&p);
-    if (r == EXIT_INTERRUPTED) fprintf(stderr, "\norlop: no longer waiting; it goes on\n");
+    if (r == EXIT_INTERRUPTED)
+        fprintf(stderr, "\norlop: no longer waiting; the operation continues\n");
     return r;
 }
 
@@ -558,7 +558,7 @@ static int say_nothing(struct run *x) {
     }
     int r = x->names->n ? 0 : ask_status(x, &a);
     if (!r && !x->names->n && !a->exists)
-        fprintf(stderr, "orlop: there is no app %s: nothing to do\n", x->app);
+        fprintf(stderr, "orlop: no such app %s: nothing to do\n", x->app);
     return r;
 }
 
@@ -579,7 +579,8 @@ static int check_start(struct run *x) {
         bool named = !names->n && (!x->by_file || strv_has(&x->file, s->service));
         for (int k = 0; k < names->n; k++) named |= str_eq(names->operands[k], s->service);
         if (named && s->replicas && !has_container(s))
-            r = cli_fail(EXIT_FAILED, "service %s has no container to start: 'orlop up' makes one",
+            r = cli_fail(EXIT_FAILED,
+                         "service %s has no container to start: 'orlop up' creates one",
                          s->service);
     }
     return r;

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/up/life.h - stop, start, restart, kill, pause, unpause, rm: what people do with containers.
- *
- * Role     finds the containers that are meant, writes what is to become of them, and follows them
- *          until it has. Says what Docker Compose says; life_rules.h decides.
- * Thread   one.
- */
+/* Container lifecycle commands: stop, start, restart, kill, pause, unpause and rm. Selects containers, sends the
+ * request and waits, with Docker Compose's output. life_rules.h has the rules. */
 #ifndef ORLOP_CLI_LIFE_H
 #define ORLOP_CLI_LIFE_H
 
@@ -15,21 +11,21 @@
 struct life {
     Orlop__LifeVerb verb;
     int32_t signal;
-    const char *timeout; /* -t SECONDS; NULL: as the service says */
+    const char *timeout; /* -t SECONDS; NULL: stop_grace_period */
     bool detach;
     enum life_wait wait;
     uint32_t wait_timeout_s;
-    const char *nothing; /* said when no container is concerned; NULL: nothing is */
-    /* Asked before anything is written, with the containers that are concerned. False: leave it. */
+    const char *nothing; /* message if no container matches; may be NULL */
+    /* Called with the affected containers before any change. False cancels. */
     bool (*confirm)(const struct life *l, const struct strv *names);
-    bool force;          /* rm: no question, and containers that are named are killed first */
+    bool force;          /* rm: do not prompt, and kill named containers first */
     bool stop;           /* rm: stop them first */
-    bool whole;          /* also what the Compose file does not have */
+    bool whole;          /* include services that are not in the Compose file */
     bool before_removal; /* down: skip blocked containers; the removal may not need their node */
-    bool no_deps;        /* restart: without those that depends_on takes along */
+    bool no_deps;        /* restart: skip dependents */
 };
 
-/* -t SECONDS; "-1" and NULL: as long as it takes. 0 or EXIT_USAGE. */
+/* Parses -t SECONDS; "-1" and NULL mean no limit. 0 or EXIT_USAGE. */
 must_use int life_timeout(const struct usage *u, const char *text, uint64_t *ret_ms);
 /* NAMES: services or containers; none: all of the app. An exit code. */
 int life_run(struct cli *cli, const struct usage *u, const struct life *l,

@@ -23,9 +23,8 @@ void shared_volumes_say(const Orlop__App *app, const Orlop__Service *s, uint32_t
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__VOLUME || m->read_only || !is_ours(app, m->source))
             continue;
-        render_say(
-            "orlop: all replicas of %s write to the volume %s: right for files that they share, "
-            "but a database needs one for each, '%s-{{.Task.Slot}}:%s'",
-            s->name, m->source, m->source, m->target);
+        render_say("orlop: all replicas of %s write to the volume %s: fine for shared files, but a "
+                   "database needs one per replica, '%s-{{.Task.Slot}}:%s'",
+                   s->name, m->source, m->source, m->target);
     }
 }

@@ -53,7 +53,7 @@ static int say_failed(struct follow *f, const Orlop__TaskInfo *t) {
     const char *why = !str_empty(t->waiting) ? t->waiting : t->status ? t->status->reason : "";
     bool ran = t->status && t->status->started_unix_ms;
     (void) cli_fail(EXIT_DEPLOYMENT, "container %s %s: %s", t->name,
-                    ran ? "failed" : "cannot start", str_empty(why) ? "no reason known" : why);
+                    ran ? "failed" : "cannot start", str_empty(why) ? "unknown reason" : why);
     deploy_print_why(f->client, f->what->app, t->service);
     return EXIT_DEPLOYMENT;
 }

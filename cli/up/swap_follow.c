@@ -61,8 +61,8 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
         if (r < 0) break;
         const Orlop__SwapStatusAnswer *now = answer;
         if (!now->swap || (w->id && now->swap->id != w->id))
-            return cli_fail(EXIT_DEPLOYMENT,
-                            "somebody has begun something else with app %s meanwhile", w->app);
+            return cli_fail(EXIT_DEPLOYMENT, "another operation on app %s has replaced this one",
+                            w->app);
         tell_swap_news(w, now);
         *ret = now->swap;
         if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
@@ -75,7 +75,7 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
         }
         r = client_wait(w->client, ms);
     }
-    return r == -EINTR ? cli_fail(EXIT_INTERRUPTED, "no longer waiting; it goes on")
+    return r == -EINTR ? cli_fail(EXIT_INTERRUPTED, "no longer waiting; the operation continues")
                        : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 
@@ -108,7 +108,7 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
     q.app = w->app;
     if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
                    &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
-        render_say("%s: it is not known whether anything goes on from its memory: %s", w->app,
+        render_say("%s: cannot tell whether containers resumed from saved memory: %s", w->app,
                    err.text);
         return;
     }
@@ -128,10 +128,10 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)
         r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
-                     m->kind == ORLOP__SWAP__KIND__CLONE ? "was not made"
-                                                         : "has its files as before",
+                     m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
+                                                         : "keeps its previous files",
                      m->text);
-    if (failed && undoes) fprintf(stderr, "%s: has its files as before: %s\n", app, m->text);
+    if (failed && undoes) fprintf(stderr, "%s: keeps its previous files: %s\n", app, m->text);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
         tell_memories(&w, &a);

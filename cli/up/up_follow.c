@@ -30,7 +30,7 @@ int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop
     q.tail = LOGVIEW_ALL;
     q.since_unix_ns = since_unix_ns;
     if (shown.n > 0) {
-        fprintf(stderr, "orlop: ^C ends these logs, not the app: 'orlop -p %s down' does\n",
+        fprintf(stderr, "orlop: Ctrl+C leaves the app running; 'orlop -p %s down' removes it\n",
                 app->name);
         r = logview_run(cli, (struct logview){0}, &q);
     }
@@ -95,8 +95,8 @@ int up_check_attached(const struct up *up, const Orlop__App *app, const struct s
         for (size_t k = 0; k < lists[i]->n; k++) {
             const char *name = lists[i]->v[k];
             if (!up_find_service(app, name, strlen(name)) || (only->n && !strv_has(only, name)))
-                return cli_fail(EXIT_NOT_FOUND, "service %s is not started, so it is not attached",
-                                name);
+                return cli_fail(EXIT_NOT_FOUND,
+                                "service %s is not started, so it cannot be attached", name);
         }
     return 0;
 }
@@ -128,7 +128,7 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
     if (shown.n)
         r = attached_run(cli, up->usage, &up->attached);
     else
-        r = cli_fail(EXIT_USAGE, "no service is left to be attached to: 'up -d' shows none");
+        r = cli_fail(EXIT_USAGE, "no service is left to attach to: use 'up -d'");
     strv_fini(&jobs);
     strv_fini(&names);
     strv_fini(&shown);

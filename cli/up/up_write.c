@@ -46,8 +46,7 @@ static int look_before(struct client *c, const struct up *up, char *app, struct 
         *ret = status;
         return 0;
     }
-    fprintf(stderr, "orlop: %s is being removed with its volumes: it starts anew after that\n",
-            app);
+    fprintf(stderr, "orlop: %s is being removed with its volumes: waiting to redeploy it\n", app);
     return deploy_follow_removal(c, app, up->timeout_s);
 }
 
