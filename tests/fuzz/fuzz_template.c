@@ -21,6 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         ensure(p.kind != TEMPLATE_VALUE || p.key < TEMPLATE__COUNT);
         before = at;
     }
-    ensure(r == 0 ? at == size : r == -EINVAL && at == before && strstr(err.text, "is not done"));
+    ensure(r == 0 ? at == size
+                  : r == -EINVAL && at == before && strstr(err.text, "is not supported"));
     return 0;
 }

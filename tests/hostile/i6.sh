@@ -21,7 +21,7 @@ tar -C "$test_dir" -cf "$good" hostile_store
 begun "$good"
 kill -KILL "$reader" # no other signal from outside reaches the first of a pid namespace
 if wait $importer; then fail "an image of half an archive"; fi
-expect "why" "import: orlop-import was killed by signal 9: for want of memory?" "$(cat "$test_dir/said")"
+expect "why" "import: orlop-import was killed by signal 9 (possibly low on memory)" "$(cat "$test_dir/said")"
 expect "left in the store's tmp" "" "$(ls -A "$store/tmp")"
 
 begun "$good"

@@ -158,8 +158,8 @@ row "box: the lock of a pipe, as of that which the keeper reads" "prepare_projec
 
 # --- the node's memory and disk, beyond his limits
 echo x >file
-row "box: files into a tmpfs, by the agent's memory" "tree/unpack.c: disks only" "would be in a tmpfs" \
-    eval 'mallory cp file box:/dev/shm/ 2>&1 | grep -o "would be in a tmpfs"'
+row "box: files into a tmpfs, by the agent's memory" "tree/unpack.c: disks only" "into a tmpfs of a tenant" \
+    eval 'mallory cp file box:/dev/shm/ 2>&1 | grep -o "into a tmpfs of a tenant"'
 row "machine: a disk for each VOLUME of its image" "microvm_disks.c: as large as its root together" "$((16 << 20)) $((16 << 20))" \
     eval 'find "$test_dir/2/state/tasks" -mindepth 4 -name disk -printf "%s\n" | xargs'
 
@@ -208,8 +208,8 @@ row "docker.sock: the node's memory, by its worker" "it is in his container's cg
     eval 'grep -q "/$(as 2 node_cgroup)/" /proc/$worker/cgroup && echo yes'
 row "up: the node's own docker.sock" "proto/check_service.c" "must not have a bind mount" \
     wants 'volumes: ["/run/docker.sock:/s"], x-orlop: {docker_api: node}'
-row "up: docker.sock in a micro-VM" "proto/microvm.c" "no socket leads out of a guest" \
-    eval 'wants "volumes: [/run/docker.sock:/s], isolation: microvm" | grep -o "no socket leads out of a guest"'
+row "up: docker.sock in a micro-VM" "proto/microvm.c" "cannot be mounted in a guest" \
+    eval 'wants "volumes: [/run/docker.sock:/s], isolation: microvm" | grep -o "cannot be mounted in a guest"'
 
 # --- by his token: every method of the API, for all that has a name
 for role in admin viewer; do

@@ -73,7 +73,7 @@ def scheduler():
 # All ports that it may take are somebody else's; then only the usual one.
 squatters = [socket.create_server(("127.0.0.1", port)) for port in range(738, 699, -1)]
 told = subprocess.run(["orlop", "dashboard"], text=True, capture_output=True)
-assert told.returncode == 1 and "ports 700 to 738 of 127.0.0.1 are taken" in told.stderr, told
+assert told.returncode == 1 and "ports 700 to 738 on 127.0.0.1 are in use" in told.stderr, told
 while len(squatters) > 1:
     squatters.pop().close()
 told = subprocess.run(["orlop", "dashboard"], text=True, capture_output=True, check=True)
@@ -92,7 +92,7 @@ orlop("--tenant", "acme", "-p", "theirs", "-f", "-", "up", "--wait", text=BOX.re
 
 def check_login():
     refused("no token", 401, "Authorization", nobody.ask("app-list"))
-    refused("a link as a token", 401, "not known", Api(url, link).ask("app-list"))
+    refused("a link as a token", 401, "invalid token", Api(url, link).ask("app-list"))
     refused("a token as a link", 401, "link", nobody.ask("login", {"link": admin.token}))
     session = Api(url, nobody("login", {"link": link})["token"])
     refused("a link for the second time", 401, "was used", nobody.ask("login", {"link": link}))
@@ -100,7 +100,7 @@ def check_login():
     same("a session", ("admin", "token_session"), (who["role"], who["kind"]))
     assert re.search(who["id"] + " +admin +as session", orlop("token", "ls"))
     session("logout", {})
-    refused("after logout", 401, "not known", session.ask("app-list"))
+    refused("after logout", 401, "invalid token", session.ask("app-list"))
     guest = Api(url, nobody("login", {"link": orlop("dashboard", "--tenant", "acme", "--role", "viewer").split("=")[1]})["token"])
     same("a session has its link's rights", (["theirs"], 403), (apps(guest), scale(guest, "theirs", 2)[0]))
 
@@ -109,11 +109,11 @@ def check_methods():
     same("the names of --format json", json.loads(orlop("tenant", "ls", "--format", "json"))[0]["wanted"],
          admin("tenant-list")["tenants"][0]["wanted"])
     same("a query", ["ours-box-1"], [t["name"] for t in admin("task-list?app=ours&services=box&all=true")["tasks"]])
-    refused("what is not there", 404, "no app", admin.ask("app-spec?app=none"))
-    refused("a field that is not", 400, "services[0].count: there is no such field", admin.ask("app-scale", {"services": [{"count": 1}]}))
-    refused("a key twice", 400, "twice", admin.ask("app-list", '{"app": "a", "app": "b"}'))
-    refused("a change by GET", 405, "takes POST", admin.ask("app-remove?app=ours"))
-    refused("what nodes ask", 404, "no such path", admin.ask("renew", {}))
+    refused("what is not there", 404, "no such app", admin.ask("app-spec?app=none"))
+    refused("a field that is not", 400, "services[0].count: no such field", admin.ask("app-scale", {"services": [{"count": 1}]}))
+    refused("a key twice", 400, "duplicate key", admin.ask("app-list", '{"app": "a", "app": "b"}'))
+    refused("a change by GET", 405, "accepts only POST", admin.ask("app-remove?app=ours"))
+    refused("what nodes ask", 404, "no such endpoint", admin.ask("renew", {}))
     refused("a large body", 413, "too large", admin.ask("app-list", "", Content_Length=str(2 << 20)))
     same("a body in chunks", 200, admin.ask("app-list", iter([b"{", b"}"]))[0])
     spec = admin("app-spec?app=ours")["app"]
@@ -148,7 +148,7 @@ def check_roles():
     assert "canary" not in json.dumps(viewer("task-inspect?task=ours-box-1&without_values=false"))
     refused("a tenant at another's app", 404, "no app", scale(acme, "ours", 2))
     refused("a tenant at the cluster", 403, "administrators", acme.ask("node-list"))
-    refused("a tenant as another", 404, "no tenant", acme.ask("app-list", Orlop_Tenant="other"))
+    refused("a tenant as another", 404, "no such tenant", acme.ask("app-list", Orlop_Tenant="other"))
     seen = Overview(acme)
     same("a tenant's overview", (["theirs-box-1"], {}), (seen.running(), seen.rows["node"]))
     same("a viewer's terminal", "EPERM", talk(viewer, "ours-box-1", "true").rest()[2]["error"]["code"])
@@ -156,7 +156,7 @@ def check_roles():
     kept = admin.connect()
     admin("app-list", connection=kept)
     refused("on an admin's connection", 403, "viewer", viewer.ask("token-list", connection=kept))
-    refused("and without a token that counts", 401, "not known", Api(url, "orlop-api-" + "0" * 32).ask("app-list", connection=kept))
+    refused("and without a token that counts", 401, "invalid token", Api(url, "orlop-api-" + "0" * 32).ask("app-list", connection=kept))
 
 
 def talk(api, task, script, **more):
@@ -169,7 +169,7 @@ def talk(api, task, script, **more):
 def check_streams():
     told = list(admin.events("logs?app=ours&tail=-1"))
     same("logs", (["<b>hello</b> \ufffd\n"], "end"), ([line["text"] for _, b in told[:-1] for line in b["lines"]], told[-1][0]))
-    refused("logs of nothing", 404, "no app", admin.ask("logs?app=none"))
+    refused("logs of nothing", 404, "no such app", admin.ask("logs?app=none"))
     events, page = admin.events("events", {"follow": True, "app": "ours"}), Overview(viewer)
     same("the overview", (["ours-box-1"], 1), (page.running(), len(page.rows["node"])))
     scale(admin, "ours", 2)
@@ -234,8 +234,8 @@ def check_deploy():
     same("an error", told.split("\n")[0], "{file}:{line}:{column}: {path}: {text}".format(**deploy(changes=wrong)[1]["issues"][0]))
     for old, new, words in [("./parts/note", "/etc/passwd", "compose.yaml:11:10: cannot read /etc/passwd"),
                             ("more.env", "../../proc/self/environ", "not found"),
-                            ("configs: [note]", "volumes: [../up:/up]", "compose.yaml:8:15: files that were sent are on no node"),
-                            ("image: busybox", "build: .", "compose.yaml:3:5: there is no image")]:
+                            ("configs: [note]", "volumes: [../up:/up]", "compose.yaml:8:15: uploaded files cannot be mounted"),
+                            ("image: busybox", "build: .", "compose.yaml:3:5: image '")]:
         refused(new, 422, words, deploy(changes=edited(old, new)))
     same("what would be pulled", ["absent:1"], deploy(changes=edited("busybox", "absent:1"), dry_run=True)[1]["pulls"])
     refused("a viewer's", 403, "viewer", deploy(viewer))
@@ -298,7 +298,7 @@ def check_revocation():
     orlop("token", "rm", made["id"])
     same("its logs", ("error", "ENOKEY"), (lambda name, data: (name, data["error"]["code"]))(*list(logs)[-1]))
     same("its terminal", "ENOKEY", ws.rest()[2]["error"]["code"])
-    refused("its requests", 401, "not known", api.ask("app-list"))
+    refused("its requests", 401, "invalid token", api.ask("app-list"))
     brief = with_token("--ttl", "1s").send("events?follow=true")
     assert b"ENOKEY" in brief.read(), "a token that runs out"
 
@@ -322,7 +322,7 @@ def check_other_sites():
     same("our own page", 200, admin.ask("app-list", {}, Origin=url, Sec_Fetch_Site="same-origin")[0])
     same("a WebSocket from elsewhere", 403, WebSocket(admin, "exec", "https://example.org").status)
     for path in "/", "app-list":
-        refused("a name that was pointed here", 403, "no other name", admin.ask(path, Host="localhost.example.org"))
+        refused("a name that was pointed here", 403, "Host header must be", admin.ask(path, Host="localhost.example.org"))
     for path in "/", "/..%2f..%2fetc/passwd", "app-list":
         response = nobody.send(path)
         assert b"root:" not in response.read() and "Access-Control-Allow-Origin" not in response.headers
@@ -377,7 +377,7 @@ def check_tls():
     soon("a terminal, once the agent has its certificate", lambda: talk(secure, "ours-box-1", "echo here").rest()[0] == b"here\n")
     refused("a page without TLS", 403, "other sites", secure.ask("app-list", Origin="http://localhost:7443"))
     pin, secret = orlop("token", "create", "--role", "admin").split("-")[1:]
-    refused("a token to join with", 401, "not known", Api(url, "orlop-api-" + secret).ask("app-list"))
+    refused("a token to join with", 401, "invalid token", Api(url, "orlop-api-" + secret).ask("app-list"))
     joined = subprocess.run(["orlop", "context", "create", "x", "--host", "127.0.0.1", "--token", f"orlop-{pin}-{admin.token[10:]}"],
                             capture_output=True, text=True)
     assert "does not know this token" in joined.stderr, joined

@@ -37,4 +37,4 @@ expect_match "a key that is none leaves the one of before" '"openapi":"3.1' "$(d
 node_stop
 ORLOP_HTTP=off ORLOP_HTTPS_CERT=$PWD/cert.pem ORLOP_HTTPS_KEY=$PWD/key.pem node_start >/dev/null
 expect_code 1 orlop dashboard
-expect_match "at a start it is told" "the key is not the certificate's" "$out"
+expect_match "at a start it is told" "the key must match the certificate" "$out"

@@ -28,14 +28,14 @@ expect_code 0 orlop up
 expect "it begins with its least" 1 "$(orlop ps -q web | wc -l)"
 wait_until 60 asked || fail "web does not grow: $(orlop why web)"
 wait_until 60 has large 2 || fail "large does not grow: $(orlop why large)"
-expect_match "the figure" 'scaled [0-9]+ s ago from 1 to 2 replicas: memory at [0-9]+% .*aim: 30%' "$(orlop why large)"
+expect_match "the figure" 'scaled [0-9]+ s ago from 1 to 2 replicas: memory at [0-9]+% .*target: 30%' "$(orlop why large)"
 kill -9 "$(holder scheduler)"
 expect_code 0 orlop up
 expect_match "a step is no revision" 'revision 1, nothing changed' "$out"
 expect "and is not undone" 2 "$(orlop ps -q web | wc -l)"
 expect_match "after the kill" 'from 1 to 2 replicas: requests at' "$(orlop why web)"
 expect_code 1 orlop scale web=1
-expect_match "scale" 'web scales by itself, from 1 to 2' "$out"
+expect_match "scale" 'web is autoscaled from 1 to 2' "$out"
 first=$(orlop ps -q app-web-1)
 DOWN=1s expect_code 0 orlop up
 wait_until 60 has web 1 || fail "web does not shrink: $(orlop why web)"

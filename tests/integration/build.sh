@@ -93,9 +93,9 @@ expect_code 0 orlop -f killed.yaml build
 mkdir outside linked && echo ours >outside/file && ln -s "$test_dir/outside" linked/link
 folder() { orlop build -t "$1" --network none -f - linked <<<"$2"; }
 expect_code 1 folder linked $'FROM busybox\nRUN --mount=source=link,target=/m cat /m/file'
-expect_match "a link" "the mount of link leads out of the build" "$out"
+expect_match "a link" "the mount of link resolves to a host path outside the build" "$out"
 expect_code 1 folder linked $'FROM busybox AS a\nRUN ln -s /usr/lib /link\nFROM busybox\nRUN --mount=from=a,source=link,target=/m ls /m/os-release'
-expect_match "a link of a stage" "the mount at /m leads out of the build|resolving mountpoints|No such file" "$out" # the last: a newer Buildah
+expect_match "a link of a stage" "the mount at /m resolves to a host path outside the build|resolving mountpoints|No such file" "$out" # the last: a newer Buildah
 # Nor its console. Bash asks by access(2), which opens nothing; BusyBox looks at the mode alone.
 mkdir linked/bash && cp --parents $(ldd /bin/bash | grep -o '/[^ ]*') /bin/bash linked/bash
 expect_code 0 folder parent "FROM busybox
@@ -107,7 +107,7 @@ expect_match "a trigger" "image docker.io/library/parent:latest: 'ONBUILD RUN --
 expect_code 0 orlop image rm parent
 expect_code 0 folder parent $'FROM busybox\nENV GOOD=/c BAD=/m,from=busybox\nONBUILD ADD link /l'
 expect_code 1 folder child $'FROM parent\nRUN --mount=type=cache,target=$GOOD --mount=target=$BAD true'
-expect_match "an image adds nothing to a mount" 'target=.BAD has no plain value' "$out"
+expect_match "an image adds nothing to a mount" 'target=.BAD does not expand to a known, simple value' "$out"
 mkdir spy && printf '#!/bin/sh\necho "git may use: $GIT_ALLOW_PROTOCOL"; exit 1\n' >spy/buildah && chmod +x spy/buildah
 PATH=$test_dir/spy:$PATH expect_code 1 folder child "FROM parent"
 expect_match "an image chooses no repository" "git may use: none" "$out"
@@ -141,7 +141,7 @@ rm -f liar/manifest.json && tar cf liar.tar -C liar .
 expect_code 0 orlop image import liar.tar
 expect_code 0 orlop image prune -f
 expect_code 1 again other
-expect_match "a wrong blob" "no image has a blob that" "$out"
+expect_match "a wrong blob" "no stored blob decompresses to it" "$out"
 expect_code 0 orlop image rm honest
 
 # Nor what other builds keep in their cache mounts: by a link where it mounts from, or where it has a VOLUME.
@@ -151,13 +151,13 @@ expect_code 1 folder linked "FROM busybox AS a
 RUN ln -s $caches /link
 FROM busybox
 RUN --mount=from=a,source=link/other,target=/m grep hidden /m/file"
-expect_match "a link to a cache" "the mount at /m leads out of the build|resolving mountpoints|No such file" "$out"
+expect_match "a link to a cache" "the mount at /m resolves to a host path outside the build|resolving mountpoints|No such file" "$out"
 expect_code 1 folder linked "FROM busybox AS a
 ONBUILD VOLUME /a/other
 ONBUILD RUN mv /a /b && ln -s $caches /a
 FROM a
 RUN grep hidden /a/other/file"
-expect_match "a volume on a cache" "the mount at /a/other leads out of the build|No such file" "$out"
+expect_match "a volume on a cache" "the mount at /a/other resolves to a host path outside the build|No such file" "$out"
 # Nor by a way that comes back: a step of another build could turn a link on it before crun follows it.
 ln -s ../../cache/overlay "$caches/turned"
 expect_code 1 folder linked "FROM busybox AS a
@@ -165,7 +165,7 @@ ONBUILD VOLUME /a/other
 ONBUILD RUN mv /a /b && ln -s $caches/turned/\$(sed -n 's|.* / .*/\([0-9a-f]*\)/work.*|\1|p' /proc/mounts)/merged/b /a
 FROM a
 RUN ls /a/other"
-expect_match "a volume by way of a cache" "the mount at /a/other leads out of the build|No such file" "$out"
+expect_match "a volume by way of a cache" "the mount at /a/other resolves to a host path outside the build|No such file" "$out"
 
 # A mount of a stage has its last step, which comes from the cache.
 expect_code 0 folder staged $'FROM busybox AS a\nRUN echo >/last\nFROM busybox\nRUN --mount=from=a,target=/m cat /m/last'

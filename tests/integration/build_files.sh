@@ -197,13 +197,13 @@ refused() { # CODE PATTERN OPTION...
     expect_code "$1" orlop image build -t typed:3 --rm "${@:3}" base
     expect_match "${*:3}" "$2" "$out"
 }
-refused 3 '^orlop: "Typed" is no image name' -t Typed
-refused 2 "default, host and none" --network bridged
-refused 2 "say NAME:ADDRESS" --add-host nobody
-refused 2 "cannot be built here" --platform linux/s390x
+refused 3 '^orlop: "Typed" is not a valid image name' -t Typed
+refused 2 "default, host or none" --network bridged
+refused 2 "expected NAME:ADDRESS" --add-host nobody
+refused 2 "cannot build an image for" --platform linux/s390x
 refused 2 "the variable NOT_SET is not set" --secret type=env,id=s,src=NOT_SET
-refused 1 "it has no stage 'none'" --target none
-refused 1 '"/.env" is not in the context, or .dockerignore leaves it out' --network none -f - <<<$'FROM scratch\nCOPY .env /'
+refused 1 "target stage 'none' not found" --target none
+refused 1 '"/.env" is not in the context, or is excluded by .dockerignore' --network none -f - <<<$'FROM scratch\nCOPY .env /'
 refused 1 ":2:1: .env is not in the context" -f - <<<$'FROM busybox\nRUN --mount=source=.env,target=e true'
 
 # A cache of another owner or mode is another cache. Paths may have commas. A piped secret is on no disk, even while a step runs.
@@ -227,7 +227,7 @@ found=$(grep -rlsF -D skip "$secret" "$ORLOP_STATE_DIR/build" "$ORLOP_RUN_DIR/bu
 wait $builder || fail "commas and pipes: $(tail -n 3 commas.log)"
 expect "where a piped secret lies" "" "$found"
 expect "its secrets" "has plain $((${#secret} + 2)) 1000:400 tmpfs ${#secret}" "$(grep ^has commas.log)"
-refused 2 "the standard input has the Dockerfile" --secret id=s,src=/dev/stdin -f - <<<"FROM busybox"
+refused 2 "standard input is already used for the Dockerfile" --secret id=s,src=/dev/stdin -f - <<<"FROM busybox"
 cat >a,b/compose.yaml <<Y
 services:
   one: &s
@@ -250,4 +250,4 @@ expect "the argument" "7 7" "$(orlop image inspect -f '{{.Config.Labels.v}}' two
 expect_code 2 orlop build ./base
 expect_match "without a name" "orlop build -t NAME ./base" "$out"
 expect_code 0 orlop build base
-expect_match "a service's name, and a folder's" "base is a service of the Compose file: './base' means the folder" "$out"
+expect_match "a service's name, and a folder's" "base is a service of the Compose file; use './base' for the directory" "$out"

@@ -43,7 +43,7 @@ old=$(on 1 orlop ca ls | awk 'NR == 2 {print $NF}')
 log_key() { sha256sum <"$test_dir/$1/state/cluster/key"; }
 sealed=$(log_key 1)
 on 1 orlop ca rotate >/dev/null || fail rotate
-missing() { on 1 orlop ca rotate | grep -q "certificate of the old one: $ada\.$"; }
+missing() { on 1 orlop ca rotate | grep -q "Still using the old CA: $ada\.$"; }
 wait_until 60 missing || fail "who is waited for: $(on 1 orlop ca rotate)"
 on 2 orlop --context ada node ls >/dev/null || fail "a context of before"
 changed() { [ "$(on 1 orlop ca ls --format json | grep -c in_use)" = 1 ] && ! on 1 orlop ca ls | grep -q "$old"; }
@@ -68,7 +68,7 @@ on 3 orlop dev --stop >/dev/null || fail "stop machine 3"
 mv "$test_dir/3/state/cluster/key" "$test_dir/key"
 on 3 orlop dev --detach >out 2>&1 &
 start=$!
-told() { grep -q 'state/cluster/key had, and that is gone' "$test_dir/3/run/logs/scheduler.log"; }
+told() { grep -q 'state/cluster/key is missing' "$test_dir/3/run/logs/scheduler.log"; }
 wait_until 60 told || fail "no word about the lost key: $(as 3 node_logs)"
 kill -TERM $start # as ^C: what was started is stopped
 ! wait $start || fail "it starts without its key"

@@ -11,7 +11,7 @@ expect_code 0 on 1 orlop ca rotate
 others_have_moved() { [ "$(members_of_ca "$old")" = 2 ]; }
 wait_until 60 others_have_moved || fail "the running machines keep the old CA: $(on 1 orlop ca ls)"
 expect_code 0 on 1 orlop ca rotate
-expect_match "a second rotation waits for the first" 'of the old one: m3.*m4' "$out"
+expect_match "a second rotation waits for the first" 'using the old CA: m3.*m4' "$out"
 
 machine_boot 3
 machine_boot 4

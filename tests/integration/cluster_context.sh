@@ -42,5 +42,5 @@ write off
 
 # Without a leader, the remaining scheduler explains the outage.
 machine_kill 2
-explains() { [[ $(orlop --context admin node ls 2>&1) == *"no scheduler leads"* ]]; }
+explains() { [[ $(orlop --context admin node ls 2>&1) == *"the cluster has no leader"* ]]; }
 wait_until 30 explains || fail "without a leader: $(orlop --context admin node ls 2>&1)"

@@ -83,10 +83,10 @@ LC_ALL=C sed 's/confidential-one/confidential-won/' file >edited
 refused "changed or damaged" edited
 LC_ALL=C sed '0,/t_data/s//t_atad/' file >renamed
 refused "changed since it was written" renamed
-refused "has none of that name" renamed --foreign
+refused "does not define" renamed --foreign
 head -c -1 file >short
-refused "ends too early" short
-refused "no file of a snapshot" compose.yaml
+refused "is truncated" short
+refused "not a snapshot file" compose.yaml
 expect "nothing of them is there" three "$(o snapshot ls -q)"
 expect "by a pipe" back "$(cat file | o snapshot import --name back -)"
 roll_back back

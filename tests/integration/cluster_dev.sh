@@ -29,7 +29,7 @@ files=$(files)
 orlop dev --nodes 3 --docker-api --detach >/dev/null || fail "dev --nodes 3" # it has the images that were here
 expect "links beside it" "$links" "$(ip -o link)"
 expect_code 1 orlop dev --detach
-expect_match "a second one" "there is a cluster" "$out"
+expect_match "a second one" "a development cluster already exists" "$out"
 orlop up --wait >out 2>&1 || fail "up: $(cat out)"
 expect "the image's own command" '"nginx -g daemon off;"' "$(orlop ps --no-trunc --format '{{.Command}}')"
 answers() { curl -fsS --max-time 5 http://127.0.0.1:8080/ | grep -q nginx; }
@@ -50,7 +50,7 @@ rm -r "$ORLOP_CONFIG_DIR"
 
 orlop dev --kill node1 >/dev/null || fail "--kill node1"
 expect_code 1 orlop dev --kill node1
-expect_match "killed twice" "has no power" "$out"
+expect_match "killed twice" "is already powered off" "$out"
 expect_code 5 orlop dev --kill node4
 orlop node ls >/dev/null || fail "no other node answers"
 for i in 2 3; do orlop dev --kill node$i >/dev/null || fail "--kill node$i"; done
@@ -69,7 +69,7 @@ dead() { [ -z "$(holder nodes/node2/anchor)" ]; }
 wait_until 10 dead || fail "the anchor of node2 lives"
 expect_code 0 orlop dev --revive node2
 expect_code 1 orlop dev --revive node2
-expect_match "revived twice" "has power, and Orlop runs there" "$out"
+expect_match "revived twice" "node2 is already running" "$out"
 wait_until 30 answers || fail "the app is not back: $(orlop ps)"
 
 # Who drains a machine without power, or is interrupted, is told how it stands.
@@ -84,7 +84,7 @@ orlop dev --kill "$node" >/dev/null || fail "--kill $node"
 is_down() { orlop node ls | grep -q "^$node .* down"; }
 wait_until 30 is_down || fail "it is not down: $(orlop node ls)"
 # Nobody knows how it is there.
-expect_match "a container without a node" "Unknown: $node is down since [0-9]+ s" "$(orlop -f global.yaml ps)"
+expect_match "a container without a node" "Unknown: $node has been down for [0-9]+ s" "$(orlop -f global.yaml ps)"
 expect "its health" unknown "$(orlop -f global.yaml ps --status unknown --format '{{.Health}}')"
 expect "those that run" 2 "$(orlop -f global.yaml ps -q --status running | wc -l)"
 expect "those that are counted" 2 "$(orlop -f global.yaml ps -q | wc -l)"
@@ -92,9 +92,9 @@ lost=$(orlop -f global.yaml ps --status unknown --format '{{.Name}}')
 expect_code 6 orlop restart "$lost"
 expect_match "a restart out of reach" "$lost is blocked: node $node is down.*orlop node rm $node" "$out"
 expect_code 4 orlop cp "$lost:/etc/hostname" hostname
-expect_match "files out of reach" "$node is down since [0-9]+ s" "$out"
+expect_match "files out of reach" "$node has been down for [0-9]+ s" "$out"
 expect_code 1 orlop node drain "$node"
-expect_match "a drain without power" "$node is down: it goes on draining" "$out"
+expect_match "a drain without power" "$node is down: the drain resumes" "$out"
 "$ORLOP_BUILD/cli/orlop" node drain "$node" >out 2>&1 &
 drain=$!
 # SIGINT: it waits. The shell that becomes it catches that, too.
@@ -102,7 +102,7 @@ catches() { awk '/^Name/ && $2 != "orlop" {exit 1} /^SigCgt/ {exit !match($2, /[
 wait_until 30 catches || fail "a drain does not wait: $(cat out)"
 kill -INT $drain
 wait $drain
-expect_match "a drain that is interrupted" "no longer waiting; $node goes on draining" "$(cat out)"
+expect_match "a drain that is interrupted" "no longer waiting; $node keeps draining" "$(cat out)"
 
 orlop dev --stop >/dev/null || fail "--stop"
 gone "after the stop"
@@ -114,7 +114,7 @@ begins() { [ -n "$(holder nodes/node1/anchor)" ]; }
 wait_until 30 begins || fail "the start does not begin: $(cat out)"
 orlop dev --stop >/dev/null || fail "--stop in the middle of a start"
 wait $start && fail "a start that was stopped says that it is done"
-expect_match "a start that was stopped" "was stopped while it started" "$(cat out)"
+expect_match "a start that was stopped" "was stopped during startup" "$(cat out)"
 gone "after a stop in the middle of a start"
 
 for part in lan nodes/node2/machine nodes/node1/keeper; do

@@ -54,7 +54,7 @@ follows=$!
 wait_until 30 test -s rest || fail "logs -f: $(cat said)"
 machine_cut "$n"
 expect_code 1 on "$m" orlop logs --tail 1
-whose() { sed -n "s/^orlop: node m$n is $1: its lines of \(.*\) are missing$2\$/\1/p" | tr -d , | xargs -n 1 | sort | xargs; }
+whose() { sed -n "s/^orlop: node m$n is $1: its logs of \(.*\) are missing$2\$/\1/p" | tr -d , | xargs -n 1 | sort | xargs; }
 expect "logs without m$n" "$missing" "$(whose "not connected" "" <<<"$out")"
 expect_match "the others' lines" "^a-web-[1-4]  \| " "$out"
 wait_until 30 grep -q "^orlop: node m$n is down" said || fail "logs -f says nothing of m$n: $(cat said)"

@@ -69,9 +69,9 @@ sole() { on "$1" orlop -f sole.yaml -p sole "${@:2}"; }
 says() { sole "$1" why one | grep -q "$2"; } # MACHINE PATTERN
 for m in 1 3; do on 2 orlop node cordon m$m >/dev/null || fail "cordon"; done
 sole 2 up --wait >out 2>&1 || fail "up: $(cat out)"
-wait_until 30 says 2 "its image is on m2 alone, and no registry has it: no other node" || fail "why, with a single copy: $(sole 2 why one)"
+wait_until 30 says 2 "its image is only on m2, and no registry has it: no other node" || fail "why, with a single copy: $(sole 2 why one)"
 for m in 1 3; do on 2 orlop node activate m$m >/dev/null || fail "activate"; done
-copied() { ! says 2 alone && says 2 'one: 1 of 1'; }
+copied() { ! says 2 'is only on' && says 2 'one: 1 of 1'; }
 wait_until 60 copied || fail "no copy is made: $(sole 2 why one)"
 machine_kill 2
 runs() { sole 1 exec -T one cat /only-here </dev/null 2>/dev/null | grep -q sole; }
@@ -86,7 +86,7 @@ for m in 1 3; do on 2 orlop node cordon m$m >/dev/null || fail "cordon"; done
 on 2 orlop -f only.yaml -p ran up >out 2>&1 || fail "up: $(cat out)"
 machine_kill 2
 for m in 1 3; do on 1 orlop node activate m$m >/dev/null || fail "activate"; done
-told() { on 1 orlop -p ran why one | grep -q "^one: its image came as a file to m2, which is down: .orlop image import FILE only. brings it"; }
+told() { on 1 orlop -p ran why one | grep -q "^one: its image was imported on m2, which is down; run .orlop image import FILE only. on another node"; }
 wait_until 60 told || fail "why, of an image that went with its machine: $(on 1 orlop -p ran why one)"
 on 1 orlop -f only.yaml -p only up >out 2>&1 && fail "an image that nobody has: $(cat out)"
-expect_match "who had it" "image 'only' was on m2 alone, which is away" "$(cat out)"
+expect_match "who had it" "image 'only' was only on m2, which is unreachable" "$(cat out)"

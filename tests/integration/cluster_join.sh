@@ -14,17 +14,17 @@ says() { # says TEXT EXIT-CODE COMMAND...: it fails with that, and says why
 ups() { [ "$(on 1 orlop node ls | grep -c ' up ')" = "$1" ]; }
 members() { on 1 orlop ca ls | awk 'NR > 1 {print $1 ":" $2}' | xargs; }
 
-says "'orlop init' makes it one" 5 on 1 orlop token create
+says "run 'orlop init' first" 5 on 1 orlop token create
 join=$(on 1 orlop init | grep -m1 'orlop join') || fail "init"
 token=${join##* }
 says "mistyped" 7 on 2 orlop join "$(address 1)" --token "${token%?????}00000"
 says "another cluster" 1 on 2 orlop join "$(address 1)" --token "orlop-00000${token#orlop-?????}"
-says "no whole token" 2 on 2 orlop join "$(address 1)" --token "${token%?}"
-says "nobody listens there" 1 on 2 orlop join "$(address 3)" --token "$token"
-says "no answer" 1 on 2 orlop join "$(address 77)" --token "$token"
+says "invalid or incomplete token" 2 on 2 orlop join "$(address 1)" --token "${token%?}"
+says "connection refused; was" 1 on 2 orlop join "$(address 3)" --token "$token"
+says "no response" 1 on 2 orlop join "$(address 77)" --token "$token"
 says "It is valid for 30 seconds." 0 on 1 orlop token create --ttl 30
 late=$(on 1 orlop token create --ttl 1ms 2>/dev/null)
-says "has run out" 7 on 2 orlop join "$(address 1)" --token "$late"
+says "has expired" 7 on 2 orlop join "$(address 1)" --token "$late"
 
 # Cut short at any point, and then done: one name, one use.
 once=$(on 1 orlop token create --role node 2>/dev/null)
@@ -38,8 +38,8 @@ on 2 orlop dev --detach >/dev/null || fail "start machine 2"
 wait_until 60 ups 2 || fail "the node does not come: $(on 1 orlop node ls)"
 expect "who has joined" "m1:scheduler m2:node" "$(members)"
 says "was used up" 7 on 3 orlop join "$(address 1)" --token "$once"
-says "is node m2 of a cluster already" 1 on 2 orlop join "$(address 1)" --token "$token"
-says "this machine is a node of a cluster" 4 on 2 orlop ps
+says "is already node m2 of a cluster" 1 on 2 orlop join "$(address 1)" --token "$token"
+says "this is a worker node" 4 on 2 orlop ps
 
 # A machine with apps of its own stays what it is.
 on 3 orlop dev --detach >/dev/null || fail "start machine 3"
@@ -52,7 +52,7 @@ on 3 orlop down >/dev/null 2>&1 || fail "down"
 on 3 hostname m2 # taken
 on 3 orlop join "$(address 1)" --token "$token" >out 2>err || fail "join of a machine that was alone: $(cat err)"
 expect_match "why it has another name" "the name m2 is taken" "$(cat err)"
-expect "its name" "This machine is node m2-2 of the cluster now." "$(cat out)"
+expect "its name" "This machine joined the cluster as node m2-2." "$(cat out)"
 wait_until 60 ups 3 || fail "the second node does not come: $(on 1 orlop node ls)"
 
 # Managers are the machines of schedulers, and no key is left that somebody could add to.
@@ -73,7 +73,7 @@ for role in viewer admin; do
     on 3 orlop --context $role node ls >out && grep -q '^m1 ' out || fail "node ls as $role: $(cat out)"
 done
 says "this needs admin" 7 on 3 orlop --context viewer token create
-says "for machines" 1 on 3 orlop context create x --host "$(address 1)" --token "$token"
+says "for nodes" 1 on 3 orlop context create x --host "$(address 1)" --token "$token"
 on 3 orlop --context admin ca revoke root@m2 >/dev/null || fail revoke
 says "was removed from this cluster" 7 on 3 orlop --context viewer node ls
 on 3 env ORLOP_CONTEXT=admin orlop ps -a >/dev/null || fail "ps by ORLOP_CONTEXT"

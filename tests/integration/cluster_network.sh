@@ -60,7 +60,7 @@ expect "the same port of another machine" stranger "$(echo | busybox nc -w 3 "$(
 
 expect "its port on another machine" FE0200C0: "$(mirror 1 8083)"
 for from in "" "on 3"; do expect "the port of a program, asked ${from:-from outside}" program "$(echo | $from busybox nc -w 3 "$(address 3)" 8083)"; done
-says() { on 1 orlop why mirror | grep -q "port 8083/tcp of m3 does not lead to it: a program of that machine has it"; }
+says() { on 1 orlop why mirror | grep -q "port 8083/tcp on m3 does not reach the service: a host process is using it"; }
 wait_until 20 says || fail "why: $(on 1 orlop why mirror)"
 kill $program
 ours() { [ "$(mirror 3 8083)" = FE0200C0: ]; }

@@ -51,7 +51,7 @@ on 1 orlop why db | grep -q "its node m3 is down, and volume a_data is there" ||
 expect_match "the way on" 'If its disk is lost: .*orlop node rm --force m3' "$(on 1 orlop why db)"
 for list in "volume ls" volumes; do
     expect_code 0 on 1 orlop $list
-    expect_match "$list" "node m3 is down: what it has is not listed" "$out"
+    expect_match "$list" "node m3 is down, so the list may be incomplete" "$out"
 done
 
 machine_boot 3
@@ -64,7 +64,7 @@ wait_until 60 even || fail "rebalance: $(on 1 orlop ps)"
 expect_code 0 on 1 orlop logs web # though m3 has forgotten those that were replaced while it was down
 
 expect_code 1 on 1 orlop node drain m3 # at once, not after ten minutes
-[[ $out == *"m3 keeps 1 container; it goes on draining"* ]] || fail "drain m3: $out"
+[[ $out == *"m3 keeps 1 container that cannot move now; the drain continues"* ]] || fail "drain m3: $out"
 on 1 orlop node activate m3 || fail activate
 on 1 orlop node rebalance >/dev/null || fail rebalance
 wait_until 60 even || fail "rebalance: $(on 1 orlop ps)"

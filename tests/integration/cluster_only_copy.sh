@@ -60,7 +60,7 @@ wait_until 60 running db 3 || fail "not 3 of 3: $(o why db)"
 echo "a snapshot is usable without one container's files"
 expect_match "state" partial "$(o -p web snapshot ls)"
 expect_code 0 o snapshot export files files.snapshot
-expect_match "export" "not in it: the files of containers" "$out"
+expect_match "export" "not included: the files of containers" "$out"
 expect_code 0 o snapshot import files.snapshot --name imported
 expect_code 0 o snapshot copy files m1
 expect_match "state after a copy" "^files .*partial" "$(o -p web snapshot ls)"

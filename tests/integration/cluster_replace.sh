@@ -26,7 +26,7 @@ replace() {
     token=$(remote token create --role scheduler 2>/dev/null) || fail "token create"
     machine_on "$1"
     expect_code 0 on "$1" orlop join "$(address $other)" --token "$token"
-    expect_match "join" "This machine is scheduler m$1 of the cluster now" "$out"
+    expect_match "join" "This machine joined the cluster as scheduler m$1\\." "$out"
     # No waiting: once join has reported success, the cluster must survive the loss of the next scheduler.
     expect_code 0 on "$1" orlop node ls
     expect "voters after replacing m$1: $out" 3 "$(grep -cE ' (leader|follower) ' <<<"$out")"

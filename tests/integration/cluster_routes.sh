@@ -32,12 +32,12 @@ why_says() { on 1 orlop why | grep -q "$1"; }
 echo "== certificates"
 on 1 orlop route set --node m1 --node m3 --acme "$acme/typo" --acme-root acme.crt || fail "route set"
 out=$(on 1 orlop route set --node m1 --node m2 --acme "$acme" 2>&1) || fail "route set"
-expect "who is dropped" "m3" "$(sed -n 's/^orlop: \(.*\) serves routes no more.*/\1/p' <<<"$out")"
-expect_match "the root" "root of the ACME server before is forgotten" "$out"
+expect "who is dropped" "m3" "$(sed -n 's/^orlop: \(.*\) no longer serves routes.*/\1/p' <<<"$out")"
+expect_match "the root" "cleared the previous ACME server's CA" "$out"
 on 1 orlop route set --acme none || fail "route set"
 site_conf one >web.conf
 shop "shop.test, second.test, forbidden.test, elsewhere.test" 80
-expect_match "up" "https://shop.test: (it has no certificate, and there is no ACME server|no proxy serves it)" "$out"
+expect_match "up" "https://shop.test: (it has no certificate, and no ACME server is configured|no proxy serves it)" "$out"
 on 1 orlop route set --acme "$acme" --email me@shop.test || fail "route set"
 wait_until 30 why_says "https://shop.test: .*own certificate is not trusted" || fail "$(on 1 orlop why)"
 on 1 orlop route set --acme-root acme.crt || fail "route set"

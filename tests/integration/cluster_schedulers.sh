@@ -86,12 +86,12 @@ on 1 orlop context create far --host "$(address 1)" --token "$(on 1 orlop token 
 machine_kill 3
 write 1 # it needs machine 1, which hears by that that the context counts
 machine_kill 2
-refused() { on 1 orlop recover >"$test_dir/out" 2>&1; grep -q "gives up" "$test_dir/out"; }
+refused() { on 1 orlop recover >"$test_dir/out" 2>&1; grep -q "permanently removes" "$test_dir/out"; }
 wait_until 30 refused || fail "recover without names: $(cat "$test_dir/out")"
 expect_code 0 on 1 orlop node ls
-expect_match "nodes without a leader" "no scheduler leads: 1 of 3 are heard" "$out"
+expect_match "nodes without a leader" "the cluster has no leader: 1 of 3 schedulers are reachable" "$out"
 expect_match "what is known of them" "^m2 +unknown +silent" "$out"
-expect_match "recover by a context" "does not know who was removed" "$(on 1 orlop --context far recover --lost m2 --lost m3 2>&1)"
+expect_match "recover by a context" "cannot check for revoked certificates" "$(on 1 orlop --context far recover --lost m2 --lost m3 2>&1)"
 t=${EPOCHREALTIME/./}
 on 1 orlop recover --lost m2 --lost m3 >"$test_dir/out" 2>&1 || fail "recover: $(cat "$test_dir/out")"
 gap "recovered in $(((${EPOCHREALTIME/./} - t) / 1000)) ms" 1
@@ -100,7 +100,7 @@ all_stored 1 || fail "recovered: $(stored 1) of $written"
 # One of the lost comes back all the same: it is told so, and let in again while it runs.
 machine_boot 2 2>/dev/null
 expect_code 7 on 2 orlop ps
-expect_match "a scheduler that was given up" "'orlop join --again' lets it in" "$out"
+expect_match "a scheduler that was given up" "rejoin with 'orlop join --again'" "$out"
 token=$(on 1 orlop token create --role scheduler 2>/dev/null) || fail "token create"
 on 2 orlop join "$(address 1)" --token "$token" --again >"$test_dir/out" 2>&1 || fail "join again: $(cat "$test_dir/out")"
 write 2

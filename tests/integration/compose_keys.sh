@@ -378,7 +378,7 @@ services: {a: {image: busybox, configs: [odd]}}
 configs: {odd: {external: true, template_driver: golang}}
 YAML
 expect_code 3 orlop -f odd.yaml -p odd up
-expect_match "an action that is not done" "config odd: line 1, column 3: if is not done in templates" "$out"
+expect_match "an action that is not done" "config odd: line 1, column 3: if is not supported in templates" "$out"
 expect_code 0 orlop secret rm --config odd
 
 cat >nowhere.yaml <<'YAML'
@@ -387,7 +387,7 @@ services:
   a: {image: busybox, command: ["sleep", "inf"], deploy: {placement: {constraints: ["node.labels.gpu == true"]}}}
 YAML
 expect_code 6 orlop -f nowhere.yaml up
-expect_match "why it is nowhere" "a wants a node with node.labels.gpu == true; node .* does not match" "$(orlop -f nowhere.yaml why a)"
+expect_match "why it is nowhere" "a requires a node with node.labels.gpu == true; node .* does not match" "$(orlop -f nowhere.yaml why a)"
 orlop -f nowhere.yaml down >/dev/null 2>&1 || fail "down of nowhere"
 
 # What is the node's cannot be had, by the file or by its name.
@@ -397,11 +397,11 @@ services:
 YAML
 expect_code 0 orlop -f bad.yaml config -q
 expect_code 3 orlop -f bad.yaml up -d
-expect_match "a sysctl of the node" "bad.yaml:2:[0-9]+: services.a.sysctls.kernel.hostname: .* not the container's own" "$out"
+expect_match "a sysctl of the node" "bad.yaml:2:[0-9]+: services.a.sysctls.kernel.hostname: .* outside the container's namespaces" "$out"
 expect_match "a sysctl of the host's network" "sysctl .net.core.somaxconn. is not supported" "$out"
 echo 'services: {a: {image: busybox, command: [sleep, "9"], sysctls: {net.core.somaxconn: many}}}' >bad.yaml
 expect_code 6 orlop -p odd -f bad.yaml up
-expect_match "a sysctl's value" "sysctl net.core.somaxconn: the kernel does not take the value many" "$out"
+expect_match "a sysctl's value" "sysctl net.core.somaxconn: the kernel rejected the value many" "$out"
 orlop -p odd down >/dev/null 2>&1 || fail "down of odd"
 
 orlop down >/dev/null 2>&1 || fail down

@@ -59,17 +59,17 @@ flip "$S/agent/log" 200
 refuses "a flipped bit in the agent's store" "$R/logs/agent.log" "$S/agent/log" 'log is damaged at byte [0-9]+'
 again
 truncate -s 300 "$S/agent/log"
-refuses "a cut store of the agent" "$R/logs/agent.log" "$S/agent/log" 'log is cut off at byte [0-9]+'
+refuses "a cut store of the agent" "$R/logs/agent.log" "$S/agent/log" 'log is truncated at byte [0-9]+'
 # an agent that cannot start: neither up nor for ever in the way
 again
 truncate -s 300 "$S/agent/log"
 expect_code 1 orlop dev --detach
-expect_match "why it is not up" 'log is cut off at byte [0-9]+' "$out"
-expect_match "what is left" 'its containers and networks have not' "$out"
+expect_match "why it is not up" 'log is truncated at byte [0-9]+' "$out"
+expect_match "what is left" 'could not stop its containers and networks' "$out"
 again
 flip "$S/agent/attempts" 20
 comes_back "damaged attempts"
-says "damaged attempts" "$R/logs/agent.log" 'store.damage.*attempts is damaged at byte 0.*kept aside as attempts.damaged'
+says "damaged attempts" "$R/logs/agent.log" 'store.damage.*attempts is damaged at byte 0.*renamed to attempts.damaged'
 node_stop
 
 # the log
@@ -78,11 +78,11 @@ flip "$S/raft/log" 300
 refuses "a flipped bit in the log" "$R/logs/scheduler.log" "$S/raft/log" 'log is damaged at byte [0-9]+'
 again
 truncate -s 300 "$S/raft/log"
-refuses "a cut log" "$R/logs/scheduler.log" "$S/raft/log" 'log is cut off at byte [0-9]+'
+refuses "a cut log" "$R/logs/scheduler.log" "$S/raft/log" 'log is truncated at byte [0-9]+'
 again
 truncate -s 8 "$S/raft/term-1"
 comes_back "a cut term-1"
-says "a cut term-1" "$R/logs/scheduler.log" 'log.damage.*term-1.*written anew'
+says "a cut term-1" "$R/logs/scheduler.log" 'log.damage.*term-1.*restored from the other copy'
 node_stop
 
 # the images

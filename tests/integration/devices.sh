@@ -95,7 +95,7 @@ refused() { # DEVICE PATTERN
     expect_match "why not $1" "$2" "$(orlop -f refused.yaml why a)"
     orlop -f refused.yaml down >/dev/null 2>&1 || fail "down after $1"
 }
-refused vendor.com/class=none "no device vendor.com/class=none: it has vendor.com/class=zero, vendor.com/class=log"
+refused vendor.com/class=none "no device vendor.com/class=none; available: vendor.com/class=zero, vendor.com/class=log"
 refused vendor.com/class=old "hook: [^ ]*/lib/hook fail: exit code 4: the driver is too old"
-refused vendor.com/class=late "the hook /bin/late wants to run at .poststart.: createContainer is done"
+refused vendor.com/class=late "hook /bin/late: stage .poststart. is not supported, only createContainer"
 node_stop

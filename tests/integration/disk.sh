@@ -68,8 +68,8 @@ lives=$(roles)
 
 # There is less than the scheduler's reserve: no change is taken, all that runs goes on.
 fill "$S" $((40 << 10)) || fail "fill STATE"
-refused "scale" "log is full: nothing was done" scale other=3
-refused "up" "log is full: nothing was done" up -d
+refused "scale" "log is full; nothing was changed" scale other=3
+refused "up" "log is full; nothing was changed" up -d
 before=$(lines)
 wait_until 30 more_than $((before + 100)) || fail "the writer waits too early"
 all_go_on "nearly full"
@@ -86,7 +86,7 @@ kill -9 "$(holder scheduler)"
 answers() { orlop ps >out 2>&1; }
 wait_until 60 answers || fail "no scheduler on a full disk: $(cat out; tail -n 3 "$R/logs/scheduler.log")"
 lives=$(roles)
-refused "scale, by a new scheduler" "log is full: nothing was done" scale other=3
+refused "scale, by a new scheduler" "log is full; nothing was changed" scale other=3
 connected() { orlop node ls --format json | grep -q '"connected": *true'; }
 wait_until 60 connected || fail "the node does not come back to a new scheduler"
 all_go_on "full, with a new scheduler"

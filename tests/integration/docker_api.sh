@@ -153,10 +153,10 @@ assert web.ports == {"80/tcp": [{"HostIp": "127.0.0.1", "HostPort": "8091"}]}
 assert client.containers.get("alone").attrs["Mounts"][0]["Name"] == "mine"
 PY
 post() { ask -w ' %{http_code}' -H 'Content-Type: application/json' -d "$2" "http://d/$1" | tr -d '\n'; }
-expect_match "a wrong type" 'Binds has to be a list of texts"} 400$' "$(post containers/create '{"Image":"busybox","HostConfig":{"Binds":"/a:/b"}}')"
-expect_match "of an exec" 'User has to be a text"} 400$' "$(post containers/alone/exec '{"Cmd":["true"],"User":1}')"
-expect_match "of a network" 'Internal has to be true or false"} 400$' "$(post networks/create '{"Name":"n","Internal":"yes"}')"
-expect_match "of a volume" 'Name has to be a text"} 400$' "$(post volumes/create '{"Name":1}')"
+expect_match "a wrong type" 'Binds must be a list of strings"} 400$' "$(post containers/create '{"Image":"busybox","HostConfig":{"Binds":"/a:/b"}}')"
+expect_match "of an exec" 'User must be a string"} 400$' "$(post containers/alone/exec '{"Cmd":["true"],"User":1}')"
+expect_match "of a network" 'Internal must be true or false"} 400$' "$(post networks/create '{"Name":"n","Internal":"yes"}')"
+expect_match "of a volume" 'Name must be a string"} 400$' "$(post volumes/create '{"Name":1}')"
 python3 - <<'PY' || fail "what starts and ends while a client looks"
 import docker, io, socket, tarfile
 client = docker.from_env()

@@ -68,9 +68,9 @@ if ! grep -qa '__[at]san_init' "$ORLOP_BUILD/cli/http/orlop-http"; then # a sani
 fi
 expect_match "a tenant's info" '"Containers":1,' "$(ask acme /info)"
 expect "by a name" "OK 200" "$(host=orlop.example ask viewer /_ping --resolve orlop.example:2376:127.0.0.1)"
-expect_match "without a certificate" "only who has joined.* 403$" \
+expect_match "without a certificate" "requires a cluster certificate.* 403$" \
     "$(curl -sS --noproxy '*' --cacert config/contexts/admin/ca.pem -w ' %{http_code}' https://192.0.2.1:2376/_ping 2>&1)"
-expect_match "a machine's" "it is for people 403$" "$(ask admin /_ping --cert "$ORLOP_STATE_DIR/cluster/node.pem")"
+expect_match "a machine's" "requires a user's certificate 403$" "$(ask admin /_ping --cert "$ORLOP_STATE_DIR/cluster/node.pem")"
 if has_docker; then
     head -c 3000000 /dev/urandom >bytes
     docker --context acme exec -i theirs-box-1 cat <bytes | cmp - bytes || fail "both ways, and closed by half"

@@ -46,7 +46,7 @@ volumes: {safe: {}}
 configs: {jewel: {content: canary}}
 YAML
 on 1 orlop -f other.yaml up -d >out 2>&1 && on 1 orlop up -d >out 2>&1 || fail "up: $(cat out)"
-expect "who is warned" "services.admin.volumes[0]" "$(grep 'may do everything' out | grep -o 'services[^:]*')"
+expect "who is warned" "services.admin.volumes[0]" "$(grep 'root access to every node' out | grep -o 'services[^:]*')"
 all_run() { [ "$(on 1 orlop ps --status running -q | wc -l)" = 4 ]; }
 wait_until 30 all_run || fail "they do not run: $(on 1 orlop ps)"
 # check PYTHON: with a client in each of the three.
@@ -78,7 +78,7 @@ for target in "/containers/json", "/containers/other-db-1/json", "/containers/ot
     assert "canary" not in json.dumps(read.get(target)), target
 for change in changes + [("POST", "/containers/site-whoami-1/pause")]:
     assert read.ask(*change)[0] in (403, 501), (change, read.ask(*change))
-assert "may only look" in read.run("site-whoami-1", "touch", "/well")[1]
+assert "access is read-only" in read.run("site-whoami-1", "touch", "/well")[1]
 
 # app: its own containers, and no way out
 same(app.names(), site)
@@ -94,8 +94,8 @@ for change in changes:
     assert app.ask(*change)[0] in (403, 404, 501), (change, app.ask(*change))
 assert "PASSWORD=sibling" in app.get("/containers/site-whoami-1/json")["Config"]["Env"]
 assert "sibling" in app.run("site-whoami-1", "env")[1]
-assert "leads to the node" in app.run("site-whoami-1", "true", Privileged=True)[1]
-assert "leads out of it" in app.run("site-admin-1", "true")[1]
+assert "privileged exec is not allowed" in app.run("site-whoami-1", "true", Privileged=True)[1]
+assert "has access outside the app" in app.run("site-admin-1", "true")[1]
 same(app.ask("GET", "/containers/site-admin-1/archive?path=/etc")[0], 403)
 same([app.ask("GET", f"/containers/site-{name}-1/changes")[0] for name in ("whoami", "admin")], [200, 403])
 same([app.ask("POST", f"/containers/site-whoami-1/{verb}")[0] for verb in ("pause", "unpause")], [204, 204])

@@ -69,7 +69,7 @@ expect "what was scaled" "[SAYS=one] 2/2" "$(docker service inspect -f '{{.Spec.
 
 echo other >secret
 expect_code 1 deploy
-expect_match "a secret that has changed" "secret shop_key has other data" "$out"
+expect_match "a secret that has changed" "secret shop_key already exists with different data" "$out"
 expect_code 1 docker secret rm shop_key
 expect_code 1 docker service create --detach --no-resolve-image --name shop_web busybox
 expect_match "a name that is taken" "service shop_web already exists" "$out"
@@ -101,7 +101,7 @@ expect "docker stack ls" "blog 2 shop 2" "$(docker stack ls --format '{{.Name}} 
 quiet docker service scale --detach blog_web=2
 wait_until 60 shows blog "blog_ill replicated 0/1 blog_web replicated 2/2" || fail "scaled: $(services stack services blog)"
 expect_code 1 docker service update --detach --env-add A=b blog_web
-expect_match "all else is its file's" "is of the Compose file of app blog" "$out"
+expect_match "all else is its file's" "is defined by the Compose file of app blog" "$out"
 expect_code 1 docker service rm blog_web
 
 python3 - <<'PY' || fail "python3-docker"

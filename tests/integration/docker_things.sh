@@ -21,7 +21,7 @@ expect "it goes on after its commit" "went on" "$(docker exec web echo went on)"
 expect "docker commit" "written yes" "$(docker run --rm $image | xargs)"
 expect "docker history" "orlop commit why" "$(docker history --format '{{.CreatedBy}} {{.Comment}}' $image)"
 expect_code 1 docker commit -c 'RUN true' web
-expect_match "a change that is none" "'RUN true' is nothing that an image can say" "$out"
+expect_match "a change that is none" "invalid or unsupported instruction 'RUN true'" "$out"
 docker export web | quiet docker import - flat:1
 expect "docker import" written "$(docker run --pull never --rm flat:1 cat /file)"
 # An image's config is a stranger's.
@@ -94,8 +94,8 @@ quiet docker start web
 expect "docker update" "$id 67108864 on-failure" "$(docker inspect -f '{{.Id}} {{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}}' web)"
 expect_match "and so the kernel has it" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
 expect_code 1 docker update --memory 96m --cpuset-cpus 1000 web
-expect_match "limits that the node refuses" "limits of before" "$out"
-expect_match "and why" "1000 is no set of this node's processors" "$out"
+expect_match "limits that the node refuses" "keeps its previous limits" "$out"
+expect_match "and why" "cpuset 1000 is not available on this node" "$out"
 expect "are not kept" "67108864 ." "$(docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.CpusetCpus}}.' web)"
 expect_match "nor any of them in the kernel" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
 expect "its files, and its one address" "written 10.99.0.9/24" "$(docker exec web sh -c "cat /file; ip -o -4 addr show scope global | awk '{print \$4}'" | xargs)"

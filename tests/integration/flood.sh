@@ -82,7 +82,7 @@ expect "lines of the flood are whole, and of both streams" "err out" "$(awk '!se
 "$ORLOP_BUILD/tests/lib/followers" "$ORLOP_RUN_DIR/api.sock" f "$readers" flood >stalled &
 jobs+=($!) stalled=$!
 wait_until $((120 + readers / 20)) grep -q "^asked $readers" stalled || fail "not all readers were heard: $(cat stalled)"
-refusal() { kill -USR1 $stalled; grep -q "^refused [1-9].*\(as there may be\|too slowly\)" stalled; }
+refusal() { kill -USR1 $stalled; grep -q "^refused [1-9].*\(too many log readers on this node;\|too many clients are reading logs\|too slowly\)" stalled; }
 wait_until 60 refusal || fail "nobody is refused: $(tail -1 stalled)"
 bounded "with $readers readers that stall"
 for _ in {1..20}; do expect "exec beside them" "hello 0" "$(orlop exec quiet echo hello 2>&1) $?"; done

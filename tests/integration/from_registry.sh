@@ -83,14 +83,14 @@ refused() { # WHAT PATTERN: `up` fails and says why
 }
 login() { printf %s "$1" | orlop login -u "$registry_user" --password-stdin "$host"; }
 expect_code 1 login wrong
-expect_match "a wrong password" "$host refuses the login" "$out"
+expect_match "a wrong password" "$host rejected the credentials" "$out"
 expect_code 0 login "$registry_password"
 refused "a small disk" "its layers need [0-9]+ MiB, and the disk of $ORLOP_STATE_DIR/images has room for 0"
 
 mount -o remount,size=2g "$ORLOP_STATE_DIR"
 total=$(find private/data -path '*/blobs/sha256/*' -name data -printf '%s\n' | awk '{n += $1} END {print n}')
 line 6000000
-refused "a registry that stops" "$host does not answer: Connection refused"
+refused "a registry that stops" "$host does not respond: Connection refused"
 line $((total - 4000000)) # not enough for who begins anew
 expect_code 0 orlop up --wait
 expect "healthy services" 4 "$(orlop ps | grep -c healthy)"

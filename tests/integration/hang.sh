@@ -52,7 +52,7 @@ lives() { # WHEN: another app starts, answers, logs and stops; each needs the st
     expect_match "the node $1" " up " "$(orlop node ls)"
 }
 says() { orlop why | grep -Fq "$1"; }
-all_say() { [ "$(orlop why | grep -Fc "$test_dir/there of volume data does not answer")" = 6 ]; }
+all_say() { [ "$(orlop why | grep -Fc "$test_dir/there of volume data is not responding")" = 6 ]; }
 
 left() { pgrep -x orlop-mount --ns $$ --nslist mnt; }
 ended() { ! left; }
@@ -64,7 +64,7 @@ orlop up -d >/dev/null 2>&1 || fail "up -d"
 in_folder gone up -d >/dev/null 2>&1 || fail "up -d of a second app"
 lives "while six hang"
 wait_until 30 all_say || fail "why: $(orlop why)"
-wait_until 30 says "$test_dir/there/sub does not answer" || fail "why of a folder: $(orlop why bound)"
+wait_until 30 says "$test_dir/there/sub is not responding" || fail "why of a folder: $(orlop why bound)"
 in_folder gone down >said 2>&1 || fail "down of what hangs: $(cat said)"
 
 before=$(holder agent)

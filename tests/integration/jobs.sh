@@ -49,7 +49,7 @@ expect_code 0 orlop job run -d long
 wait_until 30 is long running || fail "long: $(orlop why long)"
 expect_match "ps" 'app-long-run-1 .* long +Up' "$(orlop ps)"
 expect_code 5 orlop exec long true
-expect_match "exec" 'long is a job: name one of its runs' "$out"
+expect_match "exec" 'long is a job; specify one of its runs' "$out"
 expect "a run knows its names" "app-long-run-1 long" "$(orlop exec app-long-run-1 sh -c 'echo $(hostname) $SERVICE')"
 expect_code 1 orlop job run long
 expect_match "overlap" 'app-long-run-1 has not ended' "$out"

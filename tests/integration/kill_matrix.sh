@@ -131,7 +131,7 @@ check_ends() { # APP
         if [ -n "$code" ]; then
             expect "exit code of $host" "$own" "$code"
         else
-            grep -q 'exit unknown' <<<"$row" || fail "$host: no code and no word about it: $row"
+            grep -q 'exit code unknown' <<<"$row" || fail "$host: no code and no word about it: $row"
             may_be_unknown "$t" || fail "the exit code of $host is lost: $row"
             unknown=$((unknown + 1))
         fi

@@ -35,7 +35,7 @@ YAML
 orlop up -d >/dev/null 2>&1 || fail up
 ps_has() { orlop ps -a --format json | tr -d '\n' | sed 's/}, *{/}\n{/g' | grep "\"service\": *\"$1\"" | grep -Eq "$2"; }
 wait_until 30 ps_has oom '"oom": *true' || fail "no OOM is seen: $(orlop ps -a)"
-expect_match "why of an OOM" "more memory than its limit" "$(orlop why oom)"
+expect_match "why of an OOM" "exceeded its memory limit" "$(orlop why oom)"
 wait_until 30 ps_has quiet '"state": *"running"' || fail "quiet does not run"
 
 # What the kernel counts by user, over all containers, is nobody's limit, where root may lift it.
@@ -49,8 +49,8 @@ for n in "1 process" "2 processes"; do
     wait_until 60 ps_has worker "\"state\": *\"running\".*killed $n of it" || fail "the OOM of a child is not seen: $(orlop ps -a)"
 done
 ps_has worker '"oom": *true' || fail "oom is not set: $(orlop ps --format json worker)"
-expect_match "ps of an OOM of a child" "Up .*out of memory: the kernel killed 2 processes of it" "$(orlop ps worker)"
-expect_match "why of an OOM of a child" "worker-1: out of memory: the kernel killed 2 processes of it" "$(orlop why worker)"
+expect_match "ps of an OOM of a child" "Up .*out of memory: the kernel killed 2 processes in the container" "$(orlop ps worker)"
+expect_match "why of an OOM of a child" "worker-1: out of memory: the kernel killed 2 processes in the container" "$(orlop why worker)"
 expect_match "event of an OOM of a child" "task.oom.*killed 2 processes" "$(orlop events --since 10m --no-follow)"
 
 said() { orlop logs --no-log-prefix "$1" | grep -q "$2"; }
@@ -59,7 +59,7 @@ expect "the others go on" hello "$(orlop exec quiet echo hello)"
 
 for s in stubborn polite; do wait_until 30 said $s ready || fail "$s is not ready"; done
 out=$(orlop scale stubborn=0 polite=0 bomb=0 2>&1) || fail "scale to 0: $out"
-expect_match "a process that ignores TERM" "task.shutdown +l-stubborn-1 +killed: it had not ended 500 ms after" "$(orlop events --since 10m --no-follow)"
+expect_match "a process that ignores TERM" "task.shutdown +l-stubborn-1 +killed: still running 500 ms after" "$(orlop events --since 10m --no-follow)"
 
 # Many at once, and back: the node stays up all the time (an emulated one may be late with a heartbeat).
 orlop scale quiet=30 >/dev/null 2>&1 || fail "scale to 30"

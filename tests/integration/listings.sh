@@ -29,7 +29,7 @@ expect "one id of all" 1 "$(orlop images -q | grep -c '^[0-9a-f]\{64\}$')"
 expect "ls" "shop running(2) $PWD/compose.yaml" "$(orlop ls | awk 'NR == 2 {print $1, $2, $3}')"
 # A misspelt name: the empty table of Docker Compose for scripts, and a sentence for people.
 expect "ps of no app" "" "$(orlop -p shpo ps -q 2>"$test_dir/out" || echo code $?)"
-expect "what is said of it" "orlop: there is no app shpo; 'orlop ls' has all" "$(cat "$test_dir/out")"
+expect "what is said of it" "orlop: no such app shpo; see 'orlop ls'" "$(cat "$test_dir/out")"
 expect "ls -a" "exited(1), running(2)" "$(orlop ls -a --format json | sed -n 's/.*"Status": "\(.*\)",*/\1/p')"
 expect "ls of others" "" "$(orlop ls -q --filter name=zzz)"
 expect "volumes" shop_data "$(orlop volumes -q)"
@@ -45,7 +45,7 @@ while read -r key field list; do
     expect_match "$list --format" "^$key\$" "$(orlop $list --format "{{.$field}}" | head -n 1)"
     expect_match "$list --format table" "^$key\$" "$(orlop $list --format "table {{.$field}}" | sed -n 2p)"
     expect_code 2 orlop $list --format yaml
-    expect_match "$list --format yaml" "'yaml' is none of table, json, " "$out"
+    expect_match "$list --format yaml" "'yaml' is not table, json, " "$out"
 done <<LISTS
 [0-9a-f]{12,64} ID ps
 [0-9.]+ Task task ls
@@ -108,6 +108,6 @@ chmod 711 "$test_dir"
 as() { setpriv --reuid "$1" --regid 65534 "${@:2}" env -C / "$ORLOP_BUILD/cli/orlop" ls -q 2>&1; }
 expect "a member" shop "$(as 65534 --groups 64990)"
 as 65534 --clear-groups | grep -q 'member of the group orlop' || fail "who is no member may ask"
-as 1 --groups 64990 | grep -q 'root, or a member' || fail "a group that somebody only claims is enough"
+as 1 --groups 64990 | grep -q 'root, or membership' || fail "a group that somebody only claims is enough"
 orlop down -v >/dev/null 2>&1 || fail "down"
 node_stop

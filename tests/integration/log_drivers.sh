@@ -70,15 +70,15 @@ wait_until 20 arrived unix 'a line$' || fail "unix: $(cat unix)"
 expect_match "unix" '^<30>[A-Z][a-z]{2} [ 0-9][0-9] [0-9:]{8} own-name\[[0-9]+\]: a line$' "$(cat unix)"
 
 # A server that is not there is said, and gets everything when it comes.
-said() { orlop why late | grep -q "late-1: its log does not reach tcp://127.0.0.1:602: Connection refused"; }
+said() { orlop why late | grep -q "late-1: cannot send logs to tcp://127.0.0.1:602: Connection refused"; }
 wait_until 20 said || fail "why: $(orlop why late)"
-refused() { orlop why refused | grep -q "refused-1: its log does not reach udp://127.0.0.1:603: Connection refused"; }
+refused() { orlop why refused | grep -q "refused-1: cannot send logs to udp://127.0.0.1:603: Connection refused"; }
 wait_until 20 refused || fail "why: $(orlop why refused)"
 receive "tcp:602:$app/late" "udp:603:$app/refused"
 wait_until 30 arrived late 'before there was a server$' || fail "late: $(cat late)"
 wait_until 30 arrived refused 'third$' || fail "refused: $(cat refused)"
 expect_match "what a refused datagram had" ": first .*: second .*: third\$" "$(tr '\n' ' ' <refused | sed 's/ $//')"
-well() { ! orlop why late | grep -q "does not reach"; }
+well() { ! orlop why late | grep -q "cannot send logs"; }
 wait_until 20 well || fail "why, once it is there: $(orlop why late)"
 
 # The journal: refused where there is none.

@@ -15,7 +15,7 @@ import busybox
 echo '{"HttpHeaders": {"X": "y"}, "auths": {"ghcr.io": {"auth": "YTpi"}}}' >"$DOCKER_CONFIG/config.json"
 login() { printf '%s' "$1" | orlop login -u "$registry_user" --password-stdin localhost:5000; }
 expect_code 1 login wrong
-expect_match "the cause" "localhost:5000 refuses the login" "$out"
+expect_match "the cause" "localhost:5000 rejected the credentials" "$out"
 expect_code 0 login "$registry_password"
 expect_match "as Docker says it" "^Login Succeeded" "$out"
 expect "the file" "y YTpi $(printf '%s:%s' "$registry_user" "$registry_password" | base64) 600" \
@@ -41,7 +41,7 @@ DOCKER_CONFIG=$test_dir/damaged XDG_RUNTIME_DIR=$test_dir/podman expect_code 0 o
 DOCKER_CONFIG=$test_dir/damaged expect_code 0 orlop pull --authfile "$podmans" localhost:5000/team/box:1
 expect_code 0 orlop logout --authfile "$podmans" localhost:5000
 DOCKER_CONFIG=$test_dir/damaged expect_code 7 orlop pull --authfile "$podmans" localhost:5000/team/box:1
-expect_match "what was tried" "config.json is no JSON: .* without a login" "$out"
+expect_match "what was tried" "config.json: invalid JSON .* without credentials" "$out"
 
 # That it is here does not make it one for another machine.
 expect_code 1 orlop pull --platform linux/s390x localhost:5000/team/box:1
@@ -58,7 +58,7 @@ printf '{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+js
     registry_asks -H "Content-Type: application/vnd.oci.image.index.v1+json" -T - $manifest/several || fail "no index"
 expect_code 0 orlop pull localhost:5000/team/box:several
 expect_code 0 orlop push localhost:5000/team/box:several
-expect_match "what stays behind" "linux/(amd|arm)64 alone was pushed, all that is here of linux/amd64, linux/arm64" "$out"
+expect_match "what stays behind" "linux/(amd|arm)64 was pushed; no other platform of linux/amd64, linux/arm64" "$out"
 expect_code 0 orlop image save -o "$test_dir/several.tar" localhost:5000/team/box:several
 expect_match "what stays behind" "alone was saved, .* linux/arm64" "$out"
 
@@ -91,9 +91,9 @@ expect_code 0 orlop image tag localhost:5000/team/box:all localhost:5000/third/b
 expect_code 0 orlop image rm localhost:5000/team/box:all localhost:5000/team/box:several
 expect_code 0 orlop push localhost:5000/third/box:all
 expect_match "the same digest" "digest: sha256:$(sha256sum <"$test_dir/index" | cut -d ' ' -f 1)" "$out"
-grep -q "alone was" <<<"$out" && fail "nothing stays behind: $out"
+grep -q "no other platform" <<<"$out" && fail "nothing stays behind: $out"
 expect_code 0 orlop image save -o "$test_dir/all.tar" localhost:5000/third/box:all
-grep -q "alone was" <<<"$out" && fail "nothing stays behind: $out"
+grep -q "no other platform" <<<"$out" && fail "nothing stays behind: $out"
 for from in docker://127.0.0.1:5000/third/box:all "oci-archive:$test_dir/all.tar"; do
     rm -rf "$test_dir/copy"
     skopeo copy -q --all --insecure-policy --src-tls-verify=false --src-creds "$registry_user:$registry_password" "$from" "dir:$test_dir/copy" ||
@@ -105,7 +105,7 @@ expect_code 0 orlop image rm localhost:5000/third/box:all
 
 # An archive gives this machine's alone, and whoever sends that on is told, too.
 expect_code 0 orlop image load -i "$test_dir/all.tar"
-expect_match "what was left behind" "alone was taken in, all that is here of .*linux/s390x" "$out"
+expect_match "what was left behind" "was imported; no other platform of .*linux/s390x" "$out"
 expect_code 0 orlop push localhost:5000/third/box:all
 expect_match "what was left behind" "alone was pushed, .*linux/s390x" "$out"
 expect_code 0 orlop image rm localhost:5000/third/box:all

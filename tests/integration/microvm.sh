@@ -16,7 +16,7 @@ import busybox
 class=$(orlop node inspect "$(orlop node ls | awk 'NR == 2 {print $1}')" | sed -n 's/.*"microvms": *"\([^"]*\)".*/\1/p')
 if [ "$class" != kvm ]; then
     expect_code 6 orlop -f a.yaml up
-    expect_match "a node without KVM" 'a wants micro-VMs; node .* runs none: ' "$out"
+    expect_match "a node without KVM" 'a requires a micro-VM, which node .* cannot run: ' "$out"
     orlop -f a.yaml down >/dev/null || fail "down"
 fi
 node_stop
@@ -111,7 +111,7 @@ expect "a counter in memory, and on a disk" "1 1" "$(count)"
 expect_code 0 orlop snapshot create redis --memory --name stood
 expect "after a snapshot with memory" "2 2" "$(count)"
 expect_code 0 orlop app rollback --snapshot stood
-expect_match "a rollback with memory" 'shop-redis-1 goes on from its memory' "$out"
+expect_match "a rollback with memory" 'shop-redis-1 resumed from saved memory' "$out"
 expect "what it goes on with" "2 2 $first" "$(count) $(boot_id)"
 rises "at its new address" 0
 

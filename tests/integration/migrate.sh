@@ -55,24 +55,24 @@ mkdir "$old/odd" && (cd "$old/odd" && echo text >file && ln file twin && ln -s /
 
 refusals() {
     expect_code 2 orlop migrate --host "$own_socket" notes && says "is Orlop's own socket"
-    expect_code 2 orlop migrate --host "$test_dir/1/run/docker.sock" notes && says 'is no unix://'
-    expect_code 5 orlop migrate --undo notes && says 'no move of notes'
+    expect_code 2 orlop migrate --host "$test_dir/1/run/docker.sock" notes && says 'is not unix://'
+    expect_code 5 orlop migrate --undo notes && says 'no migration of notes'
     expect_code 5 orlop migrate nothing && says 'no Compose project nothing'
     quiet docker run -d --pull never --name stranger --network notes_default -v notes_data:/mnt redis
     expect_code 1 orlop migrate notes
-    says 'stranger is not of the app, and may write to the volume notes_data'
+    says 'stranger is not part of the app and may write to the volume notes_data'
     says "stranger stays in Docker's network notes_default"
     quiet docker rm -fv stranger
     expect_code 0 orlop migrate --dry-run notes && says "files: +$PWD/compose.yaml$"
     expect "images after a dry run" "" "$(orlop image ls -q)"
-    expect_code 0 orlop migrate && says 'notes +compose +2 +2 +not begun'
+    expect_code 0 orlop migrate && says 'notes +compose +2 +2 +not started'
 }
 
 # Before anything has started, the copies go too.
 killed_and_undone() {
     killed_at cp -aT orlop migrate notes
     expect "in Docker" "" "$(project)"
-    expect_code 1 orlop migrate --confirm notes && says 'cut short while copying'
+    expect_code 1 orlop migrate --confirm notes && says 'interrupted while copying'
     expect_code 0 orlop migrate --undo notes
     expect "in Docker" "notes-cache-1 notes-db-1" "$(project)"
     expect "apps and volumes" "" "$(orlop app ls -q && orlop volume ls -q)"
@@ -82,12 +82,12 @@ killed_and_undone() {
 started_by_hand() {
     local again
     for again in yes no; do
-        killed_at cp "$old/." orlop migrate notes && says 'cut short, it stays down'
+        killed_at cp "$old/." orlop migrate notes && says 'interrupted, it stays down'
         expect_code 0 orlop why && says 'notes-db-1: .*do not start it.*orlop migrate notes'
         quiet orlop up db
         quiet orlop exec db touch /data/written
-        if [ $again = yes ]; then expect_code 1 orlop migrate notes && says 'before its volumes were whole'; fi
-        expect_code 0 orlop migrate --undo notes && says "stays in Orlop's volumes:.* notes_data"
+        if [ $again = yes ]; then expect_code 1 orlop migrate notes && says 'before its volumes were fully copied'; fi
+        expect_code 0 orlop migrate --undo notes && says "remains in Orlop's volumes:.* notes_data"
         [ -e "$(folder orlop)/written" ] || fail "what was written is gone"
         quiet orlop volume prune -af
     done
@@ -110,13 +110,13 @@ never_ready() {
     touch gate/open
     expect "in Docker" "notes-cache-1 notes-db-1" "$(project)"
     expect "restart" always "$(policy)"
-    expect_code 1 orlop migrate notes && says 'Orlop has a volume notes_data already'
+    expect_code 1 orlop migrate notes && says 'volume notes_data already exists in Orlop'
     quiet orlop volume prune -af
 }
 
 killed_and_finished() {
     killed_at docker stop orlop migrate notes
-    expect_code 1 env WORD=other orlop migrate notes && says 'not what they were then'
+    expect_code 1 env WORD=other orlop migrate notes && says 'changed during the migration'
     killed_at cp "$old/." orlop migrate notes
     touch "$(folder orlop)/half"
     rm gate/open
@@ -125,7 +125,7 @@ killed_and_finished() {
     wait_until 60 phase_is starting || fail "it does not come to the start"
     kill -9 $mover && wait $mover 2>/dev/null
     touch gate/open
-    expect_code 0 orlop migrate notes && says 'cut short while starting'
+    expect_code 0 orlop migrate notes && says 'interrupted while starting'
     wait_until 60 has greeting hello orlop exec db || fail "the named volume has not arrived"
     wait_until 60 has kept too orlop exec cache || fail "the anonymous volume has not arrived"
     [ ! -e "$(folder orlop)/half" ] || fail "something stays of a copy that was cut short"
@@ -137,7 +137,7 @@ killed_and_finished() {
 undone() {
     quiet orlop exec db redis-cli set greeting written-since
     quiet orlop exec cache redis-cli set kept written-since
-    expect_code 0 orlop migrate --undo notes && says "stays in Orlop's volumes:.* notes_cache-1_"
+    expect_code 0 orlop migrate --undo notes && says "remains in Orlop's volumes:.* notes_cache-1_"
     expect "volumes with what was written since" 2 "$(grep -rla written-since "$ORLOP_STATE_DIR/volumes" | wc -l)"
     wait_until 60 has greeting hello docker exec notes-db-1 || fail "Docker has not its data"
     quiet orlop volume prune -af
@@ -146,7 +146,7 @@ undone() {
 # The file means something else without the variable.
 made_of_what_runs() {
     unset WORD
-    expect_code 0 orlop migrate notes && says 'not what runs: db: the variable WORD'
+    expect_code 0 orlop migrate notes && says 'differ from the running app: db: the variable WORD'
     [[ $out != *'pa$s'* ]] || fail "a value is shown: $out"
     expect "its mode" 600 "$(stat -c %a notes/compose.yaml)"
     expect "the variable" 'pa$s' "$(orlop exec db sh -c 'echo "$WORD"')"
@@ -183,7 +183,7 @@ EOF
     quiet docker stack deploy --detach --resolve-image never -c stack.yaml shop
     runs() { name=$(in_docker com.docker.stack.namespace=shop) && [ -n "$name" ]; }
     wait_until 60 runs && wait_until 60 docker exec "$name" redis-cli set greeting hi || fail "the stack does not run"
-    expect_code 1 orlop migrate shop && says 'does not tell the secret shop_password'
+    expect_code 1 orlop migrate shop && says 'does not reveal the secret shop_password'
     quiet bash -o pipefail -c "$(sed -n 's/.*Copy it: //p' <<<"$out")"
     expect_code 0 orlop migrate shop
     wait_until 60 has greeting hi orlop exec -p shop db || fail "the stack's data has not arrived"

@@ -58,7 +58,7 @@ expect "its first line" "127.0.0.1:80 -> shop-web-1:80" "$said"
 expect "a port on the container's loopback" first "$(get 80)"
 expect_code 7 get 80 "$(address 254)"
 expect_code 1 orlop --context admin port-forward web 80
-expect_match "a port that is taken" "LOCAL:PORT names another" "$out"
+expect_match "a port that is taken" "choose another with LOCAL:PORT" "$out"
 forward admin --address "$(address 254)" shop-web-1 0:81
 expect "a port on the container's own address" first "$(get "$port" "$(address 254)")"
 forward admin web :9

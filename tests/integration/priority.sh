@@ -30,12 +30,12 @@ first=$(orlop -f batch.yaml ps -q)
 
 expect_code 0 orlop tenant create acme --isolation any
 orlop --tenant acme -f guest.yaml up >out 2>&1 && fail "a tenant has made room for itself: $(cat out)"
-expect_match "the tenant is told" "nothing below its priority 1000 can make room" "$(cat out)"
+expect_match "the tenant is told" "preempting containers below priority 1000 would not make room" "$(cat out)"
 expect_code 0 orlop --tenant acme -f guest.yaml down
 
 expect_code 0 orlop -f shop.yaml up --dry-run
 expect_match "the dry run" "shop-box-1 +Created on $node" "$out"
-expect_match "its victim" "batch-box-1 +Preempted on $node: for shop-box-1, which has priority 10; it waits for room" "$out"
+expect_match "its victim" "batch-box-1 +Preempted on $node: for shop-box-1, which has priority 10; it waits for capacity" "$out"
 expect "nobody has left yet" "$first" "$(orlop -f batch.yaml ps -q --status running)"
 sed 's/^  box:/  urgent:/; 1,2d' shop.yaml | cat batch.yaml - >both.yaml
 expect_code 0 orlop -f both.yaml up --dry-run
@@ -45,7 +45,7 @@ expect "is named once" 1 "$(grep -c 'Container batch-box-1' <<<"$out")"
 expect_code 0 orlop -f shop.yaml up
 runs shop || fail "shop does not run: $(orlop -f shop.yaml why)"
 runs batch && fail "both run"
-expect_match "why" "batch-box-1: had to leave node $node for shop-box-1, which has priority 10" "$(orlop -f batch.yaml why)"
+expect_match "why" "batch-box-1: evicted from node $node for shop-box-1, which has priority 10" "$(orlop -f batch.yaml why)"
 expect_match "the event" "task.preempted.*batch-box-1.*for shop-box-1" "$(orlop -f batch.yaml events --since 1h --until 0s)"
 
 # Another priority is no other container; nor is a service to avoid that is left out.
@@ -61,8 +61,8 @@ up_code=$?
 [ $up_code != 0 ] || fail "two have room: $(cat out)"
 for what in shop-box-1 box; do
     expect_code "$up_code" orlop -f shop.yaml restart --wait-timeout 60 $what
-    expect_match "restart $what says why" "box needs [0-9]+ thousandths of a CPU" "$out"
-    [[ $out != *"not all containers are there"* ]] || fail "it has waited: $out"
+    expect_match "restart $what says why" "box needs [0-9.]+ CPUs" "$out"
+    [[ $out != *"s waiting for containers"* ]] || fail "it has waited: $out"
     runs shop || fail "the one that ran has gone"
 done
 expect_code 0 orlop -f shop.yaml scale box=1

@@ -37,7 +37,7 @@ mkdir -p "$ORLOP_CERTS_DIRS/$private"
 cp "$test_dir/certs/ca.crt" "$ORLOP_CERTS_DIRS/$private/"
 refused "orlop login $private" $private/web/nginx:1
 login wrong
-refused "refuses the login for web/nginx" $private/web/nginx:1 "$test_dir/login"
+refused "rejected the credentials for web/nginx" $private/web/nginx:1 "$test_dir/login"
 login "$registry_password"
 refused "$private has no web/nginx:2" $private/web/nginx:2 "$test_dir/login"
 mkdir "$test_dir/small"
@@ -52,11 +52,11 @@ expect "bytes of an image that is there" "$sent" "$(registry_bytes private)"
 grep -rqF "$registry_password" "$store" && fail "the password is on the disk"
 registry_stop private
 rm -r "$store"
-refused "$private does not answer: Connection refused" $private/web/nginx:1
+refused "$private does not respond: Connection refused" $private/web/nginx:1
 registry_address=10.77.0.1 registry_start bare 5002
-refused "does not speak TLS .* insecure-registries" 10.77.0.1:5002/web/nginx:1
+refused "TLS handshake with .* failed.* insecure-registries" 10.77.0.1:5002/web/nginx:1
 registry_stop bare
-refused "there is no host registry.invalid" registry.invalid/x
+refused "cannot resolve host registry.invalid" registry.invalid/x
 
 # --- killed at any moment: the next pull goes on. Small buffers, so that what is lost on the way is little.
 echo "4096 16384 65536" | tee /proc/sys/net/ipv4/tcp_rmem >/proc/sys/net/ipv4/tcp_wmem

@@ -32,7 +32,7 @@ grep -rqF "$registry_password" "$ORLOP_RUN_DIR/logs" && fail "the password is in
 
 registry_stop private
 anew
-says_why() { orlop why web | grep -q 'localhost:5001 does not answer: Connection refused'; }
+says_why() { orlop why web | grep -q 'localhost:5001 does not respond: Connection refused'; }
 wait_until 60 says_why || fail "why: $(orlop why web)"
 registry_start private 5001 tls login
 wait_until 120 runs || fail "it does not run once its registry is back: $(orlop why web)"

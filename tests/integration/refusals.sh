@@ -17,7 +17,7 @@ printf 'services: {a: {image: busybox}}\n' >compose.yaml
 expect_code 4 orlop ps
 expect_match "not running" "orlop is not running.*orlop dev" "$out"
 expect_code 2 orlop rmi
-expect_match "a verb of Docker's alone" "no verb 'rmi'; .*orlop image rm" "$out"
+expect_match "a verb of Docker's alone" "unknown command 'rmi'; .*orlop image rm" "$out"
 expect_code 2 orlop rollback
 expect_match "a verb of a group" "orlop app rollback" "$out"
 
@@ -26,7 +26,7 @@ import busybox
 
 # a second one on the same state
 expect_code 1 orlop --run-dir "$test_dir/other" dev --detach
-expect_match "a second one" "$ORLOP_STATE_DIR is of an orlop that runs" "$out"
+expect_match "a second one" "$ORLOP_STATE_DIR is in use by an instance" "$out"
 expect_match "a second scheduler" 'scheduler.lock is held by' "$(orlop scheduler --run-dir "$test_dir/other" --state-dir "$ORLOP_STATE_DIR" 2>&1)"
 
 refuse 3 'compose.yaml:2:1' 'services: [\n'
@@ -44,7 +44,7 @@ expect_match "why of impossible resources" 'memory' "$(orlop why a)"
 orlop down >/dev/null || fail "down"
 
 refuse 6 'not found in|no such file' 'services:\n  a: {image: busybox, command: [no-such-program], restart: unless-stopped}\n'
-expect_match "why of a missing program" 'no-such-program.*not tried again, whatever its restart policy' "$(orlop why a | tr '\n' ' ')"
+expect_match "why of a missing program" 'no-such-program.*not retried under any restart policy' "$(orlop why a | tr '\n' ' ')"
 orlop down >/dev/null || fail "down"
 
 # port taken, by whom
@@ -52,7 +52,7 @@ exec {sock}> >(exec nc -l 127.0.0.1 8099 >/dev/null 2>&1)
 nc=$!
 wait_until 10 sh -c 'ss -Hlnt | grep -q 8099' || fail "nc does not listen"
 refuse 6 '8099.*nc' 'services:\n  a: {image: busybox, command: [sleep, "1000"], ports: ["127.0.0.1:8099:80"]}\n'
-tells_next() { orlop why a | tr '\n' ' ' | grep -Eq '8099.*attempt [0-9]+; the next one follows in [0-9]+ s'; }
+tells_next() { orlop why a | tr '\n' ' ' | grep -Eq '8099.*attempt [0-9]+; retrying in [0-9]+ s'; }
 wait_until 30 tells_next || fail "why of a taken port: $(orlop why a)" # not while the next one is under way
 orlop down >/dev/null || fail "down"
 kill $nc
@@ -112,7 +112,7 @@ expect_match "a state on overlayfs" 'layered/state is on an overlay file system.
 printf 'services: {a: {image: busybox, command: [sleep, "1000"], init: true}}\n' >compose.yaml
 orlop up >/dev/null 2>&1 || fail "up"
 orlop dev --stop --keep >/dev/null || fail "dev --stop --keep"
-expect_match "an agent of another run directory" "1 containers of this state belong to the run directory $ORLOP_RUN_DIR" \
+expect_match "an agent of another run directory" "1 containers of this state directory belong to the run directory $ORLOP_RUN_DIR" \
     "$(timeout 20 "$ORLOP_BUILD/cli/orlop" agent --run-dir "$test_dir/other" --state-dir "$ORLOP_STATE_DIR" 2>&1)"
 orlop dev --detach >/dev/null || fail "dev"
 orlop down >/dev/null 2>&1 || fail "down"

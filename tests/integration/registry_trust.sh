@@ -81,13 +81,13 @@ sed -i G "$certs/ca.crt"
 says "with odd ones beside them" "$let_in"
 rm "$certs"/*.crt
 echo "here it goes" >"$certs/ca.crt"
-says "a file without a certificate" "certs.d/$registry/ca.crt has none in PEM"
+says "a file without a certificate" "certs.d/$registry/ca.crt has no PEM certificate"
 rm -r "$ORLOP_CERTS_DIRS"
 echo "{\"insecure-registries\": [\"$registry\"]}" >"$ORLOP_REGISTRIES"
 says "an insecure one" "$let_in"
 rm "$ORLOP_REGISTRIES"
-SSL_CERT_FILE=$test_dir/none says "a machine without CAs" "$registry cannot be checked: there is no $test_dir/none, .*ca-certificates"
-for port in 5003 5004 5005; do says_of 10.77.0.2:$port/x:1 "costly certificates at $port" "certificates are not read"; done
+SSL_CERT_FILE=$test_dir/none says "a machine without CAs" "$registry cannot be checked: $test_dir/none is missing; .*ca-certificates"
+for port in 5003 5004 5005; do says_of 10.77.0.2:$port/x:1 "costly certificates at $port" "server certificates rejected"; done
 
 # A mirror of a registry that is not there; what it has lies below a name of its own, and wants a login.
 rm "$test_dir/asked"
@@ -97,7 +97,7 @@ cat >"$ORLOP_REGISTRIES" <<JSON
 JSON
 says_of 10.77.0.1:9/x:1 "a file that everybody reads" "$ORLOP_REGISTRIES has passwords"
 chmod 600 "$ORLOP_REGISTRIES"
-says_of 10.77.0.1:9/x:1 "behind a mirror" "10.77.0.1:9 does not answer"
+says_of 10.77.0.1:9/x:1 "behind a mirror" "10.77.0.1:9 does not respond"
 expect "what the mirror was asked" "/v2/proxy/x/manifests/1 None
 /token?service=s&scope=repository%3Aproxy%2Fx%3Apull Basic $(printf 'me:secret: 1' | base64)
 /v2/proxy/x/manifests/1 Bearer T" "$(cat "$test_dir/asked")"
@@ -105,7 +105,7 @@ expect "what the mirror was asked" "/v2/proxy/x/manifests/1 None
 # A proxy where nobody listens.
 echo "{\"insecure-registries\": [\"$registry\"]}" >"$ORLOP_REGISTRIES"
 export HTTPS_PROXY=http://127.0.0.1:9 HTTP_PROXY=http://127.0.0.1:9
-says "a dead proxy" "the proxy of HTTPS_PROXY .*$registry is asked, does not answer"
+says "a dead proxy" "the proxy for $registry .HTTPS_PROXY .* does not respond"
 NO_PROXY="$registry 10.77.0.2" says "around it" "$let_in"
-NO_PROXY="10.77.0.1:1,10.77.0.2" says "around it for another port" "the proxy of HTTPS_PROXY .*$registry is asked, does not answer"
+NO_PROXY="10.77.0.1:1,10.77.0.2" says "around it for another port" "the proxy for $registry .HTTPS_PROXY .* does not respond"
 echo "registry_trust: ok"

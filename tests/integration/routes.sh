@@ -63,9 +63,9 @@ wait_until 10 nc -z 127.0.0.1 443 || fail "nc does not listen"
 haproxy=$(readlink -f "$(PATH=$PATH:/usr/sbin command -v haproxy)")
 mount --bind web.conf "$haproxy"
 orlop route set --node "$node" || fail "route set"
-wait_until 10 why_says "the proxy on node $node: HAProxy is not installed there" web || fail "$(orlop why web)"
+wait_until 10 why_says "the proxy on node $node: HAProxy is not installed on the node" web || fail "$(orlop why web)"
 expect_code 0 orlop up
-expect_match "up" "HAProxy is not installed there" "$out"
+expect_match "up" "HAProxy is not installed on the node" "$out"
 umount "$haproxy"
 wait_until 10 why_says "port 443 is taken by nc" web || fail "$(orlop why web)"
 kill "${helpers[-1]}"
@@ -196,7 +196,7 @@ services:
       traefik.http.routers.admin.middlewares: auth
 EOF
 expect_code 0 orlop -f labels.yaml up
-expect_match "up" "guarded: its labels for Traefik give it no route: .*serves nothing without auth" "$out"
+expect_match "up" "guarded: cannot convert its Traefik labels to a route: .*serves nothing without auth" "$out"
 expect "labels" "200 404" "$(status_of http://label.test) $(status_of http://guarded.test/admin)"
 ! is_well -p labels guarded || fail "why says that all is well"
 
@@ -214,7 +214,7 @@ expect_match "from its container to the proxy" "refused" "$out"
 orlop tenant update acme --host none >/dev/null || fail "tenant update"
 taken_back() { [ "$(status_of http://a.acme.test)" = 404 ]; }
 wait_until 10 taken_back || fail "a host that was taken back is served"
-expect_match "why" "does not have that host any more" "$(orlop --tenant acme -p mine why)"
+expect_match "why" "may no longer use that host name" "$(orlop --tenant acme -p mine why)"
 
 echo "== other ports, a new start, no proxy"
 prlimit --pid "$(holder agent)" --nofile=1024 || fail "prlimit" # the next proxy has room for less than 512

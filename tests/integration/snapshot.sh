@@ -41,8 +41,8 @@ echo "an app, a service, and what is left out"
 expect_code 0 orlop up
 mark 1 a b
 expect_code 0 orlop snapshot create --name one
-expect_match "left out" "not in it: a: the node's folder at /host" "$out"
-expect_match "left out" "not in it: a: the tmpfs at /tmp" "$out"
+expect_match "left out" "not included: a: the bind mount at /host" "$out"
+expect_match "left out" "not included: a: the tmpfs at /tmp" "$out"
 expect_match ls '^one +t +all +1 .* whole$' "$(orlop snapshot ls)"
 expect "its parts" 6 "$(orlop snapshot inspect one | grep -c '"tree"')"
 expect_code 1 orlop snapshot create --name one
@@ -79,7 +79,7 @@ expect_code 1 orlop app rollback --snapshot one
 expect_match "not on top of it" 'has not come to run' "$out"
 expect_code 0 orlop app rollback --undo
 expect "undone" "4 4 4 4 4 4, 4" "$(marks), $(version)"
-is_given_up() { [[ $(orlop why t) == *'its last rollback was given up: by `orlop app rollback --undo`'* ]]; }
+is_given_up() { [[ $(orlop why t) == *'its last rollback was aborted: by `orlop app rollback --undo`'* ]]; }
 wait_until 30 is_given_up || fail "why: $(orlop why t)"
 
 echo "hooks, and who is paused"
@@ -179,7 +179,7 @@ if [ -n "$quotas" ]; then
     acme exec -T a rm /named/more
     expect_code 0 acme snapshot create --name two
     expect_code 1 acme snapshot create --name three
-    expect_match "its share" 'snapshots .*may hold' "$out"
+    expect_match "its share" 'snapshots .*above its quota' "$out"
 else
     skip_case "a tenant's bytes: this kernel has no quotas for $fs"
 fi
@@ -196,7 +196,7 @@ expect_code 0 names exec -T a sh -c 'seq 2500 | sed "s/^/$(printf %0240d 0)/" | 
 expect_code 0 orlop tenant update names --disk 1m
 expect_code 0 names snapshot create --name one
 expect_code 1 names snapshot create --name two
-expect_match "names take room" 'snapshots .*may hold' "$out"
+expect_match "names take room" 'snapshots .*above its quota' "$out"
 expect_code 0 names down
 
 echo "a tenant's volume stays while a rollback may bring it back"
@@ -228,7 +228,7 @@ lose_power() {
     wait_until 30 is_free && wait_until 30 is_detached && mount_state || fail "the disk does not come back"
     node_start >/dev/null
 }
-runs() { orlop why t >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q rollback && [ "$(marks | wc -w)" = 6 ]; }
+runs() { orlop why t >"$test_dir/why" && ! grep -v 'was aborted' "$test_dir/why" | grep -q rollback && [ "$(marks | wc -w)" = 6 ]; }
 # hit MS COMMAND...: somebody dies within MS of its beginning. $code is what it ends with.
 hit() {
     local victims=(agent scheduler power keeper power) ms=$((RANDOM % $1))

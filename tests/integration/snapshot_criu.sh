@@ -65,15 +65,15 @@ kill_role() {
 echo "what stands in the way"
 TTY=true expect_code 0 orlop up
 expect_code 1 orlop snapshot create --memory
-expect_match "a terminal" 't-count-1: the memory of a container with `tty` cannot be kept' "$out"
+expect_match "a terminal" 't-count-1: cannot save the memory of a container with `tty`' "$out"
 MORE=./:/host:ro expect_code 0 orlop up
 expect_code 1 orlop snapshot create --memory
-expect_match "a bind mount" 't-count-1: the memory of a container with a bind mount cannot be kept' "$out"
+expect_match "a bind mount" 't-count-1: cannot save the memory of a container with a bind mount' "$out"
 expect_code 0 orlop up
 begins_anew
 if ! command -v criu >/dev/null; then
     expect_code 1 orlop snapshot create --memory
-    expect_match "no criu" "t-count-1: a container's memory needs criu, which is not installed on its node" "$out"
+    expect_match "no criu" "t-count-1: a container's memory snapshot needs criu, which is not installed on its node" "$out"
 fi
 # At each of its steps it fails where there is a file at/STEP, and waits where that is a FIFO.
 cat >"$test_dir/bin/step" <<SH
@@ -91,18 +91,18 @@ no_sibling
 other() { orlop -p other -f - "$@" <<<'{services: {s: {image: busybox, deploy: {replicas: 0}, volumes: ["data:/d"]}}, volumes: {data: {name: t_data, external: true}}}'; }
 expect_code 0 other up
 expect_code 1 orlop snapshot create --memory count
-expect_match "a volume that is left out" 't-count-1: its volume at /with blank is left out' "$out"
+expect_match "a volume that is left out" 't-count-1: cannot save its memory: the snapshot excludes its volume at /with blank' "$out"
 expect_code 0 other down
 inside sh -c 'echo $$ >/tmp/exec; exec sleep infinity' &
 client=$!
 wait_until 30 inside test -s /tmp/exec || fail "no exec"
 expect_code 1 orlop snapshot create --memory
-expect_match "an exec" 't-count-1: its memory cannot be kept: a process of `orlop exec`' "$out"
+expect_match "an exec" 't-count-1: cannot save its memory: an `orlop exec` or hook process' "$out"
 inside sh -c 'kill $(cat /tmp/exec)'
 wait "$client"
 touch "$test_dir/at/post-dump"
 expect_code 1 orlop snapshot create --memory
-expect_match "its words" "t-count-1: its memory cannot be kept: criu says: Script .*step exited" "$out"
+expect_match "its words" "t-count-1: cannot save its memory: criu failed: Script .*step exited" "$out"
 rm "$test_dir/at/post-dump"
 expect "no snapshot" "" "$(orlop snapshot ls | tail -n +2)"
 counts_to 2
@@ -150,7 +150,7 @@ expect_code 0 orlop snapshot create --memory --name three
 counts_to 4
 ask_redis "SET key later" +OK
 expect_code 0 orlop app rollback --snapshot three
-expect_match "it says so" 't-count-1 goes on from its memory' "$out"
+expect_match "it says so" 't-count-1 resumed from saved memory' "$out"
 is_at 3 || fail "its tmpfs has $(inside cat /tmp/n)"
 counts_to 4
 ask_redis "GET key" then
@@ -170,7 +170,7 @@ has_store() { [ -n "$(ss -Hltn "sport = 9000")" ]; }
 wait_until 60 has_store || fail "no store: $(cat "$test_dir/bucket.log")"
 printf '%s\n' url=http://127.0.0.1:9000/b/ region=here access_key=tester secret_key=open-sesame | orlop secret create store - >/dev/null
 expect_code 0 orlop snapshot copy five s3:store
-expect_match "a store gets no memory" 'not in it: the memory' "$out"
+expect_match "a store gets no memory" 'not included: the memory' "$out"
 expect_code 0 orlop stop count
 expect_match "its own exit code" 'xited \(7\)' "$(orlop ps -a count)"
 expect_code 0 orlop app rollback --snapshot five
@@ -184,12 +184,12 @@ wait_until 30 has_exited || fail "its end behind a new keeper: $(orlop ps -a cou
 echo "what cannot be loaded starts from its files"
 SIBLINGS=1 expect_code 0 orlop up sibling
 expect_code 0 orlop app rollback --snapshot five
-expect_match "a sibling by now" 't-count-1 has started anew, from its files: t-sibling-1 can write its volume' "$out"
+expect_match "a sibling by now" 't-count-1 restarted from its files: t-sibling-1 can write its volume' "$out"
 has_lasted
 no_sibling
 touch "$test_dir/at/post-restore"
 expect_code 0 orlop app rollback --snapshot five
-expect_match "it says so" 't-count-1 has started anew, from its files: criu says: Script .*step exited' "$out"
+expect_match "it says so" 't-count-1 restarted from its files: criu failed: Script .*step exited' "$out"
 begins_anew
 rm "$test_dir/at/post-restore"
 mkfifo "$test_dir/at/post-restore"

@@ -92,7 +92,7 @@ echo "a move under writes"
 tally_start
 expect_code 0 orlop node cordon m1
 expect_code 0 orlop move tally m2
-expect_match "who shares its volume" 'reader goes along' "$out"
+expect_match "who shares its volume" 'reader also moves' "$out"
 expect "where they run" m2 "$(nodes_of shop)"
 tally_goes_on || fail "it does not serve on m2"
 tally_check "a move"
@@ -112,7 +112,7 @@ lose_power() {
     wait_until 30 is_detached "$1" || fail "the disk of m$1 does not come free"
     machine_boot "$1"
 }
-runs() { orlop why tally >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q move && orlop exec -T tally true && orlop exec -T reader true; }
+runs() { orlop why tally >"$test_dir/why" && ! grep -v 'was aborted' "$test_dir/why" | grep -q move && orlop exec -T tally true && orlop exec -T reader true; }
 other() { [ "$(nodes_of shop)" = m1 ] && echo m2 || echo m1; }
 from=${EPOCHREALTIME/./}
 expect_code 0 orlop move tally m1

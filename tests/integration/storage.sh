@@ -75,7 +75,7 @@ on() { # MKFS...: of an empty disk
 
     # A tenant with a quota of disk: a limit for each root with its anonymous volumes, and for each volume, until it is removed.
     orlop tenant create acme --isolation any --disk 100m >/dev/null 2>said || fail "tenant create: $(cat said)"
-    grep -q "cannot limit" said && fail "the node can limit what is written: $(cat said)"
+    grep -q "cannot enforce disk quotas" said && fail "the node can limit what is written: $(cat said)"
     file=acme.yaml
     of_acme() { orlop --tenant acme -f $file "$@" 2>&1; }
     of_acme up -d | grep -q "quota of disk of tenant acme: .* of 100 MiB" || fail "a root has 1 GiB unless its file says less"

@@ -117,7 +117,7 @@ node_start
 back() { [ "$(orlop ps -p kept --format json | grep -c '"state": *"running"')" = 3 ]; }
 wait_until 60 back || fail "its app does not come back: $(orlop ps -p kept)"
 expect_match "its addresses" '^10\.80\.' "$(gateways)"
-expect_match "what is told" "reaches 10.84.1.0/24 by up0, and this cluster has its networks there" "$(orlop node inspect first)"
+expect_match "what is told" "reaches 10.84.1.0/24 via up0, which overlaps the cluster's network pool" "$(orlop node inspect first)"
 kept "with the state of an older release"
 node_stop
 kept "at the end"

@@ -67,7 +67,7 @@ expect "as the administrator for acme" "acme" "$(on 1 orlop --tenant acme exec -
 grep -q 'node\.\|globex' events && fail "a tenant sees what is not its own: $(cat events)"
 
 expect_code 0 on 1 orlop tenant update globex --isolation microvm
-expect_match "what runs already" "containers of app shop go on sharing the kernel" "$out"
+expect_match "what runs already" "containers of app shop keep sharing their node's kernel" "$out"
 expect_code 0 on 1 orlop tenant update globex --isolation any
 expect "nothing to say" globex "$out"
 
@@ -118,13 +118,13 @@ asks() { # asks ID: what acme is told of it
 }
 there=$(asks "$other" 2>&1)
 expect "another's container" "$(asks 9.9.9 2>&1 | sed 's/9\.9\.9/X/g')" "${there//$other/X}"
-expect_match "another's container" "there is no" "$there"
+expect_match "another's container" "no such" "$there"
 as_tenant globex network create own >/dev/null || fail "network create"
 says "network own not found" 5 as_tenant acme network inspect own
-says "there is no tenant globex" 5 as_tenant acme --tenant globex ps
-says "there is no tenant nobody" 5 as_tenant acme --tenant nobody ps
+says "no such tenant: globex" 5 as_tenant acme --tenant globex ps
+says "no such tenant: nobody" 5 as_tenant acme --tenant nobody ps
 expect "its own quota" acme "$(as_tenant acme tenant ls -q)"
-says "there is no tenant globex" 5 as_tenant acme tenant inspect globex
+says "no such tenant: globex" 5 as_tenant acme tenant inspect globex
 for verb in "node ls" "tenant rm acme" "image ls" "token create" "ca ls" "backup x" "volume create x"; do
     # shellcheck disable=SC2086
     says "for the cluster's administrators" 7 as_tenant acme $verb
@@ -141,7 +141,7 @@ on 1 orlop node activate m1 || fail "activate"
 # By hand, within its own things.
 as_tenant acme cp web:/data/name copy || fail "cp"
 expect "a file of its own" acme "$(cat copy)"
-says "is the kernel's" 1 as_tenant acme cp web:/sys/devices/system/cpu/online . # with the node's rights
+says "is on a kernel pseudo file system" 1 as_tenant acme cp web:/sys/devices/system/cpu/online . # with the node's rights
 expect "run" "secret of acme" "$(as_tenant acme run --rm -T --quiet web sh -c 'cat /run/secrets/key; cat >/data/ran' <<<ran)"
 expect "its own volume" ran "$(as_tenant acme exec -T web cat /data/ran)"
 says "must not have a bind mount" 1 as_tenant acme run --rm -T -v /etc:/mnt web true
@@ -159,7 +159,7 @@ expect "nproc counts its own processes" 3 \
 as_tenant globex -f files.yaml down >out 2>&1 || fail "down of files: $(cat out)"
 says "quota of ports" 1 as_tenant acme run --rm -T -p 127.0.0.1:8001:80 -p 127.0.0.1:8002:80 web true
 expect "what is left" "shop-web-1" "$(as_tenant acme ps -a --format json | sed -n 's/.*"name": *"\([^"]*\)".*/\1/p' | xargs)"
-says "there is no tenant nobody" 5 on 1 orlop --tenant nobody up -d
+says "no such tenant: nobody" 5 on 1 orlop --tenant nobody up -d
 says "this needs tenant" 7 as_tenant reader down
 says "this needs admin" 7 as_tenant reader node cordon m1
 as_tenant reader ps >/dev/null || fail "ps of a viewer"
@@ -193,7 +193,7 @@ forbidden "the host's PID namespace" 'pid: host'
 forbidden "the host's IPC namespace" 'ipc: host'
 forbidden "the host's network" 'network_mode: host'
 forbidden "the host's cgroup namespace" 'cgroup: host'
-forbidden "the host's name" 'uts: host'
+forbidden "the host's UTS namespace" 'uts: host'
 forbidden "a bind mount" 'volumes: ["/etc:/mnt"]'
 forbidden "devices" 'devices: ["/dev/null:/dev/x"]'
 forbidden "cap_add" 'cap_add: [NET_ADMIN]'
@@ -218,7 +218,7 @@ rates=(--bandwidth 64m)
 disk=$(stat -c %Hd:%Ld "$test_dir")
 [ ! -d "/sys/dev/block/$disk" ] || rates+=(--disk-rate 32m)
 says "is no set of processors" 1 on 1 orlop tenant update acme --cpuset 1-0
-says "processors 1023 are missing on m1" 0 on 1 orlop tenant update acme --cpuset 1023
+says "CPUs 1023 are missing on m1" 0 on 1 orlop tenant update acme --cpuset 1023
 cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
 on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
 limited() { [ -n "$(as 1 node_cgroups \( -name io.max -o -name 'blkio.throttle.*_bps_device' \) -exec grep -l 33554432 {} +)" ]; }
@@ -281,5 +281,5 @@ says "was removed from this cluster" 7 as_tenant acme ps
 
 # Its output would go nowhere.
 relay=$(pgrep -P "$(as 1 holder anchor)" -x orlop-relay) && kill -KILL "$relay" || fail "globex has no relay"
-explained() { [[ $(as_tenant globex why web 2>&1) == *"its orlop-relay had ended"* ]]; }
+explained() { [[ $(as_tenant globex why web 2>&1) == *"its orlop-relay process exited"* ]]; }
 wait_until 30 explained || fail "why, without a relay: $(as_tenant globex why web 2>&1)"

@@ -36,7 +36,7 @@ expect "containers of no tenant" "" "$(orlop ps -a --format json | tr -d ' \n[]'
 here=$(cat /proc/sys/kernel/random/boot_id)
 expect "the kernel of boxes" "$here" "$(inside boxes cat /proc/sys/kernel/random/boot_id)"
 [ "$(inside machines cat /proc/sys/kernel/random/boot_id)" != "$here" ] || fail "machines has the node's kernel"
-expect_match "its processes" "has a kernel of its own" "$(orlop --tenant machines top web 2>&1)"
+expect_match "its processes" "is a micro-VM" "$(orlop --tenant machines top web 2>&1)"
 jail=$(for pid in $(node_processes); do grep -qsx orlop-vm "/proc/$pid/comm" && readlink "/proc/$pid/fd/1"; done)
 expect_match "its jail has a relay: QEMU can open a terminal there" '^pipe:' "$jail"
 address() { inside "$1" hostname -i | awk '{print $1}'; }

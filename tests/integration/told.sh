@@ -54,7 +54,7 @@ expect_match "why, by name" "^t-here-1 is running" "$(orlop why t-here-1)"
 expect_match "inspect, by name" '"Running": true' "$(orlop inspect t-here-1)"
 
 expect_code 0 orlop up over
-wait_until 30 why over '^over: ended with 0, 0 of 1 run$' || fail "why over: $(orlop why over)"
+wait_until 30 why over '^over: exited with code 0, 0 of 1 running$' || fail "why over: $(orlop why over)"
 
 # One byte that is no text spoils no other.
 expect_code 6 orlop up sick
@@ -125,7 +125,7 @@ YAML
 expect_code 0 orlop -f needs.yaml up
 expect "why, while both run" "web: 1 of 1 replicas are ready" "$(orlop -p needs why web)"
 expect_code 0 orlop -p needs kill -s TERM db
-lost() { orlop -p needs why "$1" >"$test_dir/out" && grep -q '^needs-db-1: failed: exited with code 9' "$test_dir/out" && grep -q '^web depends on db, which does not run$' "$test_dir/out"; }
+lost() { orlop -p needs why "$1" >"$test_dir/out" && grep -q '^needs-db-1: failed: exited with code 9' "$test_dir/out" && grep -q '^web depends on db, which is not running$' "$test_dir/out"; }
 wait_until 30 lost web || fail "why web, without db: $(cat "$test_dir/out")"
 lost needs-web-1 || fail "why needs-web-1, without db: $(cat "$test_dir/out")"
 expect_code 0 orlop -p needs down
@@ -160,7 +160,7 @@ for code in 3 4; do
     expect_code 6 orlop -f version.yaml up
 done
 expect_code 0 orlop app rollback back
-expect_match "rollback behind two that failed" "revision 4 is as revision 1" "$out"
+expect_match "rollback behind two that failed" "revision 4 restores revision 1" "$out"
 expect_code 0 orlop -p back down
 
 # Of two at once, each hears what became of its own.
@@ -194,10 +194,10 @@ interrupted() { # interrupted WHAT-IT-SAYS VERB ARGUMENT COMMAND...: the same of
 }
 sed 's/, healthcheck.*}}/}/' slow.yaml >quick.yaml
 sed /other:/d quick.yaml >fewer.yaml
-meanwhile "revision 1 of two was replaced: another command has written revision 2 meanwhile, and web follows" orlop -f quick.yaml up
-meanwhile "revision 3 of two was replaced: another command has written revision 4 meanwhile" orlop -f fewer.yaml up
-meanwhile "service other of two: another command has stopped it meanwhile" orlop -p two stop other
-interrupted "service web of two is to have 1 replicas, not 3: another command" scale web=3 orlop -p two scale -d web=1
+meanwhile "revision 1 of two was replaced: another command has written revision 2, which web now uses" orlop -f quick.yaml up
+meanwhile "revision 3 of two was replaced: another command has written revision 4, which" orlop -f fewer.yaml up
+meanwhile "service other of two: another command has stopped it" orlop -p two stop other
+interrupted "service web of two was scaled to 1 replicas, not 3, by another command" scale web=3 orlop -p two scale -d web=1
 meanwhile "app two was removed meanwhile" orlop -p two down
 
 # Who asks during an update hears the old version, and from some moment on the new one, never both by turns.

@@ -55,7 +55,7 @@ row() {
     file "$name" "${@:4:6}" "$(program "$what")" >compose.yaml
     orlop up >second 2>&1 || code=$?
     [ "$what" != ends1 ] || grep -q '| no such database$' second || echo "$name: \`up\` does not show what it printed" >>"$test_dir/wrong"
-    [ "$what$6$9" != hangsnono ] || grep -q 'listens on port 8000 of the new one yet; its update fails if that stays so for 60 s' second ||
+    [ "$what$6$9" != hangsnono ] || grep -q 'listens on port 8000 of the new replica yet; the update fails if this lasts for 60 s' second ||
         echo "$name: \`up\` does not say what it waits for" >>"$test_dir/wrong"
     serves=$(answers "$port")
     state=$(orlop ps --format '{{.Name}} {{.Status}}' | sed "s/^$name-//" | cut -d ' ' -f 1-2 | sort | paste -sd ,)

@@ -52,7 +52,7 @@ done
 
 expect_code 125 vm "$dir/image" /bin/busybox true
 expect "a kernel without an init" \
-    "vm: the guest's kernel has given up: Kernel panic - not syncing: VFS: Unable to mount root fs on unknown-block(0,0)" "$out"
+    "vm: the guest kernel panicked: Kernel panic - not syncing: VFS: Unable to mount root fs on unknown-block(0,0)" "$out"
 mib=100 expect_code 125 vm "$dir/boot/$initrd" /bin/busybox true
 expect "too little memory" "vm: a micro-VM with 100 MiB of memory: it needs 128 to boot" "$out"
 

@@ -75,7 +75,7 @@ expect "inspect" true "$(orlop snapshot inspect one | jq '[.. | objects | select
 is_connected || fail "a snapshot has ended a connection"
 wait_until 60 passes $((after + 10)) || fail "it does not go on after the snapshot"
 vm 'touch /tmp/later /data/later'
-back_to one 't-vm-1 goes on from its memory'
+back_to one 't-vm-1 resumed from saved memory'
 wait
 expect "the same kernel" "$first" "$(boot_id)"
 at=$(orlop logs --no-log-prefix vm | awk '$2 <= last {print $2} {last = $2}')
@@ -100,18 +100,18 @@ echo "and once more, with other random numbers"
 vm '(until [ $(date +%s) -ge $(cat /tmp/then) ]; do :; done 2>/dev/null; head -c 16 /dev/urandom | md5sum >/tmp/random) >/dev/null 2>&1 & sleep 1; echo $! >/tmp/waiter; kill -STOP $!'
 keep two
 random() { vm 'echo 0 >/tmp/then; kill -CONT $(cat /tmp/waiter); until [ -s /tmp/random ]; do sleep 1; done; cat /tmp/random'; }
-back_to two 'goes on from its memory' && one=$(random)
-back_to two 'goes on from its memory'
+back_to two 'resumed from saved memory' && one=$(random)
+back_to two 'resumed from saved memory'
 [ "$one" != "$(random)" ] || fail "the same random numbers twice"
 files_fit two
 expect_code 0 orlop stop vm
 expect_match "its own end" 'Exited \(42\)' "$(orlop ps -a vm)"
 expect_code 0 orlop snapshot create vm --memory --name stopped
-expect_match "stopped" 'not in it: the memory of t-vm-1, which did not run' "$out"
-back_to two 'goes on from its memory'
+expect_match "stopped" 'not included: the memory of t-vm-1, which was not running' "$out"
+back_to two 'resumed from saved memory'
 expect_code 0 orlop pause vm
 expect_code 1 orlop snapshot create vm --memory
-expect_match paused 't-vm-1: it is paused' "$out"
+expect_match paused 't-vm-1: cannot save the memory of a paused container' "$out"
 expect_code 0 orlop unpause vm
 
 echo "agent and scheduler die"
@@ -129,7 +129,7 @@ for ((i = 1; i <= ORLOP_MEMORY_KILLS; i++)); do
     wait_until 60 boot_id && wait_until 60 passes "$(count)" || fail "round $i, $victim: it does not go on"
     expect "round $i, $victim: the same kernel" "$first" "$(boot_id)"
     if orlop snapshot inspect "k$i" >/dev/null 2>&1; then
-        back_to "k$i" 'goes on from its memory' && echo "$victim: it is whole"
+        back_to "k$i" 'resumed from saved memory' && echo "$victim: it is whole"
     else
         [ "$code" != 0 ] && echo "$victim: it is not there" || fail "round $i, $victim: it is not there"
     fi
@@ -145,7 +145,7 @@ wait_until 60 is_loading || fail "there is no other machine: $(cat said)"
 kill -9 "$pid"
 wait "$client" || fail "the rollback: $(cat said)"
 tail -n 1 said
-expect_match "what is said of it" 'goes on from its memory' "$(cat said)"
+expect_match "what is said of it" 'resumed from saved memory' "$(cat said)"
 expect "the same kernel" "$first" "$(boot_id)"
 wait_until 60 is_through || fail "its memory, or a note, is left"
 expect "hooks" "post_start before after" "$(vm 'uniq /tmp/hooks' | xargs)"
@@ -163,32 +163,32 @@ spoiled() {
     kill -9 "$(monitors | cut -d " " -f 1)"
     expect "$1" 0 "$code"
     wait "$client" || fail "$1: $(cat said)"
-    expect_match "$1" "t-vm-1 has started anew, from its files: $2" "$(cat said)"
+    expect_match "$1" "t-vm-1 restarted from its files: $2" "$(cat said)"
     tail -n 1 said
     [ "$(boot_id)" != "$first" ] || fail "$1: the same kernel"
     wait_until 60 serves || fail "$1: it does not serve"
 }
 spoiled 'truncate -s 20M state' 'its memory cannot be loaded: .'
-spoiled 'sed -i "s/^monitor .*/monitor 6.0/" facts' 'its memory is of another version of QEMU'
-spoiled 'touch ../../volume-t_data/new/disk' 'one of its disks is not as it was then'
-spoiled 'rm state && ln -s facts state' "its memory is not a micro-VM's"
+spoiled 'sed -i "s/^monitor .*/monitor 6.0/" facts' 'its memory was saved with another version of QEMU'
+spoiled 'touch ../../volume-t_data/new/disk' 'a disk has changed since the snapshot'
+spoiled 'rm state && ln -s facts state' "the saved memory is not from a micro-VM"
 
 echo "one that listens on its address"
 vm 'httpd -p $(hostname -i):81'
 address=$(vm 'hostname -i')
 wait_until 60 is_swept || fail "swaps are left"
 keep bound
-back_to bound 't-vm-1 (goes on|has started anew)'
-[ "$address" = "$(vm 'hostname -i')" ] && said='goes on from its memory' || said="started anew.*it listens on its address of then, $address"
+back_to bound 't-vm-1 (resumed|restarted from its files)'
+[ "$address" = "$(vm 'hostname -i')" ] && said='resumed from saved memory' || said="restarted from its files.*the workload listens on its previous address, $address"
 expect_match bound "$said" "$out"
 echo "$said"
 
 echo "a file has no memory"
 expect_code 0 orlop snapshot export one file
-expect_match export 'not in it: the memory' "$out"
+expect_match export 'not included: the memory' "$out"
 ! grep -aq '^monitor [0-9]' file || fail "the file has memory"
 expect_code 0 orlop snapshot import file --name imported
-expect_match import 'not in it: the memory' "$out"
+expect_match import 'not included: the memory' "$out"
 expect_match "imported" '^imported .* no +whole$' "$(orlop snapshot ls)"
 
 echo "copies of a booted machine have their memory in a file"
@@ -196,9 +196,9 @@ sed -i 's|"data:/data"|/data|; /ports:/d; /^volumes:/d' compose.yaml
 expect_code 0 orlop up --scale vm=3 --wait
 ids=$(for index in 1 2 3; do boot_id; done)
 keep three
-back_to three 't-vm-3 goes on from its memory'
+back_to three 't-vm-3 resumed from saved memory'
 echo "$(monitors | grep -c memory-backend-file) of them have"
-expect "all three" 3 "$(grep -c 'goes on from its memory' <<<"$out")"
+expect "all three" 3 "$(grep -c 'resumed from saved memory' <<<"$out")"
 expect "their kernels" "$ids" "$(for index in 1 2 3; do boot_id; done)"
 
 echo "a machine whose memory is full"
@@ -208,7 +208,7 @@ vm 'cd /tmp; head -c 4000000 /dev/urandom >0; for i in $(seq 105); do cp 0 $i; d
 first=$(boot_id)
 keep full
 expect "it has survived" "$first" "$(boot_id)"
-back_to full 'goes on from its memory'
+back_to full 'resumed from saved memory'
 vm 'cmp /tmp/0 /tmp/105' || fail "its memory is another"
 
 expect_code 0 orlop down -v

@@ -137,12 +137,12 @@ volumes: {data: {external: true, name: hand}, there: {external: true}}
 YAML
 three() { (cd "$app/c3" && orlop "$@"); }
 expect_code 6 three up
-expect_match "nobody has made it" 'volume "hand" is not there; make it with `orlop volume create hand`' "$out"
+expect_match "nobody has made it" 'volume "hand" not found; create it with `orlop volume create hand`' "$out"
 expect_code 0 orlop volume create hand
 expect "its name" hand "$out"
 expect_code 0 orlop volume create --label a=b -o type=none -o o=bind -o "device=$app/hand" there
 expect_code 1 orlop volume create -o type=tmpfs -o device=tmpfs memory
-expect_match "a tmpfs by hand" "a tmpfs is of one task" "$out"
+expect_match "a tmpfs by hand" "a tmpfs belongs to one container" "$out"
 unnamed=$(orlop volume create) || fail "volume create: $unnamed"
 expect_code 0 three up
 three exec a sh -c 'echo x >/d/f; echo y >/t/f'
@@ -167,7 +167,7 @@ expect "elsewhere is not ours" y "$(cat hand/f)"
 
 # What is left of an app that is gone.
 expect_code 0 one down -v
-expect_match "still the other's volume" "volume c1_data is kept: app c2 uses it" "$out"
+expect_match "still the other's volume" "cannot remove volume c1_data: app c2 uses it" "$out"
 expect_code 0 two down -v
 expect_code 0 one down -v
 expect_match "the volume of an app that is gone" "volume c1_data removed" "$out"
@@ -200,7 +200,7 @@ services:
   b: {image: busybox, volumes: [{type: image, source: content, target: /x, image: {subpath: none}}]}
 YAML
 expect_code 3 orlop up --pull never
-expect_match "a missing image" "compose.yaml:3:[0-9]+: services.a.volumes.0..source: there is no image .nobody. on this machine" "$out"
+expect_match "a missing image" "compose.yaml:3:[0-9]+: services.a.volumes.0..source: no such image .nobody." "$out"
 sed -i /nobody/d compose.yaml
 expect_code 6 orlop up
 expect_match "a missing subpath" "image content: subpath none: No such file" "$out"
@@ -209,7 +209,7 @@ orlop image rm content >/dev/null || fail "image rm content"
 [[ $(findmnt -no OPTIONS -T "$ORLOP_STATE_DIR") = *prjquota* ]] || { # storage.sh is about those that are
     printf 'name: w\nservices: {a: {image: busybox, storage_opt: {size: 1G}}}\n' >compose.yaml
     expect_code 6 orlop up
-    expect_match "storage_opt without quotas" "this node cannot limit what a task writes: .* mounted with prjquota" "$out"
+    expect_match "storage_opt without quotas" "this node cannot enforce disk quotas: .* mounted with prjquota" "$out"
     orlop down >/dev/null 2>&1
 }
 
@@ -227,7 +227,7 @@ YAML
 out=$(orlop up 2>&1) || fail "up: $out"
 grep -q "replicas of" <<<"$out" && fail "told of a volume that nobody shares: $out"
 out=$(orlop scale db=2 web=2 2>&1) || fail "scale: $out"
-expect "who shares one is told" "orlop: all replicas of web write to the volume files: right for files that they share, but a database needs one for each, 'files-{{.Task.Slot}}:/data'" "$(grep "replicas of" <<<"$out")"
+expect "who shares one is told" "orlop: all replicas of web write to the volume files: fine for shared files, but a database needs one per replica, 'files-{{.Task.Slot}}:/data'" "$(grep "replicas of" <<<"$out")"
 grep -q "replicas of" <<<"$(orlop scale web=3 2>&1)" && fail "told again"
 both() { [ "$(orlop exec -T --index 1 db cat /data/who) $(orlop exec -T --index 2 db cat /data/who)" = "s-db-1 s-db-2" ]; }
 wait_until 20 both || fail "whose volume it is: $(orlop exec -T --index 1 db cat /data/who)"
@@ -240,9 +240,9 @@ expect_code 1 orlop volume rm s_data-2
 orlop down -v >/dev/null 2>&1 || fail "down -v"
 none_left() { [ -z "$(orlop volume ls -q | grep -E '^(s_|own)')" ]; }
 wait_until 20 none_left || fail "down -v leaves $(orlop volume ls -q)"
-bad "Task.Slot.* and .*Service.Name.* are done in names of volumes" "x-{{.Task.ID}}:/data"
-bad "/etc/passwd is no directory in the container" vol:/etc/passwd
-bad "nothing may be mounted on /proc/sys" vol:/proc/sys
+bad "volume names support only .*Task.Slot.* and .*Service.Name" "x-{{.Task.ID}}:/data"
+bad "/etc/passwd is a file in the container" vol:/etc/passwd
+bad "cannot mount on /proc/sys" vol:/proc/sys
 bad "is not an absolute path below /" vol:/
 orlop image rm busybox >/dev/null || fail "image rm"
 [ -z "$(ls "$ORLOP_STATE_DIR/images/layers" "$ORLOP_STATE_DIR/images/blobs/sha256" | grep -v ':$' | grep .)" ] || fail "image files are left"

@@ -26,7 +26,7 @@ echo "== what is refused"
 for wrong in "ftp${url#http}" "http://" "$url/a b" "${url#http://}"; do expect_code 1 ask webhook add x "$wrong"; done
 expect_code 1 ask webhook add "no name" "$url"
 expect_code 1 ask webhook add x "$url" --kind node.dwon
-expect_match "a kind that there is not" "no event is of the kind node.dwon" "$out"
+expect_match "a kind that there is not" "unknown event kind 'node.dwon'" "$out"
 echo "hunter2" >plain && expect_code 2 ask webhook add x "$url" --secret-file plain
 echo "whsec_c2hvcnQ=" >short && expect_code 1 ask webhook add x "$url" --secret-file short
 expect_code 5 ask webhook rm x
@@ -64,7 +64,7 @@ expect "attempts" "204 one 307 two 204 two 204 three" "$(cut -d ' ' -f 1,6 nets.
 expect "ids" 3 "$(cut -d ' ' -f 2 nets.got | sort -u | wc -l)"
 echo 410 >nets.status
 network four
-await nets "3 0 1 HTTP 410; given up"
+await nets "3 0 1 HTTP 410; dropped"
 
 echo "== TLS"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=receiver -addext "subjectAltName=IP:$(address 254)" \

@@ -64,13 +64,13 @@ expect_code 0 orlop sim --steps trace
 expect "b has waited for a" "down a 1 1 0 1 0 1 of 1 0% 50%" "$(row 4)"
 echo 'loose node1' >>trace
 expect_code 2 orlop sim --steps - <trace
-expect "a wrong step" "orlop: -:7: there is no step 'loose'; did you mean 'lose'?" "$out"
+expect "a wrong step" "orlop: -:7: unknown step 'loose'; did you mean 'lose'?" "$out"
 for wrong in nodes 'nodes 0' 'nodes 1 cpus=x' 'nodes 1 memory=32' 'nodes 1 rack=r{' 'run a b' 'scale a 2' 'lose a b' 'pack it'; do
     expect_code 2 orlop sim "$wrong"
 done
 for missing in 'lose node2' 'drain rack=1' 'down a' 'scale a x2'; do expect_code 5 orlop sim --nodes 1 "$missing"; done
 expect_code 5 orlop sim 'lose m2'
-expect_match "where the cluster's nodes are" "say --from-cluster" "$out"
+expect_match "where the cluster's nodes are" "without --from-cluster" "$out"
 expect_code 3 orlop sim --nodes 1 'up none.yaml'
 
 orlop sim --format svg 'nodes 3' up 'run a' >picture.svg || fail "the picture"

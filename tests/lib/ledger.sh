@@ -77,7 +77,7 @@ ledger_rounds() {
         wait_until 60 ledger_is_past $((n + 20)) || fail "web does not count: $(orlop logs --tail 5)"
         least[i]=$(ledger_acknowledged)
         expect_code 0 orlop snapshot create --name "round-$i"
-        still+=("$(sed -n 's/.*stood still for \([0-9]*\) ms.*/\1/p' <<<"$out")")
+        still+=("$(sed -n 's/.*paused for \([0-9]*\) ms.*/\1/p' <<<"$out")")
         n=$(ledger_acknowledged) after[i]=$n
     done
     orlop exec -T web rm /tmp/go || fail "web does not end"

@@ -156,7 +156,7 @@ static void test_a_later_directory_wins_and_two_files_of_one_conflict(void **sta
     (void) state;
     put(low, "1.json", FILE_OF("v.com/c", DEVICE("a", "FROM=1") "," DEVICE("b", "FROM=1")));
     put(low, "2.json", FILE_OF("v.com/c", DEVICE("a", "FROM=2")));
-    assert_says("v.com/c=a", -EINVAL, "is both in");
+    assert_says("v.com/c=a", -EINVAL, "is defined in both");
     assert_int_equal(ask("v.com/c=b"), 0); /* the other one is not concerned */
     put(high, "0.json", FILE_OF("v.com/c", DEVICE("a", "FROM=high")));
     assert_int_equal(ask("v.com/c=a"), 0);
@@ -171,9 +171,9 @@ static void test_what_is_missing_is_said_with_what_there_is(void **state) {
     assert_says("=all", -ENODEV, "no device nvidia.com/gpu=all");
     put(low, "1.json", FILE_OF("v.com/c", DEVICE("a", "A=1") "," DEVICE("b", "A=1")));
     put(low, "notes.txt", "no CDI file");
-    assert_says("v.com/c=x", -ENODEV, "it has v.com/c=a, v.com/c=b");
+    assert_says("v.com/c=x", -ENODEV, "available: v.com/c=a, v.com/c=b");
     put(low, "0.json", "{\"cdiVersion\":");
-    assert_says("v.com/c=x", -ENODEV, "not read: /tmp/");
+    assert_says("v.com/c=x", -ENODEV, "skipped: /tmp/");
     assert_int_equal(ask("v.com/c=a"), 0); /* a broken file is not its neighbours' fault */
 }
 
@@ -183,14 +183,14 @@ static void test_bad_files_are_passed_over_and_named(void **state) {
         const char *text, *says;
     } cases[] = {
         {"[]", "must be an object"},
-        {"{\"kind\":\"v.com/c\"}", "cdiVersion \"\" is not known"},
+        {"{\"kind\":\"v.com/c\"}", "cdiVersion \"\" is not supported"},
         {"{\"cdiVersion\":\"0.2.0\"}", "cdiVersion \"0.2.0\""},
         {"{\"cdiVersion\":\"2.0.0\"}", "cdiVersion \"2.0.0\""},
-        {"{\"cdiVersion\":\"0.6.0\",\"kind\":\"c\"}", "\"c\" is no kind"},
-        {"{\"cdiVersion\":\"0.6.0\",\"more\":1}", "\"more\" is not known"},
+        {"{\"cdiVersion\":\"0.6.0\",\"kind\":\"c\"}", "invalid device kind \"c\""},
+        {"{\"cdiVersion\":\"0.6.0\",\"more\":1}", "unknown key \"more\""},
         {FILE_OF("v.com/c", ""), "no devices"},
         {FILE_OF("v.com/c", "{}"), "devices[0]: device name \"\""},
-        {FILE_OF("v.com/c", DEVICE("a", "A=1") "," DEVICE("a", "A=1")), "there twice"},
+        {FILE_OF("v.com/c", DEVICE("a", "A=1") "," DEVICE("a", "A=1")), "duplicate device"},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         put(low, "bad.json", cases[i].text);
@@ -224,21 +224,21 @@ static void test_edits_that_cannot_be_made_are_refused(void **state) {
     static const struct {
         const char *edits, *says;
     } cases[] = {
-        {"\"intelRdt\":{}", "\"intelRdt\" is not known"},
-        {"\"netDevices\":[]", "\"netDevices\" is not known"},
+        {"\"intelRdt\":{}", "unknown key \"intelRdt\""},
+        {"\"netDevices\":[]", "unknown key \"netDevices\""},
         {"\"env\":[\"A\"]", "env[0]"},
         {"\"env\":\"A=1\"", "must be a list"},
         {"\"deviceNodes\":[{\"path\":\"dev\"}]", "deviceNodes[0]: \"path\" must be an absolute"},
         {"\"deviceNodes\":[{\"path\":\"/d\",\"type\":\"p\"}]", "type \"p\""},
         {"\"deviceNodes\":[{\"path\":\"/d\",\"permissions\":\"x\"}]", "permissions \"x\""},
-        {"\"deviceNodes\":[{\"path\":\"/d\",\"major\":99999}]", "\"major\" is above"},
+        {"\"deviceNodes\":[{\"path\":\"/d\",\"major\":99999}]", "\"major\" must be at most"},
         {"\"deviceNodes\":[{\"path\":\"/d\",\"major\":-1}]", "\"major\" must be"},
         {"\"mounts\":[{\"hostPath\":\"/a\"}]", "\"containerPath\""},
         {"\"mounts\":[{\"hostPath\":\"/a\",\"containerPath\":\"/b\",\"options\":[\"rslave\"]}]",
          "option \"rslave\""},
         {"\"mounts\":[{\"hostPath\":\"/a\",\"containerPath\":\"/b\",\"type\":\"ext4\"}]", "ext4"},
         {"\"hooks\":[{\"hookName\":\"poststop\",\"path\":\"/bin/h\"}]",
-         "hooks[0]: the hook /bin/h wants to run at \"poststop\""},
+         "hooks[0]: hook /bin/h: stage \"poststop\""},
         {"\"hooks\":[{\"hookName\":\"createContainer\",\"path\":\"h\"}]", "absolute"},
         {"\"hooks\":[{\"hookName\":\"createContainer\",\"path\":\"/h\",\"timeout\":0}]", "timeout"},
         {"\"additionalGids\":[-1]", "a group must be"},

@@ -30,7 +30,7 @@ static void test_admit_names_the_obstacle(void **state) {
     Orlop__Service s = ORLOP__SERVICE__INIT;
     assert_int_equal(setenv("PATH", "/nowhere", 1), 0);
     expect_refusal("app", &s, -EOPNOTSUPP, "needs criu, which is not installed");
-    expect_refusal("anna@app", &s, -EPERM, "a tenant's container");
+    expect_refusal("anna@app", &s, -EPERM, "tenants can save the memory of micro-VMs only");
     s.init = true;
     expect_refusal("app", &s, -EOPNOTSUPP, "with `init`");
     s.privileged = true;
@@ -38,7 +38,7 @@ static void test_admit_names_the_obstacle(void **state) {
     s.pid_of = "other";
     expect_refusal("app", &s, -EOPNOTSUPP, "with `pid`");
     s.network_mode = "host";
-    expect_refusal("app", &s, -EOPNOTSUPP, "not its own");
+    expect_refusal("app", &s, -EOPNOTSUPP, "a shared network namespace");
     s.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     expect_refusal("app", &s, -EOPNOTSUPP, "on_partition");
     Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount};

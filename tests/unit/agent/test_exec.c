@@ -535,7 +535,7 @@ static void test_copy_without_a_thread_fails_alone(void **state) {
     assert_int_equal(setrlimit(RLIMIT_STACK, &stack), 0);
     assert_int_equal(e, 0);
     assert_int_equal(streams.err.code, -EAGAIN);
-    assert_non_null(strstr(streams.err.text, "a thread for the copy"));
+    assert_non_null(strstr(streams.err.text, "start the copy thread"));
 }
 
 static int ends[3];

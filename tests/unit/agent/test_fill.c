@@ -422,7 +422,7 @@ static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
     assert_int_equal(fd_mkdirs(AT_FDCWD, "volumes/v/_data", 0755), 0);
     assert_int_equal(mkfifo("volumes/v/disk", 0600), 0);
     assert_int_equal(microvm_add_volume(&vm, "volumes/v", &mount, &err), -EINVAL);
-    assert_non_null(strstr(err.text, "is no plain file"));
+    assert_non_null(strstr(err.text, "is not a regular file"));
 
     /* The answer does not tell whether the node has what a link names. */
     for (int is_there = 0; is_there < 2; is_there++) {
@@ -430,7 +430,7 @@ static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
         assert_int_equal(unlink("volumes/v/disk"), 0);
         assert_int_equal(symlink("../other", "volumes/v/disk"), 0);
         assert_int_equal(microvm_add_volume(&vm, "volumes/v", &mount, &err), -EINVAL);
-        assert_non_null(strstr(err.text, "is no plain file"));
+        assert_non_null(strstr(err.text, "is not a regular file"));
     }
 }
 
@@ -510,8 +510,8 @@ static void test_memory_is_for_one_attempt(void **state) {
         assert_false(gets_memory(&in));
         assert_int_equal(access(memory, F_OK), -1);
         assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_ANEW);
-        assert_non_null(
-            strstr(why_not, (const char *[]){"has ended since", "did not last", "too old"}[after]));
+        assert_non_null(strstr(
+            why_not, (const char *[]){"has exited since", "already used", "too old"}[after]));
     }
 }
 

@@ -220,7 +220,7 @@ static void test_a_server_that_comes_late_gets_all(void **state) {
     put_numbers(0, 50, 10);
     open_forwards();
     run_until(in_trouble);
-    assert_non_null(strstr(t.trouble, "its log does not reach unix:///tmp/"));
+    assert_non_null(strstr(t.trouble, "cannot send logs to unix:///tmp/"));
     server_start(SOCK_STREAM);
     expect_line("n=49 ");
     run_until(out_of_trouble);

@@ -373,8 +373,7 @@ static void test_logs_of_a_tenant_leave_readers_to_others(void **state) {
     follow_many("begun");
     streams_run_until(all_heard);
     assert_int_equal(many.closed, FOLLOWERS - LOGS_READERS_MAX / 8 / THEIR_TASKS);
-    assert_string_equal(many.err.text,
-                        "as many logs are read already on this node as a tenant may");
+    assert_string_equal(many.err.text, "the tenant has too many log readers on this node");
 }
 
 /* REQUESTS of TASKS each, which have no logs yet. */
@@ -430,7 +429,7 @@ static void test_logs_with_long_unfinished_lines_share_a_limit(void **state) {
     streams_run_until(one_refused);
     streams_run_until(all_heard);
     assert_int_equal(many.err.code, -EBUSY);
-    assert_non_null(strstr(many.err.text, "ask for fewer tasks"));
+    assert_non_null(strstr(many.err.text, "select fewer containers"));
     assert_true(heap_bytes() - before < LOGS_HELD_BYTES + (16 << 20));
 }
 
@@ -466,7 +465,7 @@ static void follow_beside_a_tenant(size_t requests, size_t tasks) {
         assert_int_equal(
             bus_request_pb(streams.conn, ORLOP__METHOD__LOGS, &r.base, &many_ops, NULL, &s), 0);
     streams_run_until(one_refused);
-    assert_non_null(strstr(many.err.text, "ask for fewer tasks"));
+    assert_non_null(strstr(many.err.text, "select fewer containers"));
     t.state = LOGS_TASK_ENDED;
     logs_task_changed(t.logs, "1.1.1");
     streams_run_until(streams_closed);

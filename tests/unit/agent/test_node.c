@@ -491,7 +491,7 @@ static void test_largest_service_that_is_admitted_starts(void **state) {
 static bool waits_for_volume(struct node *node, const void *arg) {
     const Orlop__TaskStatus *s = node_status_of(node, arg);
     return s && s->state == STATE(PREPARING) &&
-           strcmp(s->reason, "waits until volume app_data is removed") == 0;
+           strcmp(s->reason, "waiting for volume app_data to be removed") == 0;
 }
 
 static void test_volumes_are_filled_kept_and_removed(void **state) {

@@ -96,7 +96,7 @@ static void test_a_tenant_has_an_eighth_of_the_room_for_files(void **state) {
     const char *const others[] = {"b@one", "c@one", "d@one", "e@one", "f@one"};
     for (size_t i = 0; i < 5; i++) assert_int_equal(fill(others[i], 4 * page, &err), 4);
     assert_int_equal(fill("g@one", 1, &err), 0);
-    assert_non_null(strstr(err.text, "tenants' containers"));
+    assert_non_null(strstr(err.text, "no space left for tenants'"));
     assert_int_equal(fill("of-none", 4 * page, &err), 8); /* the last quarter */
     assert_int_equal(umount("/tmp"), 0);
 }

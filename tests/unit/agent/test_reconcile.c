@@ -183,7 +183,7 @@ static void test_task_stop_every_wait_has_its_bound(void **state) {
                      "1.1.0 ! close\n");
     world_tick(&w, REC_KILL_MS);
     world_expect(
-        &w, "1.1.0 = 1.1 STOPPING: cannot be killed: a process of it does not end after SIGKILL\n");
+        &w, "1.1.0 = 1.1 STOPPING: cannot be killed: a process is still running after SIGKILL\n");
     assert_int_equal(rec_next_ms(&w.rec), INT64_MAX);
     world_exited(&w, "1.1.0", 1, BY_KILL);
     world_simple(&w, REC_EV_CLOSED, "1.1.0");
@@ -506,8 +506,9 @@ static void test_an_oom_of_a_child_is_told_once_for_each_kill(void **state) {
     world_event(&w, oom);
     oom.attempt = 2; /* not this one */
     world_event(&w, oom);
-    world_expect(&w, "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 1 process of it\n"
-                     "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 3 processes of it\n");
+    world_expect(
+        &w, "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 1 process in the container\n"
+            "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 3 processes in the container\n");
     assert_true(rec_task(&w.rec, "1.1.0")->run.oom);
 }
 
@@ -561,9 +562,10 @@ static void test_a_log_that_does_not_arrive_is_the_reason_of_a_running_task(void
                 (struct rec_event){.kind = REC_EV_OOM, .task = "1.1.0", .attempt = 1, .idx = 1});
     log.text = "refused again";
     world_event(&w, log);
-    world_expect(&w, "1.1.0 = 1.1 RUNNING: refused\n"
-                     "1.1.0 = 1.1 RUNNING\n"
-                     "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 1 process of it\n");
+    world_expect(
+        &w, "1.1.0 = 1.1 RUNNING: refused\n"
+            "1.1.0 = 1.1 RUNNING\n"
+            "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 1 process in the container\n");
 }
 
 static void test_a_failed_post_start_ends_the_attempt_and_says_why(void **state) {
@@ -621,16 +623,16 @@ static void test_join_waits_for_the_other_and_follows_it(void **state) {
     world_list(&w, NULL, 0);
     struct world_task vpn = {.id = "1.1.0", .service = "vpn", .restart = ALWAYS, .address = 10};
     world_want(&w, &(struct world_task){.id = "1.2.0", .service = "app", .shares = "vpn"});
-    world_expect(&w,
-                 "1.2.0 new>waiting\n"
-                 "1.2.0 = 1.1 ASSIGNED: waits for service vpn to run, whose namespace it shares\n");
+    world_expect(
+        &w, "1.2.0 new>waiting\n"
+            "1.2.0 = 1.1 ASSIGNED: waiting for service vpn to run, whose namespace it shares\n");
     world_run(&w, &vpn);
     world_simple(&w, REC_EV_PREPARED, "1.2.0");
     world_started(&w, "1.2.0", 1);
     world_forget(&w);
     world_exited(&w, "1.1.0", 1, EXIT_1);
     world_expect(&w, "1.1.0 running>waiting again\n"
-                     "1.2.0 running>stopping was left\n"
+                     "1.2.0 running>stopping namespace owner exited\n"
                      "1.1.0 ! forget 1\n"
                      "1.1.0 ! unwatch\n"
                      "1.1.0 = 1.2 PREPARING: exited with code 1; starts again in 100 ms\n"
@@ -642,9 +644,9 @@ static void test_join_waits_for_the_other_and_follows_it(void **state) {
     world_expect(
         &w, "1.2.0 stopping>waiting again\n"
             "1.2.0 ! forget 1\n"
-            "1.2.0 = 1.2 PREPARING: starts again with service vpn, whose namespace it shares\n"
+            "1.2.0 = 1.2 PREPARING: restarting with service vpn, whose namespace it shares\n"
             "1.2.0 ! clean 1\n"
-            "1.2.0 = 1.2 PREPARING: waits for service vpn to run, whose namespace it shares\n");
+            "1.2.0 = 1.2 PREPARING: waiting for service vpn to run, whose namespace it shares\n");
     world_simple(&w, REC_EV_CLEANED, "1.1.0");
     world_tick(&w, REC_BACKOFF_MIN_MS);
     world_simple(&w, REC_EV_PREPARED, "1.1.0");

@@ -130,9 +130,9 @@ static void test_reboot_starts_again_in_order_without_a_scheduler(void **state) 
     world_expect(&w, "1.1.0 new>waiting reboot\n"
                      "1.2.0 new>waiting reboot\n"
                      "1.2.0 waiting>preparing\n"
-                     "1.1.0 = 2.1 ASSIGNED: waits for service db, at most 30 s\n"
+                     "1.1.0 = 2.1 ASSIGNED: waiting for service db, at most 30 s\n"
                      "1.2.0 ! prepare\n"
-                     "1.2.0 = 2.1 PREPARING: starts again after a reboot\n");
+                     "1.2.0 = 2.1 PREPARING: restarting after a reboot\n");
     world_event(&w, (struct rec_event){.kind = REC_EV_PREPARED,
                                        .task = "1.2.0",
                                        .health = ORLOP__HEALTH__HEALTH_STARTING});
@@ -162,9 +162,9 @@ static void test_reboot_dependency_wait_ends_after_30_s(void **state) {
     world_tick(&w, REC_DEPENDS_MS);
     world_expect(&w,
                  "1.1.0 waiting>preparing\n"
-                 "1.1.0 = 2.1 PREPARING: starts although service db is not ready: waited 30 s\n"
+                 "1.1.0 = 2.1 PREPARING: starting although service db is not ready: waited 30 s\n"
                  "1.1.0 ! prepare\n"
-                 "1.1.0 = 2.1 PREPARING: starts although service db is not ready: waited 30 s\n");
+                 "1.1.0 = 2.1 PREPARING: starting although service db is not ready: waited 30 s\n");
 }
 
 static size_t preparing_of(const char *app) {
@@ -349,10 +349,10 @@ static void test_reboot_ends_restart_no(void **state) {
     world_list(&w, NULL, 0);
     world_simple(&w, REC_EV_SAVED, "1.1.0");
     world_expect(&w, "1.1.0 new>saving\n"
-                     "1.1.0 = 2.0 STOPPING: ended by reboot, exit unknown\n"
+                     "1.1.0 = 2.0 STOPPING: stopped by a reboot, exit code unknown\n"
                      "1.1.0 ! save\n"
                      "1.1.0 saving>final saved\n"
-                     "1.1.0 = 2.0 FAILED: ended by reboot, exit unknown\n"
+                     "1.1.0 = 2.0 FAILED: stopped by a reboot, exit code unknown\n"
                      "1.1.0 ! close\n");
 }
 
@@ -371,13 +371,14 @@ static void test_keeper_restart_sends_again_what_was_not_answered(void **state) 
     world_forget(&w);
     struct rec_entry e = {.task = "1.3.0", .boot = 1, .attempt = 1, .pid = 44};
     world_list(&w, &e, 1);
-    world_expect(&w, "1.2.0 running>saving\n"
-                     "1.2.0 ! forget 1\n"
-                     "1.2.0 ! unwatch\n"
-                     "1.2.0 = 1.1 STOPPING: ended, exit unknown: nobody was there to record it\n"
-                     "1.1.0 ! start\n"
-                     "1.2.0 ! save\n"
-                     "1.3.0 ! signal\n");
+    world_expect(
+        &w, "1.2.0 running>saving\n"
+            "1.2.0 ! forget 1\n"
+            "1.2.0 ! unwatch\n"
+            "1.2.0 = 1.1 STOPPING: exit code unknown: the container monitor did not record it\n"
+            "1.1.0 ! start\n"
+            "1.2.0 ! save\n"
+            "1.3.0 ! signal\n");
 }
 
 static void test_stray_is_killed_and_deleted_in_silence(void **state) {
@@ -425,15 +426,15 @@ static void test_halt_stops_dependants_first_and_keeps_tasks(void **state) {
                                        .depends = "db",
                                        .condition = ORLOP__DEPENDENCY__CONDITION__STARTED});
     world_simple(&w, REC_EV_HALT, NULL);
-    world_expect(&w, "1.2.0 running>stopping node stops\n"
+    world_expect(&w, "1.2.0 running>stopping node stopping\n"
                      "1.2.0 ! note\n"
                      "1.2.0 ! unwatch\n"
                      "1.2.0 ! signal\n");
     world_tick(&w, DEFAULT_STOP_GRACE_MS);
     world_expect(&w, "1.2.0 ! signal 9\n");
     world_exited(&w, "1.2.0", 1, BY_KILL);
-    world_expect(&w, "1.2.0 stopping>halted node stops\n"
-                     "1.1.0 running>stopping node stops\n"
+    world_expect(&w, "1.2.0 stopping>halted node stopping\n"
+                     "1.1.0 running>stopping node stopping\n"
                      "1.2.0 ! forget 1\n"
                      "1.2.0 = 1.1 STOPPING: the node was stopped\n"
                      "1.2.0 ! note\n"

@@ -142,7 +142,7 @@ static void test_a_certificate_stays_until_its_successor_is_listed(void **state)
                      HAS(map, "", "# transaction\n*a.test_1\n# filename\nshop.test_1\n",
                          "shop.test_1 shop.test\n"),
                      "abort ssl cert a.test_1;");
-    assert_string_equal(fault.text, "the certificate of shop.test: there is no certificate in PEM");
+    assert_string_equal(fault.text, "the certificate of shop.test: no PEM certificate found");
     unsigned long long hash = str_hash(junk, sizeof junk);
     snprintf(stored, sizeof stored, "shop.test_1\nshop.test_%016llx\n", hash);
     snprintf(listed, sizeof listed, "shop.test_1 shop.test\nshop.test_%016llx shop.test\n", hash);

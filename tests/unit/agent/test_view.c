@@ -220,8 +220,9 @@ static void test_a_service_that_is_left_out_says_so(void **state) {
     take(&s);
     const Orlop__TaskSpec *task = astore_task(core.store, "1.1.7")->spec;
     assert_int_equal(aview_check_networks(view, task, &err), -EADDRINUSE);
-    assert_string_equal(err.text, "nothing can lead to service web: a replica's address is outside "
-                                  "its network");
+    assert_string_equal(err.text,
+                        "cannot forward traffic to service web: a replica's address is outside "
+                        "its network");
     begin(&s, false);
     make_web(&s, 2);
     take(&s);
@@ -398,7 +399,8 @@ static void test_a_port_too_many_is_refused(void **state) {
         assert_int_equal(ports_ask(ports, &s.task, why), /* there is no proxy */
                          more ? PORTS_REFUSED : PORTS_UNKNOWN);
     }
-    assert_string_equal(why, "port 14096/udp cannot be published: this node has 4096 others");
+    assert_string_equal(
+        why, "port 14096/udp cannot be published: this node already publishes 4096 ports");
 }
 
 /* --- a port that a program of the machine has --- */
@@ -519,7 +521,7 @@ static void test_a_program_that_restarts_loses_no_port_to_a_tenant(void **state)
     assert_string_equal(why, "port 9001/udp is taken"); /* by whom is not for tenants */
     fd_close(&own);
     proxy.error = 0;
-    while (!strstr(why, "9001/udp belonged to a program")) {
+    while (!strstr(why, "9001/udp was recently used by a host process")) {
         turn();
         assert_int_equal(ports_ask(ports, &s.task, why), PORTS_REFUSED);
     }
@@ -569,7 +571,7 @@ static void test_a_port_is_kept_that_nobody_wanted_before_the_restart(void **sta
     enum ports_answer its_own = ports_ask(ports, &s.task, why);
     proxy_end();
     assert_int_equal(of_program, PORTS_REFUSED);
-    assert_non_null(strstr(why, "9004/udp belonged to a program"));
+    assert_non_null(strstr(why, "9004/udp was recently used by a host process"));
     assert_int_equal(its_own, PORTS_HELD);
 }
 

@@ -110,7 +110,7 @@ static void test_each_volume_has_its_lock(void **state) {
     assert_int_equal(volumes_make(other, "app", -1, "/data", &err), 0);
     assert_int_equal(volumes_remove(dir, "other", &err), 0);
     assert_int_equal(volumes_make(slow, "app", -1, "/data", &err), -EBUSY);
-    assert_string_equal(err.text, "waits until volume slow is filled or removed");
+    assert_string_equal(err.text, "waiting for volume slow to be populated or removed");
     assert_int_equal(volumes_remove(dir, "slow", &err), -EBUSY);
     volume_unlock(&lock);
     assert_int_equal(volumes_make(slow, "app", -1, "/data", &err), 0);
@@ -303,7 +303,7 @@ static void test_list_and_remove(void **state) {
     struct err err = {0};
     assert_int_equal(volumes_remove(vs, "../vs", &err), -EINVAL);
     assert_int_equal(volumes_remove(vs, "nothing", &err), -ENOENT);
-    assert_string_equal(err.text, "there is no volume nothing");
+    assert_string_equal(err.text, "no such volume: nothing");
     assert_int_equal(volumes_remove(vs, "shop_data", &err), 0);
     assert_int_equal(volumes_remove(vs, "shop_data", &err), -ENOENT);
 }

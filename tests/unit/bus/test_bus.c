@@ -381,7 +381,7 @@ static void test_listen_where_somebody_listens_is_refused(void **state) {
     struct err err = {0};
     struct bus_listener *l = NULL;
     assert_int_equal(bus_listen(r->server, r->url, &none, NULL, &l, &err), -EADDRINUSE);
-    assert_non_null(strstr(err.text, "somebody listens on"));
+    assert_non_null(strstr(err.text, "is already listening on"));
     assert_null(l);
     assert_int_equal(bus_listen(r->server, "udp://x", &none, NULL, &l, &err), -EPROTONOSUPPORT);
     char url[128];

@@ -135,7 +135,7 @@ static void test_certificate_of_another_cluster_is_refused(void **state) {
     cert_forget_key(key);
     r->client_id = eve;
     rig_listen(r);
-    assert_refused(r, "does not know this machine's certificate");
+    assert_refused(r, "does not trust the local certificate");
     assert_int_equal(r->accepted_ups, 0);
     identity_free(eve);
 }
@@ -144,7 +144,7 @@ static void test_node_cannot_pass_for_a_scheduler(void **state) {
     struct rig *r = *state;
     r->server_id = node;
     rig_listen(r);
-    assert_refused(r, "what answers there is no scheduler");
+    assert_refused(r, "the peer is not a scheduler");
     assert_int_equal(r->accepted_ups, 0);
 }
 
@@ -185,7 +185,7 @@ static void test_expired_node_is_refused_as_a_server(void **state) {
     r->server_id = id;
     rig_listen(r);
     dial_as_node(r);
-    assert_refused(r, "the certificate there is expired");
+    assert_refused(r, "the peer's certificate has expired");
     identity_free(id);
 }
 
@@ -195,7 +195,7 @@ static void test_people_cannot_pass_for_a_node(void **state) {
     r->server_id = admin;
     rig_listen(r);
     dial_as_node(r);
-    assert_refused(r, "what answers there is no scheduler");
+    assert_refused(r, "the peer is not a scheduler");
     identity_free(admin);
 }
 

@@ -104,7 +104,7 @@ static void test_hash_is_of_the_service_alone(void **state) {
     assert_non_null(strstr(all.out, one.out));
     config("--hash web,no", &one);
     assert_int_equal(one.code, EXIT_NOT_FOUND);
-    assert_string_equal(one.err, "orlop: there is no service 'no'\n");
+    assert_string_equal(one.err, "orlop: no such service 'no'\n");
 }
 
 static void test_hash_of_one_wants_nothing_of_the_others(void **state) {

@@ -260,9 +260,9 @@ static void test_stages_that_are_not_needed_are_empty(void **state) {
         mem_free(needed);
     }
     assert_int_equal(dockerfile_needed(text, "five", &asks, &needed, &err), -EINVAL);
-    assert_string_equal(err.text, "it has no stage 'five'");
+    assert_string_equal(err.text, "target stage 'five' not found");
     assert_int_equal(dockerfile_needed("# nothing\n", NULL, &asks, &needed, &err), -EINVAL);
-    assert_string_equal(err.text, "it has no FROM");
+    assert_string_equal(err.text, "no FROM instruction");
 }
 
 static void test_platforms_as_docker_takes_them(void **state) {
@@ -278,24 +278,25 @@ static void test_platforms_as_docker_takes_them(void **state) {
 
 static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
     static const char *const cases[][2] = {
-        {"FROM a\nRUN <<EOF\nx\n", "Dockerfile:2:1: 'EOF' does not end"},
+        {"FROM a\nRUN <<EOF\nx\n", "Dockerfile:2:1: unterminated heredoc 'EOF'"},
         {"FROM a\nCOPY <<EOF \\\n /f\na\n x$x\nEOF\n",
-         "Dockerfile:5:3: the file does not say what $x is"},
+         "Dockerfile:5:3: the Dockerfile does not define $x"},
         {"FROM a\nENV A=b \\\n# $x\n  C=${PATH%:*}\n",
-         "Dockerfile:4:5: the file does not say what $PATH is"},
-        {"FROM a\nENV A='b c'\nUSER ${A#x}\n", "Dockerfile:3:6: its value, 'b c', can only"},
-        {"FROM a\nENV A=b\nUSER ${A%x\n", "Dockerfile:3:6: a variable has no '}'"},
-        {"FROM a\nCOPY <<'E' file /d/\nx\nE\n", "by a COPY each"},
+         "Dockerfile:4:5: the Dockerfile does not define $PATH"},
+        {"FROM a\nENV A='b c'\nUSER ${A#x}\n",
+         "Dockerfile:3:6: substituting the value 'b c' requires"},
+        {"FROM a\nENV A=b\nUSER ${A%x\n", "Dockerfile:3:6: missing '}' after a variable"},
+        {"FROM a\nCOPY <<'E' file /d/\nx\nE\n", "separate COPY instructions"},
         {"FROM a\nCOPY app/[[]id].ts /x.ts\n",
-         "Dockerfile:2:1: app/[id].ts can be copied into a folder only"},
+         "Dockerfile:2:1: app/[id].ts can only be copied into a directory"},
         {"FROM a\nRUN --mount=type=cache,id=x true\n", "lacks a target"},
         {"FROM a\nRUN --mount=source=missing,target=m true\n",
          "Dockerfile:2:1: missing is not in the context"},
         {"FROM a\nCOPY --parents app/missing /\n",
          "Dockerfile:2:1: app/missing is not in the context"},
-        {"FROM a\nRUN --network=host true\n", "a step has the build's network, or none"},
+        {"FROM a\nRUN --network=host true\n", "a step can only use the build's network, or none"},
         {"ARG P=linux/arm64\nFROM --platform=$P a\n",
-         "Dockerfile:2:1: a stage for linux/arm64 cannot be built here"},
+         "Dockerfile:2:1: cannot build a stage for linux/arm64"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -432,7 +433,7 @@ static void test_an_image_adds_nothing_to_a_mount(void **state) {
         struct dockerfile d;
         struct err err = {0};
         assert_int_equal(dockerfile_translate(text, &asks, &d, &err), -EINVAL);
-        assert_non_null(strstr(err.text, "has no plain value"));
+        assert_non_null(strstr(err.text, "does not expand to a known, simple value"));
     }
 }
 

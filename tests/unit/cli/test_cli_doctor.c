@@ -107,20 +107,20 @@ static void test_ill(void **state) {
          "lacks modules: this kernel has no nf_conntrack: services have no addresses, and ports "
          "are not "
          "published [apt-get install linux-image-$(dpkg --print-architecture)]\n"
-         "lacks cgroups: the memory controller is switched off [add cgroup_enable=memory to the "
+         "lacks cgroups: the memory controller is disabled [add cgroup_enable=memory to the "
          "kernel's "
          "command line]\n"
          "lacks sysctls: user.max_net_namespaces is 0: no container gets a network [sysctl -w "
          "user.max_net_namespaces=10000]\n"
-         "note time: nobody keeps the clock right: certificates of a cluster, and logs of several "
-         "machines need it [apt-get install systemd-timesyncd]\n"
+         "note time: the clock is not synchronized: certificates and log timestamps "
+         "depend on it [apt-get install systemd-timesyncd]\n"
          "lacks disk: the disk of /var/lib/orlop is full: 1 of 204800 MiB free [orlop system df]\n"
-         "note ports: 7670/tcp is taken: schedulers tell each other things by it; the command says "
-         "by "
-         "whom [ss -lnpt sport = :7670]\n"
-         "note firewall: ufw keeps other machines out: open what a cluster needs; for published "
-         "ports "
-         "'orlop up' names the command [ufw allow 7670:7671/tcp]\n");
+         "note ports: 7670/tcp is in use: schedulers need it; this command shows "
+         "the "
+         "process [ss -lnpt sport = :7670]\n"
+         "note firewall: ufw blocks incoming connections: open the cluster "
+         "ports; "
+         "'orlop up' prints the command for published ports [ufw allow 7670:7671/tcp]\n");
 }
 
 int main(void) {

@@ -34,7 +34,7 @@ static void test_life_is_for_those_that_docker_means(void **state) {
         {VERB(KILL), STATE(RUNNING), true, true, NULL, NULL},
         {VERB(KILL), STATE(SHUTDOWN), false, false, NULL, "is not running"},
         {VERB(PAUSE), STATE(RUNNING), false, true, NULL, NULL},
-        {VERB(PAUSE), STATE(RUNNING), true, false, "is paused already", "is paused already"},
+        {VERB(PAUSE), STATE(RUNNING), true, false, "is already paused", "is already paused"},
         {VERB(PAUSE), STATE(SHUTDOWN), false, false, NULL, "is not running"},
         {VERB(UNPAUSE), STATE(RUNNING), true, true, NULL, NULL},
         {VERB(UNPAUSE), STATE(RUNNING), false, false, "is not paused", "is not paused"},

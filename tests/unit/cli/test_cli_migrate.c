@@ -158,7 +158,7 @@ static void test_differences_are_named(void **state) {
         {"environment", "['WORD=']", "db: the variable WORD"},
         {"environment", "[]", "db: the variable WORD"},
         {"ports", "['6402:7000']", "db: the port 127.0.0.1:6402:7000/tcp"},
-        {"volumes", "['shared:/data']", "db: what is mounted at /data"},
+        {"volumes", "['shared:/data']", "db: the mount at /data"},
         {"networks", "['app_default']", "db: the network proxy"},
         {"privileged", "true", "db: only the file has privileged"},
         {"cap_add", "['SYS_ADMIN']", "db: only the file has cap_add"},
@@ -205,8 +205,8 @@ static void test_other_ways_to_the_node_are_differences(void **state) {
     create_set(swarm_get(t.file, "services.web"), "depends_on", parsed("['new']"));
     load();
     describe_differences(t.found, t.app, &said);
-    expect_said(&said, "db: what is mounted at /site");
-    expect_said(&said, "db: what is mounted at /data");
+    expect_said(&said, "db: the mount at /site");
+    expect_said(&said, "db: the mount at /data");
     expect_said(&said, "new: only the file has privileged");
     swarm_put(t.file, "volumes.theirs", parsed("{'name':'theirs','external':true}"));
     swarm_put(t.file, "networks.theirs", parsed("{'name':'theirs','external':true}"));
@@ -231,7 +231,7 @@ static void test_project_steps(void **state) {
     expect_at(step_with("Volumes", "To", "shared"), "Service", "''");
     expect_at(found_first(t.found, "web"), "Name", "'/app-web-1'");
     assert_false(found_has(json_object_get(t.plan.steps, "Start"), "init"));
-    expect_said(&t.plan.notes, "/srv/app/site is used where it is");
+    expect_said(&t.plan.notes, "/srv/app/site is mounted in place");
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(t.found, "Containers"), i,
@@ -253,9 +253,9 @@ static void test_project_obstacles(void **state) {
     swarm_put(found_first(t.found, "init"), "Image", json_string("sha256:other"));
     load();
     plan();
-    expect_said(&t.plan.obstacles, "Orlop has an app app already");
-    expect_said(&t.plan.obstacles, "Orlop has a volume shared already");
-    expect_said(&t.plan.obstacles, "the volume app_data is no plain folder");
+    expect_said(&t.plan.obstacles, "app app already exists in Orlop");
+    expect_said(&t.plan.obstacles, "volume shared already exists in Orlop");
+    expect_said(&t.plan.obstacles, "the volume app_data must be a local directory");
     expect_said(&t.plan.obstacles, "db has files in an anonymous volume at /scratch");
     expect_said(&t.plan.obstacles, "Docker keeps 10.1.0.0/24");
     expect_said(&t.plan.obstacles, "web has a volume at /data, and the Compose file has none");
@@ -287,7 +287,7 @@ static void test_stack_volume_on_another_node(void **state) {
     create_set(t.found, "All", json_array());
     describe();
     plan();
-    expect_said(&t.plan.obstacles, "db has its volume st_data on the node");
+    expect_said(&t.plan.obstacles, "db has its volume st_data on another node");
     expect_at(t.plan.steps, "Pull", "['redis:latest']");
     assert_int_equal(strv_add(&t.skipped, "st_data"), 0);
     plan();
@@ -359,7 +359,7 @@ static bool secret_differs(const char *declared) {
     assert_true(r == 0 && s.app);
     source_fini(&s);
     for (size_t i = 0; i < t.plan.notes.n; i++)
-        differs |= strstr(t.plan.notes.v[i], "db: what is mounted at /run/secrets/s") != NULL;
+        differs |= strstr(t.plan.notes.v[i], "db: the mount at /run/secrets/s") != NULL;
     return differs;
 }
 

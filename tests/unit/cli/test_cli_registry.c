@@ -150,10 +150,11 @@ static void test_entries_of_all_kinds(void **state) {
 static void test_a_damaged_file_shows_no_secret(void **state) {
     (void) state;
     assert_string_equal(login_of("{\"auths\":\n {\"h\": SECRET}}", NULL, "h.io/x:1"),
-                        "config.json is no JSON: see line 2, column 13");
-    assert_string_equal(login_of("[]", NULL, "h.io/x:1"), "config.json is no JSON object");
-    assert_non_null(strstr(
-        login_of("{\"auths\": {\"h.io\": {\"auth\": \"SECRET\"}}}", NULL, "h.io/x:1"), "damaged"));
+                        "config.json: invalid JSON at line 2, column 13");
+    assert_string_equal(login_of("[]", NULL, "h.io/x:1"), "config.json is not a JSON object");
+    assert_non_null(
+        strstr(login_of("{\"auths\": {\"h.io\": {\"auth\": \"SECRET\"}}}", NULL, "h.io/x:1"),
+               "malformed"));
     assert_null(strstr(
         login_of("{\"auths\": {\"h.io\": {\"auth\": \"SECRET\"}}}", NULL, "h.io/x:1"), "SECRET"));
 }
@@ -293,7 +294,7 @@ static void test_a_damaged_file_is_left_as_it_is(void **state) {
     assert_null(registry_auths_home(&a)->doc);
     assert_int_equal(registry_auths_store(&a, "h.io", &l, &plain, &err), -EBADMSG);
     assert_int_equal(registry_auths_erase(&a, "h.io", &err), -EBADMSG);
-    assert_non_null(strstr(login_in(&a, "h.io/x:1"), "config.json is no JSON: see line 1"));
+    assert_non_null(strstr(login_in(&a, "h.io/x:1"), "config.json: invalid JSON at line 1"));
     registry_auths_close(&a);
     assert_int_equal(fd_read_file(AT_FDCWD, r->path, 4096, &text, &n), 0);
     assert_string_equal(text, "{\"a\": 1,}");

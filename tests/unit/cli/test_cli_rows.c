@@ -76,22 +76,22 @@ static void test_json_of_a_row_has_no_helpers(void **state) {
 
 static void test_templates_that_are_wrong_are_refused(void **state) {
     static const struct item items[] = {
-        {"{{.Bogus}}", "there is no field 'Bogus'; there are: Name, State, ExitCode, Health, "
+        {"{{.Bogus}}", "unknown field 'Bogus'; available: Name, State, ExitCode, Health, "
                        "Publishers, None, Label"},
-        {"{{.Name", "an action has no end: '}}'"},
+        {"{{.Name", "unclosed action: missing '}}'"},
         {"{{if .Name}}x", "an 'end' is missing"},
-        {"x{{end}}", "an 'end' or 'else' is too much"},
-        {"{{if .Name}}{{else}}{{else}}{{end}}", "an 'else' follows another"},
+        {"x{{end}}", "unexpected 'end' or 'else'"},
+        {"{{if .Name}}{{else}}{{else}}{{end}}", "duplicate 'else'"},
         {"{{printf \"%s\" .Name}}",
-         "there is no function 'printf'; there are: and, eq, index, join, json, len, lower, ne, "
+         "unknown function 'printf'; available: and, eq, index, join, json, len, lower, ne, "
          "not, or, split, title, truncate, upper"},
         {"{{$x := .Name}}", "variables are not supported"},
-        {"{{.Name \"x\"}}", "only a function takes arguments, and Label a name"},
-        {"{{upper .ExitCode}}", "'upper' is not called so"},
-        {"{{range .Name}}{{end}}", "'range' is for lists"},
-        {"{{\"open}}", "a text has no end"},
-        {"{{((((((((((((((((((((.Name))))))))))))))))))))}}", "it is nested too deeply"},
-        {"{{}}", "an action is not understood"},
+        {"{{.Name \"x\"}}", "only functions take arguments, and .Label takes one name"},
+        {"{{upper .ExitCode}}", "invalid arguments for 'upper'"},
+        {"{{range .Name}}{{end}}", "'range' needs a list"},
+        {"{{\"open}}", "unterminated string"},
+        {"{{((((((((((((((((((((.Name))))))))))))))))))))}}", "template is nested too deeply"},
+        {"{{}}", "invalid action"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(items); i++) run(items[i].template, items[i].want, true);

@@ -52,7 +52,8 @@ static void test_backup_is_for_nobody_who_waits_for_it(void **state) {
     assert_int_equal(chown("theirs", 65534, 65534), 0);
     auto_fd int reader = open("theirs", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     assert_int_equal(verb(r, "backup theirs"), EXIT_FAILED);
-    assert_string_equal(r->err, "orlop: theirs is no file, and somebody else has made it\n");
+    assert_string_equal(r->err,
+                        "orlop: theirs is not a regular file, and belongs to another user\n");
     assert_int_equal(setenv("SUDO_UID", "65534", 1), 0);
     assert_int_equal(verb(r, "backup theirs"), EXIT_OK);
     assert_int_equal(unsetenv("SUDO_UID"), 0);
@@ -302,7 +303,7 @@ static void test_import_packs_a_directory(void **state) {
 static void test_cp_takes_no_other_file_than_was_asked_for(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "cp web:/var/log/app.log ."), 1);
-    assert_non_null(strstr(r->err, "'planted' has come, which was not asked for"));
+    assert_non_null(strstr(r->err, "unexpected entry 'planted' in the tar archive"));
     assert_int_equal(access("planted", F_OK), -1);
     assert_int_equal(verb(r, "cp web:/planted ."), 0);
     assert_int_equal(access("planted", F_OK), 0);

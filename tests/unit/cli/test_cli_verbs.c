@@ -20,7 +20,7 @@ static void test_not_running_is_said(void **state) {
     fake_stop(r->fake);
     r->fake = NULL;
     assert_int_equal(verb(r, "ps -p shop"), EXIT_NOT_RUNNING);
-    assert_non_null(strstr(r->err, "orlop is not running (nobody listens at "));
+    assert_non_null(strstr(r->err, "orlop is not running (cannot connect to "));
     assert_non_null(strstr(r->err, "'orlop dev'"));
     assert_int_equal(verb(r, "version"), EXIT_OK);
     assert_non_null(strstr(r->out, "not running"));
@@ -56,7 +56,7 @@ static void test_lists_are_joined_and_printed(void **state) {
     assert_int_equal(verb(r, "node ls"), EXIT_OK);
     assert_int_equal(verb(r, "node ls --format json"), EXIT_OK);
     assert_int_equal(verb(r, "node demote node1"), EXIT_OK);
-    assert_string_equal(r->out, "node1 is no scheduler any more\n");
+    assert_string_equal(r->out, "node1 is no longer a scheduler\n");
 }
 
 static void test_an_invented_image_is_one_plain_line(void **state) {
@@ -68,7 +68,7 @@ static void test_an_invented_image_is_one_plain_line(void **state) {
     write_file(r, "one.tar", "1");
     assert_int_equal(verb(r, "image import one.tar x"), EXIT_OK);
     assert_non_null(strstr(r->out, "a?[2J  a?[2J"));
-    assert_non_null(strstr(r->err, "a?[2J/a?[2J alone was taken in, all that is here of a?[2J"));
+    assert_non_null(strstr(r->err, "a?[2J/a?[2J was imported; no other platform of a?[2J"));
 }
 
 /* Else a node that says one megabyte, and 100,000 rows, has a hundred gigabytes printed. */
@@ -80,7 +80,7 @@ static void test_an_invented_text_is_not_repeated_for_each_row(void **state) {
     assert_string_equal(r->err, "");
     fake_be_loud(r->fake);
     assert_int_equal(verb(r, "image ls -q"), EXIT_OK);
-    assert_non_null(strstr(r->err, "this is not all: the images have 70000 names"));
+    assert_non_null(strstr(r->err, "list truncated: the images have 70000 names"));
 }
 
 static void test_refusals_have_their_code(void **state) {
@@ -101,7 +101,7 @@ static void test_refusals_have_their_code(void **state) {
     assert_int_equal(verb(r, "node drain"), EXIT_USAGE);
     assert_int_equal(verb(r, "node rebalance node1"), EXIT_USAGE);
     assert_int_equal(verb(r, "tenant update acme"), EXIT_USAGE);
-    assert_non_null(strstr(r->err, "say what is to change: --isolation, --cpus, "));
+    assert_non_null(strstr(r->err, "nothing to update: specify at least one option"));
     assert_int_equal(verb(r, "dev --shutdown"), EXIT_USAGE);
     assert_int_equal(verb(r, "dev --stop --keep --shutdown"), EXIT_USAGE);
     assert_int_equal(verb(r, "node nope"), EXIT_USAGE);
@@ -157,20 +157,20 @@ static void test_an_image_of_a_lost_machine_is_given_by_its_registry(void **stat
     write_file(r, "compose.yaml",
                "name: shop\nservices: {web: {image: lost, pull_policy: never}}\n");
     assert_int_equal(verb(r, "up"), EXIT_MANIFEST);
-    assert_non_null(strstr(r->err, "image 'lost' was on m1 alone, which is away"));
+    assert_non_null(strstr(r->err, "image 'lost' was only on m1, which is unreachable"));
 }
 
 static void test_tenant_create_chooses_micro_vms_where_there_are_some(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "tenant create acme"), EXIT_OK);
     assert_string_equal(r->out, "acme\n");
-    assert_non_null(strstr(r->err, "each container of acme has a kernel of its own"));
-    assert_non_null(strstr(r->err, "nothing limits what containers of acme write"));
+    assert_non_null(strstr(r->err, "each container of acme runs in a micro-VM"));
+    assert_non_null(strstr(r->err, "tenant acme has no disk quota"));
     assert_true(fake_isolated(r->fake));
     assert_int_equal(verb(r, "tenant create --isolation any --disk 1g globex"), EXIT_OK);
     assert_false(fake_isolated(r->fake));
-    assert_null(strstr(r->err, "kernel"));
-    assert_non_null(strstr(r->err, "node1 cannot limit what containers write"));
+    assert_false(strstr(r->err, "kernel") || strstr(r->err, "runs in a micro-VM"));
+    assert_non_null(strstr(r->err, "node1 cannot enforce disk quotas"));
 }
 
 static void test_a_nodes_reasons_do_not_drive_the_terminal(void **state) {
@@ -248,7 +248,7 @@ static void test_run_ends_with_what_ended_before_we_looked(void **state) {
     assert_string_equal(r->err, "orlop: rejected: no such device\n");
     assert_int_equal(verb(r, "run -d --rm --name gone web"), EXIT_OK);
     assert_string_equal(r->out, "gone\n");
-    assert_string_equal(r->err, "orlop: gone has ended and is removed already\n");
+    assert_string_equal(r->err, "orlop: gone has already exited and been removed\n");
 }
 
 static void test_an_empty_secret_is_a_mistake(void **state) {
@@ -291,9 +291,10 @@ static void test_a_refusal_of_a_second_try_says_nothing_of_the_first(void **stat
     write_file(r, "compose.yaml", "name: full\nservices: {web: {image: x}}\n");
     assert_int_not_equal(verb(r, "up -d"), 0);
     assert_non_null(strstr(r->err, "nothing was done"));
+    assert_null(strstr(r->err, "may have been applied"));
     assert_null(strstr(r->err, "not known"));
     assert_int_not_equal(verb(r, "up -d"), 0);
-    assert_non_null(strstr(r->err, "it is not known whether an earlier try was done; the last one "
+    assert_non_null(strstr(r->err, "an earlier attempt may have been applied; the last one "
                                    "failed: nothing was done"));
 }
 
@@ -321,7 +322,7 @@ static void test_up_without_the_image_names_the_place(void **state) {
     write_file(r, "compose.yaml",
                "name: shop\nservices:\n  a: {image: missing}\n  b:\n    image: missing\n");
     assert_int_equal(verb(r, "up"), EXIT_MANIFEST);
-    assert_non_null(strstr(r->err, ": services.a.image: there is no image 'missing'"));
+    assert_non_null(strstr(r->err, ": services.a.image: no such image 'missing'"));
     assert_non_null(strstr(r->err, "compose.yaml:3:"));
     assert_non_null(strstr(r->err, "compose.yaml:5:"));
     assert_non_null(strstr(r->err, "orlop image import"));
@@ -354,7 +355,7 @@ static void test_down_says_which_volumes_others_keep(void **state) {
 static void test_down_removes_the_volumes_of_an_app_that_is_gone(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "down -p left"), EXIT_OK);
-    assert_string_equal(r->err, "orlop: there is no app left: nothing to remove\n");
+    assert_string_equal(r->err, "orlop: no such app left: nothing to remove\n");
     assert_int_equal(verb(r, "down -v -p left"), EXIT_OK);
     assert_string_equal(r->err, "left: volume left_data removed\n"
                                 "orlop: volume left_used is kept: app shop uses it\n");
@@ -381,18 +382,18 @@ static void test_network_create_takes_what_people_write_for_docker(void **state)
 static void test_network_create_refuses_what_it_cannot_do(void **state) {
     struct rig *r = *state;
     static const char *const bad[][2] = {
-        {"-d macvlan x", "--driver: bridge and overlay"},
+        {"-d macvlan x", "--driver: only bridge and overlay"},
         {"--ipv6 x", "IPv4 addresses only"},
         {"--subnet fd00::/64 x", "IPv4 addresses only"},
-        {"--subnet 10.5.0.0/24 --subnet 10.6.0.0/24 x", "has one subnet"},
-        {"--scope moon x", "--scope is"},
+        {"--subnet 10.5.0.0/24 --subnet 10.6.0.0/24 x", "only one subnet"},
+        {"--scope moon x", "--scope must be"},
         {"--ipam-driver dhcp x", "Orlop's own pool"},
         {"--ipam-opt a=b x", "Orlop's own pool"},
         {"--ingress x", "--ingress"},
         {"--config-from y x", "--config-from"},
         {"-o com.docker.network.bridge.enable_icc=false x", "enable_icc=false is not supported"},
         {"-o encrypted x", "encrypted= is not supported"},
-        {"host", "Docker's own networks"},
+        {"host", "are reserved names"},
         {"x y", "unexpected argument 'y'"},
         {"", "an argument is missing"},
     };
@@ -447,7 +448,7 @@ static void test_down_does_not_wait_for_what_is_deployed_again(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "down -p again"), EXIT_FAILED);
     assert_int_equal(fake_polls(r->fake), 2);
-    assert_non_null(strstr(r->err, "again is wanted again"));
+    assert_non_null(strstr(r->err, "again was redeployed"));
 }
 
 int main(void) {

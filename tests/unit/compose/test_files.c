@@ -57,8 +57,8 @@ static void test_letters_that_are_not_utf8_are_told_of(void **state) {
     for (size_t i = 0; i < array_len(wanted); i++)
         if (!strstr(model.text, wanted[i])) fail_msg("%s is not in %s", wanted[i], model.text);
     assert_non_null(strstr(issues.text, "latin:3:1: "));
-    assert_non_null(strstr(issues.text, "B has a letter that is not UTF-8"));
-    assert_non_null(strstr(issues.text, "C has a letter that is not UTF-8"));
+    assert_non_null(strstr(issues.text, "B contains invalid UTF-8"));
+    assert_non_null(strstr(issues.text, "C contains invalid UTF-8"));
     assert_null(strstr(issues.text, "UNUSED"));
     free(model.text);
     free(issues.text);

@@ -98,7 +98,7 @@ static void test_hook_that_does_not_end_is_killed(void **state) {
     (void) state;
     run_hook("sleep 1000", "echo ran", 50, 1);
     assert_int_equal(res.failed, -ETIMEDOUT);
-    assert_has(res.text, "not done after 50 ms");
+    assert_has(res.text, "timed out after 50 ms");
     run_hook("sleep 1000 & exit 0", "echo ran", 10000, 1); /* whoever it leaves is not waited for */
     assert_int_equal(res.failed, 0);
     assert_string_equal(res.out, "ran\n");

@@ -94,7 +94,7 @@ static void test_spawn_guarded_has_no_files_of_the_hardware(void **state) {
         rig_mount(&s, &m, list, targets[i], mounts__new_fs("tmpfs", NULL, 0, NULL));
         s.spec.guard_proc = true;
         run(&s);
-        assert_has(res.text, "it is the kernel's");
+        assert_has(res.text, "it is a kernel file system");
     }
 }
 

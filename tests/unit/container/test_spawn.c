@@ -132,7 +132,7 @@ static void test_spawn_programs_that_cannot_run_are_named(void **state) {
         {"/etc/passwd", -EACCES, "\"/etc/passwd\": Permission denied"},
         {"/bin/sh/x", -ENOENT, "No such file"},
         {"/script", -ENOENT, "\"/script\": its interpreter"},
-        {"/dos", -ENOENT, "its lines end as on Windows"},
+        {"/dos", -ENOENT, "Windows (CRLF) line endings"},
         {"/noise", -ENOEXEC, "exec format error"},
     };
     for (size_t i = 0; i < sizeof t / sizeof *t; i++) {

@@ -180,8 +180,8 @@ static void test_push_that_is_stuck_says_where(void **state) {
         off_t have;
         int code;
         const char *says;
-    } cases[] = {{64 << 20, -ETIMEDOUT, "has stopped answering"},
-                 {0, -EIO, "read what is to be sent"}};
+    } cases[] = {{64 << 20, -ETIMEDOUT, "has stopped responding"},
+                 {0, -EIO, "read the data to upload"}};
     for (size_t i = 0; i < array_len(cases); i++) {
         struct rig *r = mem_alloc(sizeof *r);
         struct fetch_blob b = {.hex = HEX64, .size = 64 << 20};

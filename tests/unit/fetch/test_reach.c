@@ -36,7 +36,7 @@ static void test_a_proxy_opens_no_way_to_this_machine(void **state) {
         assert_int_equal(setenv(names[i], r->registry.endpoints[0].url, 1), 0);
         int code = fetch_manifest(&r->line, r->fd, &found, &r->err);
         assert_int_equal(unsetenv(names[i]), 0);
-        if (code != -EACCES || !strstr(r->err.text, "only this machine can reach"))
+        if (code != -EACCES || !strstr(r->err.text, "is local to this node"))
             fail_msg("%s: %d %s", names[i], code, r->err.text);
         rig_end(r);
         mem_free(r);
@@ -83,7 +83,7 @@ static void expect_barred(const char *registry) {
     assert_int_equal(setenv("http_proxy", r->server.host, 1), 0);
     int code = fetch_manifest(&r->line, r->fd, &found, &r->err);
     assert_int_equal(unsetenv("http_proxy"), 0);
-    if (code != -EACCES || !strstr(r->err.text, "tenants have registries on the internet"))
+    if (code != -EACCES || !strstr(r->err.text, "tenants may use only public registries"))
         fail_msg("%s: %d %s", registry, code, r->err.text);
     rig_end(r);
     mem_free(r);

@@ -113,15 +113,17 @@ static void test_settings_with_a_mistake_name_it(void **state) {
     static const struct {
         const char *text, *says;
     } cases[] = {
-        {"{\"mirror\":[]}", "file: \"mirror\" is not known here"},
+        {"{\"mirror\":[]}", "file: unknown key \"mirror\""},
         {"{\"registry-mirrors\":[\"m.example\"]}", "file: mirror \"m.example\" does not begin"},
         {"{\"registry-mirrors\":[\"https://me:x@m.example\"]}",
-         "file: a mirror has more than a host"},
+         "file: a mirror URL must have only a host"},
         {"[]", "file: must be an object"},
-        {"{\"auths\":{\"a\":{\"password\":SECRET}}}", "file is no JSON: see line 1, column "},
+        {"{\"auths\":{\"a\":{\"password\":SECRET}}}",
+         "file is not valid JSON: see line 1, column "},
         {"{\"auths\":{\"a\":{\"auth\":\"YTpi\"}}}", "file: auths: a: \"username\" is missing"},
-        {"{\"mirrors\":{\"quay.io/team\":[]}}", "file: mirrors: \"quay.io/team\" is no registry"},
-        {"{\"insecure-registries\":[\"h:*\"]}", "file: insecure-registries: \"h:*\" is none"},
+        {"{\"mirrors\":{\"quay.io/team\":[]}}",
+         "file: mirrors: \"quay.io/team\" is not a registry name"},
+        {"{\"insecure-registries\":[\"h:*\"]}", "file: insecure-registries: \"h:*\" is invalid"},
         {"{\"insecure-registries\":[\"10.77.*\"]}", "file: insecure-registries: \"10.77.*\""},
         {"{\"insecure-registries\":[\"a,b\"]}", "file: insecure-registries: \"a,b\""},
         {"{\"insecure-registries\":[\"10.0.0.0/33\"]}", "file: insecure-registries: "},
@@ -374,7 +376,7 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
         assert_int_equal(image__platform_parse(cases[i].want, &p, NULL), 0);
         assert_int_equal(image__platform_refuse(&p, cases[i].there, -ENOEXEC, &err), -ENOEXEC);
         if (!strstr(err.text, cases[i].there) ||
-            str_ends(err.text, "ends 32-bit programs") != cases[i].sibling)
+            str_ends(err.text, "does not allow 32-bit programs") != cases[i].sibling)
             fail_msg("%s", err.text);
     }
 }

@@ -48,15 +48,15 @@ static void test_it_has_each_method_for_people(void **state) {
 
 static void test_json_that_is_refused(void **state) {
     static const char *const cases[][2] = {
-        {"[]", "the request: an object"},
-        {"{\"app\": 1}", "app: a string"},
-        {"{\"app\": \"a\\u0000b\"}", "the request is no JSON"},
-        {"{\"names\": [\"a\", null]}", "names[1]: a string"},
-        {"{\"verb\": \"dance\"}", "verb: this is none"},
-        {"{\"signal\": 2147483648}", "signal: a whole number of 32"},
-        {"{\"timeout_ms\": -1}", "timeout_ms: a whole number of 0"},
-        {"{\"no_deps\": 1}", "no_deps: true or false"},
-        {"{\"request\": {\"client\": \"0g\"}}", "request.client: bytes"},
+        {"[]", "the request: expected an object"},
+        {"{\"app\": 1}", "app: expected a string"},
+        {"{\"app\": \"a\\u0000b\"}", "invalid JSON"},
+        {"{\"names\": [\"a\", null]}", "names[1]: expected a string"},
+        {"{\"verb\": \"dance\"}", "verb: unknown value"},
+        {"{\"signal\": 2147483648}", "signal: expected a 32-bit integer"},
+        {"{\"timeout_ms\": -1}", "timeout_ms: expected a non-negative integer"},
+        {"{\"no_deps\": 1}", "no_deps: expected true or false"},
+        {"{\"request\": {\"client\": \"0g\"}}", "request.client: expected hex-encoded bytes"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {

@@ -145,7 +145,7 @@ static void test_labels_of_a_volume_are_text(void **state) {
         "{\"Image\":\"busybox\",\"HostConfig\":{\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"v\","
         "\"Target\":\"/v\",\"VolumeOptions\":{\"Labels\":{\"a\":[1]}}}]}}");
     assert_true(m.result < 0);
-    assert_non_null(strstr(m.err.text, "Labels.a has to be a text"));
+    assert_non_null(strstr(m.err.text, "Labels.a must be a string"));
     unmake(&m);
 }
 
@@ -315,23 +315,22 @@ static void make_quoted(struct made *m, const char *members) {
 
 static void test_a_wrong_type_is_refused_wherever_it_is(void **state) {
     static const char *const cases[][2] = {
-        {"'HostConfig':{'Binds':'/a:/b'}", "HostConfig.Binds has to be a list of texts"},
-        {"'HostConfig':{'Binds':[1]}", "HostConfig.Binds[0] has to be a text"},
-        {"'HostConfig':['x']", "HostConfig has to be an object"},
-        {"'HostConfig':{'AutoRemove':'yes'}", "HostConfig.AutoRemove has to be true or false"},
-        {"'HostConfig':{'NetworkMode':1}", "HostConfig.NetworkMode has to be a text"},
-        {"'HostConfig':{'Tmpfs':['/t']}", "HostConfig.Tmpfs has to be an object of texts"},
-        {"'HostConfig':{'Ulimits':{'nofile':1}}", "HostConfig.Ulimits has to be a list of objects"},
+        {"'HostConfig':{'Binds':'/a:/b'}", "HostConfig.Binds must be a list of strings"},
+        {"'HostConfig':{'Binds':[1]}", "HostConfig.Binds[0] must be a string"},
+        {"'HostConfig':['x']", "HostConfig must be an object"},
+        {"'HostConfig':{'AutoRemove':'yes'}", "HostConfig.AutoRemove must be true or false"},
+        {"'HostConfig':{'NetworkMode':1}", "HostConfig.NetworkMode must be a string"},
+        {"'HostConfig':{'Tmpfs':['/t']}", "HostConfig.Tmpfs must be an object of strings"},
+        {"'HostConfig':{'Ulimits':{'nofile':1}}", "HostConfig.Ulimits must be a list of objects"},
         {"'HostConfig':{'PortBindings':{'80':[{'HostPort':80}]}}",
-         "HostConfig.PortBindings.80[0].HostPort has to be a text"},
+         "HostConfig.PortBindings.80[0].HostPort must be a string"},
         {"'HostConfig':{'Mounts':[{'Type':'bind','Source':'/a','Target':'/b','ReadOnly':1}]}",
-         "HostConfig.Mounts[0].ReadOnly has to be true or false"},
+         "HostConfig.Mounts[0].ReadOnly must be true or false"},
         {"'HostConfig':{'Mounts':[{'Type':'bind','Source':'/a','Target':'/b','RO':true}]}",
          "HostConfig.Mounts[0].RO is not supported by Orlop"},
-        {"'ExposedPorts':['80']", "ExposedPorts has to be an object"},
-        {"'Healthcheck':{'Interval':'1s'}",
-         "Healthcheck.Interval has to be a whole number that is not negative"},
-        {"'image':'b'", "image is there twice"},
+        {"'ExposedPorts':['80']", "ExposedPorts must be an object"},
+        {"'Healthcheck':{'Interval':'1s'}", "Healthcheck.Interval must be a non-negative integer"},
+        {"'image':'b'", "image is given twice"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {

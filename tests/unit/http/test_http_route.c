@@ -105,7 +105,7 @@ static void test_filters_that_are_refused(void **state) {
         {"{\"name\":[\"(a{99}){99}\"]}", "filter 'name': "},
         {"{\"name\":[\"a+++++++++\"]}", "filter 'name': "},
         {"{\"name\":[\"(a*)\\\\1\"]}", "filter 'name': "},
-        {"[]", "invalid filters: no object"},
+        {"[]", "invalid filters: expected an object"},
         {"{", "invalid filters: "},
     };
     (void) state;

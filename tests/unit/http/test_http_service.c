@@ -117,7 +117,7 @@ static void test_what_is_shown_makes_the_same_app(void **state) {
 static void test_what_has_no_place_is_refused_by_its_name(void **state) {
     static const char *const cases[][3] = {
         {"'Mode':{'Global':{},'Replicated':{}},", "", "Mode: "},
-        {"'Mode':{'Replicated':{'Replicas':-1}},", "", "Mode.Replicated.Replicas has to be"},
+        {"'Mode':{'Replicated':{'Replicas':-1}},", "", "Mode.Replicated.Replicas must be"},
         {"'Mode':{'ReplicatedJob':{'MaxConcurrent':1,'TotalCompletions':2}},", "",
          "Mode.ReplicatedJob.MaxConcurrent"},
         {"'Labels':{'orlop.docker-api':'remove'},", "", "Labels: "},

@@ -215,7 +215,7 @@ static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
     mem_free(back);
     assert_int_equal(seal_new(b, &other, NULL), 0); /* lost */
     assert_int_equal(seal_open(other, data, n, &back, &m, &err), -ENOKEY);
-    assert_non_null(strstr(err.text, "had, and that is gone"));
+    assert_non_null(strstr(err.text, "key is missing"));
     uint8_t key[SEAL_KEY_LEN];
     assert_int_equal(seal_key(other, key, NULL), 0); /* made anew */
     assert_int_equal(seal_open(other, data, n, &back, &m, &err), -ENOKEY);

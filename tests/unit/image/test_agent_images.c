@@ -158,7 +158,7 @@ static void test_image_comes_from_its_registry(void **state) {
     registry_start(g);
     assert_false(pull_for_task(r, g, (char[]){"wrong"}, &why));
     assert_int_equal(why.code, -EACCES);
-    assert_non_null(strstr(why.text, "refuses the login"));
+    assert_non_null(strstr(why.text, "rejected the credentials"));
     if (!pull_for_task(r, g, (char[]){"x"}, &why)) fail_msg("%s", why.text);
     assert_int_equal(image_inspect(r->lacking.store, g->name, &info, NULL), 0);
     assert_string_equal(info.digest, g->digest);

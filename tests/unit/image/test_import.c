@@ -352,8 +352,8 @@ static void test_import_of_an_image_packed_once_too_often(void **state) {
     static const struct {
         const char *names[4], *says;
     } cases[] = {
-        {{"t/oci-layout", "t/index.json", "._t"}, "its image lies in \"t/\""},
-        {{"t/manifest.json", "t/x/layer.tar"}, "its image lies in \"t/\""},
+        {{"t/oci-layout", "t/index.json", "._t"}, "the image is nested in \"t/\""},
+        {{"t/manifest.json", "t/x/layer.tar"}, "the image is nested in \"t/\""},
         {{"app.tar.gz"}, "import \"app.tar.gz\" alone"},
         {{"repositories", "0a/layer.tar", "0a/json"}, "by a Docker before 1.10"},
         {{"t/manifest.json", "bin/sh"}, NULL},
@@ -380,12 +380,12 @@ static void test_import_what_is_no_archive_is_said_so(void **state) {
     static const struct {
         const char *text, *says;
     } bad[] = {{"", "import: the archive is empty"},
-               {"hello", "import: not a tar archive, or cut off"},
+               {"hello", "import: not a tar archive, or truncated"},
                {"{\"schemaVersion\":2}", "import: not a tar archive"},
                {"\x1f\x8b\x08", "import: "},
                {"\3757zXZ", "import: damaged compressed data"},
                {"BZh91AY&SY", "import: damaged compressed data"},
-               {"PK\3\4", "import: it is packed with zip, "}};
+               {"PK\3\4", "import: zip compression is not supported"}};
     for (size_t i = 0; i < array_len(bad); i++) {
         struct buf b;
         struct image_info info = {0};
@@ -405,7 +405,8 @@ static void test_import_of_another_machines_image_is_refused(void **state) {
     const char *sibling = str_eq(image__arch(), "amd64") ? "386" : "arm";
     const struct {
         const char *arch, *says; /* NULL: it is taken */
-    } cases[] = {{"mips", "only for linux/mips"}, {sibling, "ends 32-bit programs"}, {"", NULL}};
+    } cases[] = {
+        {"mips", "only for linux/mips"}, {sibling, "does not allow 32-bit programs"}, {"", NULL}};
     for (size_t i = 0; i < array_len(cases); i++) {
         struct archive_image im;
         struct buf tar;

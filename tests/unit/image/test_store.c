@@ -82,7 +82,7 @@ static int drop(struct test_store *t, const char *name, const char *used, bool f
     struct err err = {0};
     if (used) assert_int_equal(strv_add(&in_use, used), 0);
     int r = image_remove(t->store, name, &in_use, 0, force, &out, &err);
-    if (r == -EBUSY) assert_non_null(strstr(err.text, "is used by a task"));
+    if (r == -EBUSY) assert_non_null(strstr(err.text, "is used by a container"));
     *untagged = out.untagged.n;
     *deleted = out.deleted.n;
     if (*deleted) assert_true(out.freed_bytes > 0);

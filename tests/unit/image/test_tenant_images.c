@@ -47,8 +47,9 @@ static void test_a_tenants_images_stay_within_its_share(void **state) {
     assert_int_equal(pull_for(r, acme, g[LARGE]->name, SHARE, &why), -EDQUOT);
     assert_int_equal(test_store_count(&r->store, "tmp"), 0); /* nothing was loaded */
     assert_int_equal(pull_for(r, acme, g[BOMB]->name, SHARE, &why), -EDQUOT);
-    assert_non_null(strstr(why.text, "quota of disk of tenant acme: its images may take 5 MiB on a "
-                                     "node, packed and unpacked; 2 MiB are taken by those in use"));
+    assert_non_null(strstr(why.text,
+                           "disk quota of tenant acme: its images may take 5 MiB on a "
+                           "node, compressed plus unpacked; 2 MiB are taken by those in use"));
     assert_int_equal(test_store_count(&r->store, "tmp/parts"), 2);
 
     /* What the last pull has left goes with the next one. */
@@ -327,7 +328,7 @@ static void test_disks_stay_within_the_share(void **state) {
         disks[i] = image_disk(r->store.store, g[i]->digest, root, &share, &why);
     assert_true(disks[0] >= 0 && disks[1] >= 0);
     assert_int_equal(disks[2], -EDQUOT);
-    assert_non_null(strstr(why.text, "quota of disk of tenant acme"));
+    assert_non_null(strstr(why.text, "disk quota of tenant acme"));
 
     fd_close(&disks[1]);
     disks[3] = image_disk(r->store.store, g[3]->digest, root, &share, &why);
@@ -433,7 +434,8 @@ static void test_a_tenants_documents_are_small(void **state) {
     g[2] = registry_with(r, buf_str(&g[0]->image.manifest), "");
     for (size_t i = 0; i < array_len(g); i++) {
         assert_int_equal(pull_for(r, acme, g[i]->name, 0, &why), -EFBIG);
-        assert_non_null(strstr(why.text, "of a tenant's image may have 256 KiB and 8192 values"));
+        assert_non_null(
+            strstr(why.text, "of a tenant's image is limited to 256 KiB and 8192 values"));
         assert_int_equal(pull_for(r, no_tenant, g[i]->name, 0, &why), 0);
     }
     assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);

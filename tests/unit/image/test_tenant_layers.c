@@ -93,7 +93,7 @@ static void test_a_tenant_gets_no_layer_by_its_id(void **state) {
     assert_int_equal(pull_for(r, globex, g[BY_BLOB]->name, 0, &why), 0); /* it has had that layer */
     twice(r, g[BY_DIFF], g[OWN]);
     assert_int_equal(pull_for(r, acme, g[BY_DIFF]->name, 0, &why), -EBADMSG);
-    assert_non_null(strstr(why.text, "is said to be two things"));
+    assert_non_null(strstr(why.text, "has conflicting descriptors"));
     assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
     registries_end(g, array_len(g));
 }

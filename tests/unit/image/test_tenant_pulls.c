@@ -33,14 +33,14 @@ static void test_pulls_of_tenants_are_in_nobodys_way(void **state) {
         until(r, &refused[0].closed);
         assert_int_equal(refused[0].err.code, -EBUSY);
         assert_string_equal(refused[0].err.text,
-                            "2 images of tenant acme are pulled on this node already");
+                            "this node is already pulling 2 images for tenant acme");
     }
     start_pull(r, &refused[1], name, third);
     start_pull(r, &refused[2], name, none);
     until(r, &refused[1].closed);
-    assert_string_equal(refused[1].err.text, "5 images are pulled on this node already");
+    assert_string_equal(refused[1].err.text, "this node is already pulling 5 images");
     until(r, &refused[2].closed);
-    assert_string_equal(refused[2].err.text, "4 images are pulled on this node already");
+    assert_string_equal(refused[2].err.text, "this node is already pulling 4 images");
     for (size_t i = 0; i < array_len(who); i++) {
         assert_false(going[i].closed);
         bus_cancel(going[i].s);
@@ -74,7 +74,7 @@ static bool begins_to_fetch(struct rig *r, const char *app, int number) {
     const struct agent_images_wanted w = {
         .digest = digest, .app = app, .name = "app", .machines = true};
     assert_true(agent_images_want(r->fetching, r->dialed, &w, &why));
-    return strstr(why.text, "on its way") != NULL;
+    return strstr(why.text, "fetching the image") != NULL;
 }
 
 static void test_what_tenants_fetch_is_in_nobodys_way(void **state) {

@@ -262,7 +262,7 @@ static void test_port_taken_by_another_server_is_said(void **state) {
     view_network(w.view, 0x4f520004u, IP(10, 80, 12, 0), IP(127, 0, 0, 11), false);
     assert_int_equal(apply(&err), -EADDRINUSE);
     assert_string_equal(err.text,
-                        "tasks cannot resolve names: another DNS server holds port 53 of "
+                        "containers cannot resolve names: another DNS server holds port 53 of "
                         "127.0.0.11 (perhaps of all addresses); bind it to its own addresses "
                         "only");
     assert_int_equal(ask(WEB_1, GW_A, "web.shop", DNS_A)->rcode, OK); /* the others work */

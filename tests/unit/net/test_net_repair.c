@@ -263,7 +263,7 @@ static void test_one_device_too_many_is_said(void **state) {
     }
     view_network(w.view, NET_A + 100, IP(10, 80, 64, 0), IP(10, 80, 64, 1), false);
     apply(w.view);
-    assert_non_null(strstr(w.said, "containers reach nothing by u"));
+    assert_non_null(strstr(w.said, "cannot forward traffic through u"));
     struct seen s = ask(w.outside, SOCK_STREAM, HOST, 8080, 3);
     assert_int_equal(s.failures, 0);
 }

@@ -188,10 +188,10 @@ static void test_what_others_remove_is_restored(void **state) {
     assert_restored("device olx0");
     const char *const gone[4] = {"route", "del", "10.80.0.64/27"};
     (void) ip_says(0, gone, "");
-    assert_restored("routes to other machines");
+    assert_restored("routes to other nodes");
     const char *const flush[4] = {"rule", "del", "fwmark", "0x4f000002"};
     (void) ip_says(0, flush, "");
-    assert_restored("routes to other machines");
+    assert_restored("routes to other nodes");
 }
 
 /* Two says that its address is a gateway's, by which the kernel takes no route. */

@@ -69,7 +69,7 @@ static void test_a_machine_itself_reaches_tasks_elsewhere(void **state) {
 static void test_who_is_reached_otherwise_is_named(void **state) {
     (void) state;
     move(3);
-    assert_non_null(strstr(f.said, "all have to join by the same"));
+    assert_non_null(strstr(f.said, "all nodes must use the same family"));
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB2].address, 80, 2);
     assert_int_equal(s.count[WEB2], 2);
 }

@@ -212,7 +212,7 @@ static void test_other_machines_are_elements(void **state) {
                         "add element inet orlop_hold blocks { 02:4f:58:00:00:02 . 10.80.1.0 }\n");
     assert_int_equal(s->n_remotes, 1);
     assert_string_equal(s->unreachable,
-                        "tasks on lost are out of reach: its address 0.0.0.0 is nobody's");
+                        "containers on lost are unreachable: its address 0.0.0.0 is invalid");
     net__state_free(s);
     view_free(v);
     buf_fini(&out);
@@ -251,7 +251,7 @@ static void test_of_two_machines_with_one_address_the_older_one_has_it(void **st
     assert_int_equal(s->peers[0].number, 2);
     assert_int_equal(s->peers[1].number, 3);
     assert_int_equal(s->n_remotes, 1);
-    assert_string_equal(s->unreachable, "tasks on twin are out of reach: another machine has its "
+    assert_string_equal(s->unreachable, "containers on twin are unreachable: another node has its "
                                         "address 10.99.0.2");
     net__state_free(s);
     view_free(v);
@@ -347,18 +347,18 @@ static void test_what_is_wrong_is_left_out_by_itself(void **state) {
         enum net__refusal network;
     } cases[] = {
         {outside_network, "a replica's address is outside its network", NET__WANTED},
-        {vip_subnet, "its network is left out", NET__MEETS_POOL},
-        {crooked_subnet, "its network is left out", NET__NO_SUBNET},
-        {wide_subnet, "its network is left out", NET__MEETS_POOL},
-        {foreign_group, "its network is not in the view", NET__WANTED},
-        {foreign_gateway, "its network is left out", NET__NO_GATEWAY},
+        {vip_subnet, "its network was rejected", NET__MEETS_POOL},
+        {crooked_subnet, "its network was rejected", NET__NO_SUBNET},
+        {wide_subnet, "its network was rejected", NET__MEETS_POOL},
+        {foreign_group, "its network is unknown to this node", NET__WANTED},
+        {foreign_gateway, "its network was rejected", NET__NO_GATEWAY},
         {overlapping, NULL, NET__WANTED},
         {same_group, NULL, NET__WANTED},
-        {unknown_network, "its network is not in the view", NET__WANTED},
+        {unknown_network, "its network is unknown to this node", NET__WANTED},
         {foreign_vip, "its virtual address is outside of the pool", NET__WANTED},
-        {huge_port, "one of its published ports is none", NET__WANTED},
-        {no_target, "one of its published ports is none", NET__WANTED},
-        {no_host_ip, "a published port of it is for an address that is none", NET__WANTED},
+        {huge_port, "one of its published ports is invalid", NET__WANTED},
+        {no_target, "one of its published ports is invalid", NET__WANTED},
+        {no_host_ip, "one of its published ports has an invalid host address", NET__WANTED},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         struct view *v = view_with("12");

@@ -115,7 +115,7 @@ static void test_frame_too_long_is_refused_by_its_length(void **state) {
     assert_int_equal(next_of("\xff\xff\xff\x7f", 4, &err), -EMSGSIZE);
     assert_string_equal(err.text, "a frame of 2147483647 bytes, more than 33792");
     assert_int_equal(next_of("\x02\x00\x00\x00\xff\xff", 6, &err), -EBADMSG);
-    assert_string_equal(err.text, "a frame that is no GuestUp");
+    assert_string_equal(err.text, "malformed GuestUp frame");
     assert_int_equal(next_of("\x02\x00\x00", 3, &err), 0);
 }
 

@@ -110,7 +110,7 @@ static void test_what_people_say(void **state) {
         {"10.80.0.0/24", "", NULL, NULL,
          "the pool of networks: 10.80.0.0/24 is not a.b.c.d/n with n of 8 to 20 and no host bits"},
         {"8.0.0.0/12", "", NULL, NULL,
-         "the pool of networks: 8.0.0.0/12 is in no range for private"},
+         "the pool of networks: 8.0.0.0/12 is not in a private range"},
         {"10.80.0.0/12", "10.81.0.0/16", NULL, NULL,
          "the pools overlap: 10.80.0.0/12 of networks, 10.81.0.0/16 of virtual addresses"},
     };
@@ -140,10 +140,10 @@ static void test_who_is_met_is_told(void **state) {
     assert_false(pools_meet(&p, &r.v[0], text));
     assert_true(pools_meet(&p, &r.v[1], text));
     assert_string_equal(text,
-                        "reaches 10.84.1.0/24 by eth0, and this cluster has its networks there "
-                        "(10.80.0.0/12): its containers may not get to who else is there");
+                        "reaches 10.84.1.0/24 via eth0, which overlaps the cluster's network pool "
+                        "(10.80.0.0/12): containers may be unable to reach hosts there");
     assert_true(pools_meet(&p, &r.v[2], text));
-    assert_non_null(strstr(text, "the virtual addresses of services there (10.96.0.0/16)"));
+    assert_non_null(strstr(text, "virtual IP pool (10.96.0.0/16)"));
 }
 
 int main(void) {

@@ -85,7 +85,7 @@ static void test_usual_keys_are_read_in_both_forms(void **state) {
         expect_key(made_up_rsa(2048, ""), form, "");
         expect_key(made_up_rsa(4096, ""), form, "");
     }
-    expect_key(EVP_EC_gen("P-256"), FORM_LOCKED, "there is no key in PEM, or it has a passphrase");
+    expect_key(EVP_EC_gen("P-256"), FORM_LOCKED, "no PEM key found, or it has a passphrase");
     expect_key(EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"), FORM_PKCS8,
                "the key is neither RSA nor ECDSA");
 }
@@ -97,7 +97,8 @@ static void test_no_number_of_a_key_is_large(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(names); i++) {
         EVP_PKEY *key = made_up_rsa(2048, names[i]);
-        if (key) expect_key(key, FORM_PKCS8, "an RSA key has two primes, and at most 4096 bits");
+        if (key)
+            expect_key(key, FORM_PKCS8, "an RSA key must have two primes, and at most 4096 bits");
     }
 }
 
@@ -108,7 +109,7 @@ static void test_only_the_curves_of_the_web_are_taken(void **state) {
     expect_key(EVP_EC_gen("P-521"), FORM_PKCS8, "");
     for (size_t i = 0; i < array_len(others); i++) {
         EVP_PKEY *key = EVP_EC_gen(others[i]); /* not every OpenSSL has them */
-        if (key) expect_key(key, FORM_PKCS8, "an ECDSA key is of P-256, P-384 or P-521");
+        if (key) expect_key(key, FORM_PKCS8, "an ECDSA key must use P-256, P-384 or P-521");
     }
 }
 
@@ -135,8 +136,8 @@ static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
     write_certificate(out, key);
     spell_out_curve(key);
     assert_true(PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL));
-    expect_refusal(out, "an ECDSA key names its curve: P-256, P-384 or P-521");
-    expect_key(steal_ptr(&key), FORM_PKCS8, "there is no certificate in PEM");
+    expect_refusal(out, "an ECDSA key must use a named curve: P-256, P-384 or P-521");
+    expect_key(steal_ptr(&key), FORM_PKCS8, "no PEM certificate found");
 }
 
 static void test_a_chain_is_short(void **state) {

@@ -55,7 +55,8 @@ static void test_template_names_what_is_not_done(void **state) {
     static const struct {
         const char *text, *sentence;
     } t[] = {
-        {"{{range .X}}", "line 1, column 3: range is not done in templates: .Service.Name, "},
+        {"{{range .X}}",
+         "line 1, column 3: range is not supported in templates: use .Service.Name, "},
         {"a\n b{{ if eq 1 1 }}", "line 2, column 6: if "},
         {"{{end}}", "line 1, column 3: end "},
         {"{{env \"A\" | upper}}", "line 1, column 11: a pipeline "},
@@ -63,14 +64,14 @@ static void test_template_names_what_is_not_done(void **state) {
         {"{{.Task.Slot -}}", "line 1, column 14: trimming of white space "},
         {"{{$x := 1}}", "line 1, column 3: a variable "},
         {"{{/* x */}}", "line 1, column 3: a comment "},
-        {"{{.Service.Labels.a}}", "line 1, column 3: a field of another name "},
-        {"{{.Task.Slots}}", "line 1, column 3: a field of another name "},
+        {"{{.Service.Labels.a}}", "line 1, column 3: this field "},
+        {"{{.Task.Slots}}", "line 1, column 3: this field "},
         {"{{env `A`}}", "line 1, column 7: a raw string "},
         {"{{env \"\\n\"}}", "line 1, column 8: an escape "},
         {"{{}}", "line 1, column 3: an empty action "},
-        {"{{", "line 1, column 3: an action without end "},
-        {"{{env \"A", "line 1, column 9: an action without end "},
-        {"{{.Task.Slot", "line 1, column 13: an action without end "},
+        {"{{", "line 1, column 3: an unclosed action "},
+        {"{{env \"A", "line 1, column 9: an unclosed action "},
+        {"{{.Task.Slot", "line 1, column 13: an unclosed action "},
         {"{{.Task.Slot}", "line 1, column 13: this "},
         {"pass{{word}}", "line 1, column 7: this "}, /* and no word of it */
     };
@@ -118,7 +119,7 @@ static void test_template_in_a_volume_stays_the_same_for_a_replica(void **state)
     assert_int_equal(value_volume("data-{{.Task.Slot}}", &err), 0);
     assert_int_equal(value_volume("{{ .Service.Name }}.{{.Task.Slot}}", &err), 0);
     assert_int_equal(value_volume("data-{{.Task.ID}}", &err), -EINVAL);
-    assert_non_null(strstr(err.text, "{{.Task.Slot}} and {{.Service.Name}} are done"));
+    assert_non_null(strstr(err.text, "only {{.Task.Slot}} and {{.Service.Name}}"));
     assert_int_equal(value_volume("a/{{.Task.Slot}}", &err), -EINVAL);
     memset(deep + strlen(deep), 'x', sizeof deep - 1 - strlen(deep));
     assert_int_equal(value_volume(deep, &err), -EINVAL); /* with a long name of a service */

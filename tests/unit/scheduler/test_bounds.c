@@ -43,7 +43,7 @@ static void test_a_secret_with_too_many_labels_is_refused(void **unused) {
     r.content = &c;
     r.request = &id;
     assert_int_equal(contents_admit(&state, &r, &err), -EINVAL);
-    assert_string_equal(err.text, "the labels of a secret have at most 64 KiB");
+    assert_string_equal(err.text, "the labels of a secret may total at most 64 KiB");
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, -E2BIG);
     assert_null(contents_find(&state, "", false, "key"));
 

@@ -335,7 +335,7 @@ static void test_cluster_without_a_majority_says_so(void **state) {
     assert_int_equal(ask_logs(w, 1), -EAGAIN);
     client_set_patience(client_of(w, 1), 5000);
     assert_int_equal(write_one(w, 1, 7, &err), -EAGAIN);
-    assert_non_null(strstr(err.text, "1 of 3 are heard"));
+    assert_non_null(strstr(err.text, "1 of 3 schedulers are reachable"));
     run_scheduler(w, 2);
     client_set_patience(client_of(w, 1), PATIENCE_MS);
     write_to(w, 1, 8);
@@ -357,7 +357,7 @@ static int recover(struct world *w, int i, char **lost, size_t n, struct err *er
 /* Until the others are heard no more, and nobody leads, there is nothing to recover from. */
 static void wait_until_lost(struct world *w) {
     int64_t end = clock_mono_ms() + PATIENCE_MS;
-    for (struct err err = {0}; !strstr(err.text, "for good: name each");) {
+    for (struct err err = {0}; !strstr(err.text, "confirm each with --lost");) {
         err = (struct err){0};
         assert_true(recover(w, 1, NULL, 0, &err) < 0);
         if (clock_mono_ms() > end) fail_msg("%s", err.text);
@@ -373,7 +373,7 @@ static void test_cluster_recovers_from_a_lost_majority(void **state) {
     start_three(w);
     write_to(w, 2, 1);
     assert_int_equal(recover(w, 1, lost, 2, &err), -EINVAL);
-    assert_non_null(strstr(err.text, "a scheduler leads"));
+    assert_non_null(strstr(err.text, "the cluster has a leader"));
     end_scheduler(w, 2, SIGKILL);
     end_scheduler(w, 3, SIGKILL);
     wait_until_lost(w);
@@ -410,7 +410,7 @@ static void wait_until_out(struct world *w, int i) {
         if (clock_mono_ms() > end) fail_msg("m%d goes on: %s", i, err.text);
         (void) client_wait(client_of(w, i), 100);
     }
-    assert_non_null(strstr(err.text, "is no scheduler of its cluster any more"));
+    assert_non_null(strstr(err.text, "is no longer a scheduler of its cluster"));
 }
 
 /* The second one has no vote: it does not stand for election when it hears nobody. */

@@ -157,7 +157,7 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     list_init(&svc.tasks);
     f.ops->closed(f.ctx, NULL, &(struct err){.code = -ENOSYS, .text = "no method 620"});
     assert_true(copies_lack(&c, &svc, digest, text));
-    assert_non_null(strstr(text, "silent can keep a copy when it is upgraded"));
+    assert_non_null(strstr(text, "silent must be upgraded to store a copy"));
     assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
 
     f.now_ms += COPIES_ANSWER_MS; /* an answer without an end holds it no longer */

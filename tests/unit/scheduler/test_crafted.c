@@ -66,7 +66,7 @@ static void test_a_digest_beside_a_volume_gives_no_image(void **state) {
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     tenancy_shop_init(&s, "acme");
     s.mount.image_digest = "sha256:anothers";
-    assert_non_null(strstr(tenancy_up(f, &s).text, "mount /data is no image"));
+    assert_non_null(strstr(tenancy_up(f, &s).text, "mount /data has an image digest"));
     r.request = tenancy_request(f); /* an older release has let it into the log */
     r.app = &s.app;
     e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
@@ -103,7 +103,7 @@ static void test_a_oneoff_is_one_container_of_a_service(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
     make_oneoff(&s, &of);
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
-    assert_string_equal(run(f, &s).text, "a one-off is one container: it has no other mode");
+    assert_string_equal(run(f, &s).text, "a one-off container must use replicated mode");
     s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
     s.volume.name = "of-{{.Service.Name}}";
     of.service = "caf\xc3\xa9/node";

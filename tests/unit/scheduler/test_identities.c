@@ -186,7 +186,7 @@ static void test_token_gives_its_role_so_many_times(void **state) {
     assert_refused(join(f, 'y', "beta", 2, 'b', "CA 1"), -EACCES, "does not know this token");
     assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 1").code, 0);
     assert_string_equal(identities_find(&f->state, "beta")->role, "node");
-    assert_refused(join(f, 'x', "beta", 3, 'c', "CA 1"), -EEXIST, "there is a beta already");
+    assert_refused(join(f, 'x', "beta", 3, 'c', "CA 1"), -EEXIST, "named beta already exists");
     assert_int_equal(join(f, 'x', "beta-2", 3, 'c', "CA 1").code, 0);
     assert_refused(join(f, 'x', "gamma", 4, 'd', "CA 1"), -EACCES, "was used up");
     assert_string_equal(f->events, "+alpha+beta+beta-2");
@@ -239,7 +239,7 @@ static void test_a_corrected_clock_revives_and_extends_no_token(void **state) {
     assert_int_equal(join(f, 'y', "y", 3, 'y', "CA 2").code, 0);
     assert_int_equal(join(f, 'z', "z", 4, 'z', "CA 2").code, 0);
     f->now_ms += HOUR_MS;
-    assert_refused(join(f, 'y', "late", 5, 'l', "CA 2"), -EACCES, "has run out");
+    assert_refused(join(f, 'y', "late", 5, 'l', "CA 2"), -EACCES, "has expired");
 }
 
 static void test_token_runs_out(void **state) {
@@ -249,7 +249,7 @@ static void test_token_runs_out(void **state) {
     f->now_ms += HOUR_MS - 1;
     assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 1").code, 0);
     f->now_ms += 1;
-    assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 1"), -EACCES, "has run out");
+    assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 1"), -EACCES, "has expired");
 }
 
 /* An older log may have such a join, and means it. */
@@ -261,7 +261,7 @@ static void test_token_ends_with_its_ca_by_the_newer_rules(void **state) {
     assert_int_equal(add_ca(f, "CA 2", "signed by CA 1").code, 0);
     assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 2").code, 0);
     f->state.rules = RULES_TOKENS_END;
-    assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 2"), -EACCES, "ended by");
+    assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 2"), -EACCES, "revoked by");
     assert_int_equal(add_token(f, 'y', "node", 0).code, 0);
     assert_int_equal(join(f, 'y', "gamma", 3, 'c', "CA 2").code, 0);
 }
@@ -312,9 +312,9 @@ static void test_first_scheduler_is_one_that_has_not_left(void **state) {
 static void test_older_ca_goes_when_nobody_needs_it(void **state) {
     struct fixture *f = *state;
     begin(f);
-    assert_refused(add_ca(f, "CA 2", ""), -EEXIST, "there is a CA already");
+    assert_refused(add_ca(f, "CA 2", ""), -EEXIST, "already has a CA");
     assert_int_equal(add_ca(f, "CA 2", "signed by CA 1").code, 0);
-    assert_refused(add_ca(f, "CA 3", "signed by CA 2"), -EBUSY, "being changed");
+    assert_refused(add_ca(f, "CA 3", "signed by CA 2"), -EBUSY, "rotation is already in progress");
     assert_string_equal(identities_ca(&f->state)->name, "CA 2");
     assert_refused(drop_ca(f, "CA 1"), -EBUSY, "in use");
     assert_refused(drop_ca(f, "CA 2"), -ENOENT, "no older CA");
@@ -341,8 +341,8 @@ static void test_older_ca_ends_without_people_who_do_not_come(void **state) {
 static void test_only_the_first_one_needs_no_token(void **state) {
     struct fixture *f = *state;
     begin(f);
-    assert_refused(join(f, 0, "eve", 9, 'e', "CA 1"), -ENOENT, "eve has left");
-    assert_refused(join(f, 0, "alpha", 9, 'e', "CA 1"), -ENOENT, "alpha has left");
+    assert_refused(join(f, 0, "eve", 9, 'e', "CA 1"), -ENOENT, "eve is no longer a member");
+    assert_refused(join(f, 0, "alpha", 9, 'e', "CA 1"), -ENOENT, "alpha is no longer a member");
 }
 
 /* NAME comes with HAS and is given GETS, letters as for join. */
@@ -388,7 +388,7 @@ static void test_keys_that_are_used_stay(void **state) {
     assert_string_equal(keys_of(f, "beta"), "bkjihgfe");
     assert_string_equal(identities_find(&f->state, "beta")->role, "node");
     assert_string_equal(identities_find(&f->state, "beta")->ca, "CA 1");
-    assert_refused(give_key(f, "beta", 9, 'b', 'z'), -ENOENT, "beta has left");
+    assert_refused(give_key(f, "beta", 9, 'b', 'z'), -ENOENT, "beta is no longer a member");
 }
 
 /* Who goes on alone may not have heard of the last renewals: nobody is locked out for that. */

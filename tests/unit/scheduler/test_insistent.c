@@ -35,10 +35,10 @@ static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {
                      0);
     client_close(c);
     members_kill(w);
-    for (int i = 0; i < 20 && !strstr(err.text, "has asked more than"); i++)
+    for (int i = 0; i < 20 && !strstr(err.text, "exceeded its rate limit"); i++)
         (void) ask_once("tls://127.0.0.1:7673", &t, ORLOP__METHOD__APP_REMOVE, &q.base, &err);
     members_kill(&second);
-    assert_non_null(strstr(err.text, "tenant acme has asked more than its 1 requests"));
+    assert_non_null(strstr(err.text, "tenant acme exceeded its rate limit of 1 requests"));
     members_forget(&t, false);
     members_forget(&s, false);
     members_forget(&ada, false);
@@ -134,8 +134,8 @@ static bool is_held_up(struct members *w, const char *url, struct token *t, cons
     bool held = false; /* not when a follower has lost its leader for a moment */
     for (int i = 0; i < n && !held; i++) {
         begin_asking(c, ORLOP__METHOD__JOIN, &q.base, &err);
-        held = end_asking(c, &err) == -EAGAIN &&
-               (strstr(err.text, "no more requests") || strstr(err.text, "many ask to join"));
+        held = end_asking(c, &err) == -EAGAIN && (strstr(err.text, "cannot forward more") ||
+                                                  strstr(err.text, "too many join requests"));
     }
     client_close(c);
     mem_free(q.request);

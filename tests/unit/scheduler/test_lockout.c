@@ -265,7 +265,7 @@ static void test_tokens_end_with_their_ca(void **state) {
     assert_int_equal(cert_new_key(&thief.key, NULL), 0);
     rotate(w);
     assert_int_equal(members_try_join(w, &kept, thief.key, "thief", &in, &err), -EACCES);
-    assert_non_null(strstr(err.text, "ended by 'orlop ca rotate'"));
+    assert_non_null(strstr(err.text, "revoked by 'orlop ca rotate'"));
     assert_int_equal(members_try_join(w, &kept, s.key, "s", &in, &err), -EACCES); /* S's, again */
     members_forget(&s, false);
     members_forget(&thief, false);

@@ -247,7 +247,7 @@ static void test_what_keeps_a_network_from_growing_is_told(void **state) {
     (void) state;
     make_cluster(&s, RULES_NEWEST);
     want(&s, "a", 1, "");
-    expect_no_growth(&s, -EBUSY, "node n4 is of an older release");
+    expect_no_growth(&s, -EBUSY, "node n4 runs an older release");
     want(&s, "b", 1, "");
     want(&s, "a", 1022, "");
     settle(&s);
@@ -259,11 +259,11 @@ static void test_what_keeps_a_network_from_growing_is_told(void **state) {
     state_node_numbered(&s, 1)->inventory->microvms = (char[]){"kvm"};
     made_app(&s, "a", vm, 2);
     settle(&s);
-    expect_no_growth(&s, -EBUSY, "the micro-VM a-web-1 cannot be given a wider route");
+    expect_no_growth(&s, -EBUSY, "the IP routes of micro-VM a-web-1 cannot change while it runs");
     state_fini(&s);
     make_new_cluster(&s);
     made_app(&s, "a", chosen, 2);
-    expect_no_growth(&s, -ENOTSUP, "network a_n does not grow to /21");
+    expect_no_growth(&s, -ENOTSUP, "network a_n cannot grow to /21");
     state_fini(&s);
 }
 

@@ -163,7 +163,7 @@ static void test_no_port_of_a_range_is_the_machines_own(void **state) {
     s.web.n_ports = MANY;
     err = tenancy_up(f, &s);
     assert_int_equal(err.code, -EINVAL);
-    assert_non_null(strstr(err.text, "ranges of published ports"));
+    assert_non_null(strstr(err.text, "published port ranges"));
     s.web.n_ports = MANY / 2;
     assert_int_equal(tenancy_up(f, &s).code, 0);
 
@@ -172,7 +172,7 @@ static void test_no_port_of_a_range_is_the_machines_own(void **state) {
     assert_int_equal(check_app(&s.app, NULL), 0);
     for (uint32_t i = 0; i < MANY; i++) ports[i].last -= i; /* each is searched by itself */
     assert_int_equal(check_app(&s.app, &err), -EINVAL);
-    assert_non_null(strstr(err.text, "ranges of published ports"));
+    assert_non_null(strstr(err.text, "published port ranges"));
 }
 
 static void test_what_is_ending_counts(void **state) {

@@ -101,7 +101,7 @@ static void test_what_is_kept_beside_an_app_is_bounded(void **state) {
     Orlop__AppApplyRequest r = tenancy_up_of(&s);
     r.files = text;
     tenancy_expect(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r), -EINVAL,
-                   "the paths of the files");
+                   "the paths of a tenant's Compose files");
     r.files = "/compose.yaml";
     r.logins = &logins;
     r.n_logins = 1;

@@ -540,7 +540,7 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
     assert_int_equal(plan_waiting(&f->state, t, UINT64_MAX, &why), -ENOSPC);
     assert_string_equal(why.text,
                         "volume shop_data is on node other; volume first is on node node: "
-                        "`orlop move` takes it to another");
+                        "use `orlop move` to migrate it");
     stay_copy("acme@shop_data", "node", key); /* one that is there counts already */
     assert_int_equal(stay_remember(&f->state, key, "node", 4 * GIB), 0);
     assert_int_equal(rule_may_assign(&f->state, t, n, NULL, 0, NULL), 0);

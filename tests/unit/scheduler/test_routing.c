@@ -226,7 +226,7 @@ static void test_no_secret_gets_to_the_proxies_unchecked(void **state) {
     r.of_labels = true;
     s.web.routes = list;
     s.web.n_routes = 1;
-    assert_non_null(strstr(tenancy_up(f, &s).text, "a route of labels takes no certificate"));
+    assert_non_null(strstr(tenancy_up(f, &s).text, "by labels cannot have a certificate"));
     s.web.n_routes = 0;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     arena_init(&a, SPEC_BUDGET_BYTES);

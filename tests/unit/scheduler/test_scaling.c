@@ -65,10 +65,10 @@ static void test_the_figure_that_asks_for_most(void **state) {
     struct advice a = advise(4, (struct demand){{100, 200 << 20, 70}, 4, 0});
     assert_int_equal(a.replicas, 7);
     assert_string_equal(a.reason,
-                        "requests at 17.5 new connections a second for each replica (aim: 10)");
+                        "requests at 17.5 new connections a second per replica (target: 10)");
     a = advise(4, (struct demand){{100, 300 << 20, 0}, 4, 0});
     assert_int_equal(a.replicas, 3);
-    assert_string_equal(a.reason, "memory at 75.0 MiB for each replica (aim: 100.0 MiB)");
+    assert_string_equal(a.reason, "memory at 75.0 MiB per replica (target: 100.0 MiB)");
 }
 
 /* Under a load that stays, one step or some in one direction, and then none. */

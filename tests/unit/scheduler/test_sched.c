@@ -185,7 +185,7 @@ static void test_a_tenants_requests_are_small(void **state) {
     assert_int_equal(for_tenant(r, ORLOP__METHOD__TASK_LIST, &q.base, &err), -ENOENT);
     assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
                                &orlop__empty__descriptor, &a, &err));
-    assert_string_equal(err.text, "a request has at most 1000 names");
+    assert_string_equal(err.text, "a request can contain at most 1000 names");
     memset(names[0] = text, 'x', API_TENANT_BYTES);
     q.n_services = 1;
     assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
@@ -259,7 +259,7 @@ static void test_a_tenants_image_has_a_digest(void **state) {
     up.app = run.app = &app;
     id = rig_request_id(r);
     assert_int_equal(for_tenant(r, ORLOP__METHOD__APP_APPLY, &up.base, &err), -EPERM);
-    assert_non_null(strstr(err.text, "image private:1 without its digest"));
+    assert_non_null(strstr(err.text, "image private:1 by digest"));
     assert_int_equal(for_tenant(r, ORLOP__METHOD__APP_RUN, &run.base, &err), -EPERM);
     run.app = NULL;
     assert_int_equal(for_tenant(r, ORLOP__METHOD__APP_RUN, &run.base, &err), -EINVAL);
@@ -304,7 +304,7 @@ static void test_a_tenant_runs_what_it_was_given(void **state) {
         r->image = digests[i];
         ref.ask = i == REGISTRY ? ORLOP__IMAGE_REF__ASK__ALWAYS : ORLOP__IMAGE_REF__ASK__NEVER;
         assert_int_equal(up_with(r, &app, digests[i], &err), -EPERM);
-        assert_non_null(strstr(err.text, "no registry has given tenant acme image private:1"));
+        assert_non_null(strstr(err.text, "tenant acme has no verified access to image private:1"));
         if (i == NEVER) break;
         bool pulls = i == PULL;
         while (!ask_for_tenant(
@@ -473,7 +473,7 @@ static void test_volume_that_an_app_names_is_kept(void **state) {
     assert_int_equal(remove_volume(r, true, &err), -ENOTCONN); /* the node's to remove */
     shop_apply(r, "2", 0, &err, &revision);
     assert_int_equal(remove_volume(r, true, &err), -EBUSY);
-    assert_string_equal(err.text, "volume shop_data is kept: app shop uses it");
+    assert_string_equal(err.text, "cannot remove volume shop_data: app shop uses it");
     assert_int_equal(remove_volume(r, false, &err), -ENOTCONN); /* `volume rm` */
 }
 
@@ -593,13 +593,13 @@ static void test_why_of_an_end_says_what_comes_next(void **state) {
         Orlop__TaskStatus *ends;
         const char *says;
     } cases[] = {
-        {"a", &never, &missing, "a-web-1: its restart policy says not to start it again"},
+        {"a", &never, &missing, "a-web-1: its restart policy does not allow a restart"},
         {"b", &always, &missing,
-         "b-web-1: such a start is not tried again, whatever its restart policy says"},
+         "b-web-1: this start failure is not retried under any restart policy"},
         {"c", &thrice, &missing,
-         "c-web-1: such a start is not tried again, whatever its restart policy says"},
-        {"d", &thrice, &ended, "d-web-1: its restart policy says not to start it again"},
-        {"e", &always, &rejected, "e-web-1: that was attempt 1; the next one follows in "},
+         "c-web-1: this start failure is not retried under any restart policy"},
+        {"d", &thrice, &ended, "d-web-1: its restart policy does not allow a restart"},
+        {"e", &always, &rejected, "e-web-1: that was attempt 1; retrying in "},
     };
     rig_dial_agent(r);
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -620,12 +620,12 @@ static void test_large_request_to_join_is_not_decoded(void **state) {
     arena_init(&a, 1 << 20);
     assert_null(
         rig_call(r, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a, &err));
-    assert_non_null(strstr(err.text, "a token's secret has"));
+    assert_non_null(strstr(err.text, "the secret must be"));
     memset(name, 'x', API_STRANGER_BYTES);
     q.name = name;
     assert_null(
         rig_call(r, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a, &err));
-    assert_string_equal(err.text, "the request does not decode");
+    assert_string_equal(err.text, "malformed request");
     arena_fini(&a);
 }
 

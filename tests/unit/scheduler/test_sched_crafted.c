@@ -99,7 +99,7 @@ static void test_nobody_writes_as_the_planner_or_waits_with_a_long_name(void **s
     status.seen_mark = 1;
     assert_null(
         rig_call(r, ORLOP__METHOD__APP_STATUS, &status.base, &orlop__empty__descriptor, &a, &err));
-    assert_string_equal(err.text, "there is no app of so long a name");
+    assert_string_equal(err.text, "no such app: the name is too long");
     arena_fini(&a);
 }
 
@@ -110,7 +110,7 @@ static void count_answer(void *ctx, struct bus_stream *s, const struct err *err)
     (void) ctx;
     (void) s;
     n_done += err->code == 0;
-    n_put_off += strstr(err->text, "changes of tenant acme are on their way") != NULL;
+    n_put_off += strstr(err->text, "changes of tenant acme are already in progress") != NULL;
 }
 
 static bool burst_is_answered(struct rig *r) {
@@ -169,7 +169,7 @@ static unsigned n_refused;
 static void count_refusal(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) ctx;
     (void) s;
-    n_refused += strstr(err->text, "not for viewers and containers") != NULL;
+    n_refused += strstr(err->text, "limit for viewers and containers") != NULL;
 }
 
 static bool an_eighth_is_refused(struct rig *r) {

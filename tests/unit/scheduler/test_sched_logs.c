@@ -133,7 +133,7 @@ static void test_one_reader_of_logs_too_many_is_refused(void **state) {
     assert_true(rig_until(r, reader_has_ended));
     assert_int_equal(readers.last.code, -EBUSY);
     assert_string_equal(readers.last.text,
-                        "256 clients read logs already, which is as many as there may be");
+                        "too many clients are reading logs (limit 256); retry later");
     readers.ended = 0;
     bus_cancel(first);
     assert_true(rig_until(r, reader_has_ended));
@@ -236,9 +236,8 @@ static void test_readers_of_tenants_leave_room(void **state) {
     follow_tenant(r, names[0], true);
     assert_true(rig_until(r, reader_has_ended));
     assert_int_equal(readers.last.code, -EBUSY);
-    assert_string_equal(
-        readers.last.text,
-        "32 clients of tenant a read logs already; one has room for 32, all for 192");
+    assert_string_equal(readers.last.text, "32 clients of tenant a are already reading logs; the "
+                                           "limit is 32 per tenant, 192 for all tenants");
     readers.ended = 0;
     for (size_t k = 1; k < array_len(names) - 1; k++)
         for (int i = 0; i < EACH; i++) follow_tenant(r, names[k], true);
@@ -358,7 +357,7 @@ static void test_logs_of_a_node_that_is_away_are_said_to_be_missing(void **state
     assert_null(rig_call(r, ORLOP__METHOD__LOGS, &l.base, &orlop__log_batch__descriptor, &a, &err));
     assert_int_equal(err.code, -EHOSTDOWN);
     assert_string_equal(err.text,
-                        "node n1 is not connected: its lines of shop-db-1, shop-web-1 are missing");
+                        "node n1 is not connected: its logs of shop-db-1, shop-web-1 are missing");
     arena_fini(&a);
 }
 

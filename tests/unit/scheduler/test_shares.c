@@ -238,7 +238,7 @@ static void test_a_tenants_dry_run_has_an_end(void **state) {
     e.app_apply = &r;
     s.web.replicas = LIMIT_REPLICAS;
     assert_int_equal(foresee(&f->state, f->state.now_ms, &e, "acme@shop", &copy, &why), -E2BIG);
-    assert_non_null(strstr(why.text, "too many steps for a tenant's dry run"));
+    assert_non_null(strstr(why.text, "too large for a tenant's dry run"));
     state_fini(&copy);
 }
 
@@ -296,7 +296,7 @@ static void test_a_tenant_cancels_no_removal_of_others(void **state) {
     state_observe(&f->state, keep_text, kept);
     remove_volumes(f, "a", "real", 999);
     assert_non_null(stay_node(&f->state, "a@real-999"));
-    assert_non_null(strstr(kept, "`orlop down -v` again removes them"));
+    assert_non_null(strstr(kept, "run `orlop down -v` again"));
 }
 
 static size_t asked;

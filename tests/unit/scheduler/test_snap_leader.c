@@ -169,7 +169,7 @@ static void test_a_silent_node_fails_the_snapshot_of_a_schedule(void **state) {
     assert_int_equal(map_len(&x.creations), 1);
     creations_tick(&x, clock_mono_ms() + most_ms);
     assert_int_equal(map_len(&x.creations), 0);
-    assert_non_null(strstr(seen.event, "node node has not done its part"));
+    assert_non_null(strstr(seen.event, "node node timed out"));
     node_ends();
     map_fini(&x.creations);
     sweeps_fini(&x);
@@ -188,10 +188,10 @@ static void test_a_tenants_schedules_keep_to_its_share_of_time(void **state) {
     lead(f);
     times_take(&sched, "acme@", TIMES_REQUESTS, INT64_C(3600000000000));
     timetable_tick(&x);
-    assert_non_null(strstr(seen.event, "have had their share"));
+    assert_non_null(strstr(seen.event, "its requests are throttled"));
     times_fini(&sched);
     timetable_tick(&x);
-    assert_non_null(strstr(seen.event, "nothing to keep yet"));
+    assert_non_null(strstr(seen.event, "nothing to snapshot"));
     assert_int_equal(map_len(&sched.tenants_times), 1);
     times_fini(&sched);
     timetable_fini(&x);
@@ -261,7 +261,7 @@ static void test_a_silent_node_keeps_no_app_of_other_nodes_from_its_snapshot(voi
     schedule_snapshot(apps[THERE]);
     assert_int_equal(seen.n, CREATE_AT_ONCE);
     schedule_snapshot(apps[ELSEWHERE]);
-    assert_non_null(strstr(seen.event, "node node has not done its part in 10 minutes"));
+    assert_non_null(strstr(seen.event, "node node timed out after 10 minutes"));
     assert_string_equal(seen.node, "db");
     assert_int_equal(map_len(&x.creations), CREATE_AT_ONCE);
     creations_end(&x);

@@ -184,7 +184,7 @@ static void test_a_tenant_has_its_share(void **state) {
     struct err err = add(f, (struct order){"acme", .hour = 2, .bytes = 60 << 20});
     assert_int_equal(err.code, -EDQUOT);
     assert_true(str_starts(
-        err.text, "the snapshots of tenant acme would hold 120 MiB, and may hold 100 MiB"));
+        err.text, "the snapshots of tenant acme would hold 120 MiB, above its quota of 100 MiB"));
     assert_int_equal(add(f, (struct order){"acme", "@daily", 2, 60 << 20, .keep_count = 1}).code,
                      0);
     assert_int_equal(add(f, (struct order){"acme", .hour = 3, .listing_bytes = 30 << 20}).code, 0);

@@ -106,7 +106,7 @@ static void test_taken_node_bursts_no_list(void **state) {
     members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
                  &m);
     assert_int_equal(m->n_volumes, 1);
-    assert_string_equal(m->left_out, "node aaa: its part is too large for one list");
+    assert_string_equal(m->left_out, "node aaa: its response is too large to list");
     two.taken.says = says_unnamed_volume;
     members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
                  &m);
@@ -158,7 +158,7 @@ static void test_taken_node_fills_no_memory_with_answers(void **state) {
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
                                  &orlop__image_usage_answer__descriptor, &m, &err),
                      0);
-    assert_string_equal(m->left_out, "node aaa: too much of its answers is kept now: ask again");
+    assert_string_equal(m->left_out, "node aaa: too many of its responses are buffered; retry");
     two.taken.says = says_much;
     for (int i = 0; i < 3; i++) { /* others are served, and what is over does not count */
         members_must(w, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
@@ -261,7 +261,7 @@ static void test_silent_node_holds_nobody_up(void **state) {
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
                                  &orlop__image_info__descriptor, &answer, &err),
                      -ENOENT);
-    assert_string_equal(err.text, "there is no such image; node aaa does not answer");
+    assert_string_equal(err.text, "there is no such image; node aaa is not responding");
     own.digest = good;
     assert_string_equal(resolve(w, c, ORLOP__IMAGE_REF__ASK__NEVER), good);
     client_close(c);
@@ -286,7 +286,7 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
             bus_request(client_conn(c), ORLOP__METHOD__VOLUME_LIST, NULL, 0, &ops, &heard, &s), 0);
     while (flood.open == 32) client_turn(c);
     assert_int_equal(flood.refused.code, -EAGAIN);
-    assert_non_null(strstr(flood.refused.text, "lists"));
+    assert_non_null(strstr(flood.refused.text, "list requests"));
     client_close(c);
     members_forget(&mallory, false);
 }

@@ -20,7 +20,7 @@ static const Orlop__NodeInfo *inspect(struct members *w, const char *node) {
 }
 
 static bool is_out_of_reach(struct members *w, const char *node) {
-    return strstr(inspect(w, node)->network, "out of reach") != NULL;
+    return strstr(inspect(w, node)->network, "unreachable from other nodes") != NULL;
 }
 
 /* The address is the one that N comes from, whoever said so before. */
@@ -229,7 +229,7 @@ static void test_taken_node_enters_no_replica_that_leads_to_another_node(void **
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__FOR_TASK, &q.base, &orlop__empty__descriptor,
                                  &answer, &err),
                      -EPERM);
-    assert_non_null(strstr(err.text, "leads out of it"));
+    assert_non_null(strstr(err.text, "has access outside the app"));
     client_close(c);
 }
 
@@ -256,7 +256,7 @@ static void test_a_tenants_socket_takes_nothing_of_the_others(void **state) {
                 0);
         while (flood.open) client_turn(c);
     }
-    assert_non_null(strstr(flood.refused.text, "tenant acme has asked more than"));
+    assert_non_null(strstr(flood.refused.text, "tenant acme exceeded its rate limit"));
     client_close(his);
     client_close(c);
     members_forget(&mallory, false);

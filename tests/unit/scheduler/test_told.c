@@ -70,8 +70,8 @@ static void test_a_node_that_is_told_enough_gets_no_more(void **unused) {
     n.told_bytes++;
     assert_int_equal(rule_hears(&n, &def, &why), -ENOSPC);
     assert_string_equal(why.text,
-                        "web brings 1024 KiB of secrets, configs and other words; node n1 "
-                        "takes 40 MiB, and has 39");
+                        "web needs 1024 KiB for its definition, secrets and configs; node n1 "
+                        "allows 40 MiB, and 39 are in use");
 }
 
 static void test_a_view_larger_than_nodes_take_is_refused(void **unused) {

@@ -65,8 +65,8 @@ static void test_requests_wait_when_their_time_is_used(void **state) {
     w.began_ns -= HOUR_NS;
     times_end(&sched, &w, TIMES_REQUESTS);
     assert_int_equal(requests_begin(&sched, &acme, &w, &why), -EAGAIN);
-    assert_non_null(strstr(why.text, "tenant acme have had their share of the scheduler's time"));
-    assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "the scheduler's time"));
+    assert_non_null(strstr(why.text, "tenant acme exceeded their share of scheduler CPU time"));
+    assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "scheduler CPU time"));
     assert_int_equal(requests_begin(&sched, &globex, &w, NULL), 0);
     acme.own = false; /* an administrator acts for it */
     assert_int_equal(requests_begin(&sched, &acme, &w, NULL), 0);
@@ -257,7 +257,7 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
     size_t *taken = &state_app(&sched.state, "cron@jobs")->spec->arena.used, before = *taken;
     *taken = 2 * (size_t) QUOTA_BYTES_TENANT;
     assert_int_equal(runs_for("cron@jobs"), 0);
-    assert_non_null(strstr(events_limit(sched.events, "cron@", 0), "its jobs get no runs"));
+    assert_non_null(strstr(events_limit(sched.events, "cron@", 0), "its jobs cannot run"));
     *taken = before;
 
     times_take(&sched, "cron@", TIMES_REQUESTS, HOUR_NS);

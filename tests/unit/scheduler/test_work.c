@@ -450,7 +450,7 @@ static void test_few_share_the_namespaces_of_one(void **state) {
         *(i % 2 ? &services[i].network_of : &services[i].ipc_of) = services[0].name;
     }
     big.shop.app.n_services = CHECK_TENANT_SHARERS + 2;
-    assert_non_null(strstr(tenancy_up(f, &big.shop).text, "65 services in the namespaces of one"));
+    assert_non_null(strstr(tenancy_up(f, &big.shop).text, "65 services sharing one service's"));
     big.shop.app.n_services--;
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
 

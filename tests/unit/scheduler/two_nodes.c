@@ -113,7 +113,7 @@ int pull_and_run(struct members *w, struct client *c, char *node) {
     q.app = &app;
     int r = members_ask(w, c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__write_answer__descriptor,
                         &answer, &err);
-    if (r < 0 && !strstr(err.text, "no registry has given")) fail_msg("%s", err.text);
+    if (r < 0 && !strstr(err.text, "has no verified access")) fail_msg("%s", err.text);
     return r;
 }
 

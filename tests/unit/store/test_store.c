@@ -486,10 +486,10 @@ static void test_store_refuses_a_log_that_lost_its_files(void **state) {
     close_machine(&m);
     delete_files("term-");
     assert_int_equal(open_machine(&m, &err), -EBADMSG);
-    assert_non_null(strstr(err.text, "term-1 is gone, and term-2 is gone"));
+    assert_non_null(strstr(err.text, "term-1 is missing, and term-2 is missing"));
     delete_files("log");
     assert_int_equal(open_machine(&m, &err), -EBADMSG);
-    assert_non_null(strstr(err.text, "damaged or gone"));
+    assert_non_null(strstr(err.text, "damaged or missing"));
 }
 
 static void test_store_names_a_corrupt_log(void **state) {

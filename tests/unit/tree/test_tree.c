@@ -197,7 +197,7 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
         member(&b, '0', "logs/a", "", "wanted");
         member(&b, others[i].type, others[i].path, others[i].link, "");
         assert_int_equal(take(&b, -1, "in", &err), -EBADMSG);
-        assert_non_null(strstr(err.text, "not asked for"));
+        assert_non_null(strstr(err.text, "unexpected entry"));
         assert_int_equal(pass(&err), -EBADMSG);
     }
     memset(path + strlen(path), 'n', 200); /* with a header of its own */
@@ -374,7 +374,7 @@ static void test_sparse_files_are_refused(void **state) {
     buf_init(&b, 1 << 20);
     member(&b, 'S', "disk", "", "text");
     assert_int_equal(take(&b, -1, ".", &err), -EBADMSG);
-    assert_string_equal(err.text, "disk is packed without its holes: use tar without --sparse");
+    assert_string_equal(err.text, "disk is a sparse entry: use tar without --sparse");
     buf_fini(&b);
 }
 

@@ -98,7 +98,7 @@ static void test_what_is_no_kernel_is_refused(void **state) {
     size_t n;
     struct err err = {0};
     assert_int_equal(kernel_version(image, sizeof image, version, &err), -EBADMSG);
-    assert_string_equal(err.text, "this is no Linux kernel for x86-64");
+    assert_string_equal(err.text, "not an x86-64 Linux kernel");
     assert_int_equal(kernel_unpack(image, sizeof image, &out, &n, &err), -EBADMSG);
     /* A header that promises a payload behind the end. */
     memcpy(image + 0x202, "HdrS\x0f\x02", 6);

@@ -242,8 +242,8 @@ static void test_a_copy_that_does_not_wake_is_booted(void **state) {
     static const struct {
         const char *mode, *out, *why;
     } cases[] = {{"copy", "a copy\n", ""},
-                 {"refusal", "to stdout\n", "the virtual machine ended with code 1: "},
-                 {"other version", "to stdout\n", "its init speaks version "},
+                 {"refusal", "to stdout\n", "the virtual machine exited with code 1: "},
+                 {"other version", "to stdout\n", "the guest init uses protocol version "},
                  {"other QEMU", "to stdout\n", "state of another version"}};
     for (size_t i = 0; i < array_len(cases); i++) {
         char text[64];
@@ -320,7 +320,7 @@ static void test_who_stands_still_unasked_is_ended(void **state) {
     struct vm v = start_vm("still unasked");
     assert_int_equal(end_vm(&v), VM_EXIT_FAILED);
     Orlop__VmReport *r = read_report(&v);
-    assert_non_null(strstr(r->failed->text, "was not asked to"));
+    assert_non_null(strstr(r->failed->text, "unexpected freeze"));
     orlop__vm_report__free_unpacked(r, NULL);
 }
 
@@ -414,15 +414,15 @@ static void test_failures_say_why(void **state) {
         const char *mode, *phase, *text;
     } cases[] = {
         {"fail", "exec", "\"nginxx\": executable file not found in $PATH"},
-        {"panic", "vm", "the guest's kernel has given up: Kernel panic - not syncing: no init"},
+        {"panic", "vm", "the guest kernel panicked: Kernel panic - not syncing: no init"},
         {"refusal", "vm",
-         "the virtual machine ended with code 1: qemu-system-x86_64: -M microvm: unsupported "
+         "the virtual machine exited with code 1: qemu-system-x86_64: -M microvm: unsupported "
          "machine type"},
         {"old", "vm", "QEMU 5 is too old: micro-VMs need 7 or newer"},
-        {"other version", "vm", "its init speaks version 2, not 1"},
-        {"unknown process", "vm", "a frame about a process that is not there"},
+        {"other version", "vm", "the guest init uses protocol version 2, not 1"},
+        {"unknown process", "vm", "frame for an unknown process"},
         {"long frame", "vm", "a frame of 2147483647 bytes, more than 33792"},
-        {"noise", "vm", "a frame that is no GuestUp"},
+        {"noise", "vm", "malformed GuestUp frame"},
         {"monitor flood", "vm", "QEMU's monitor: a line of more than 65536 bytes"},
     };
     for (size_t i = 0; i < array_len(cases); i++) {

@@ -177,9 +177,9 @@ static void change(struct saving *s, size_t what) {
 
 static void test_it_goes_on_only_where_all_is_the_same(void **state) {
     (void) state;
-    static const char *const said[] = {"",          "another kernel",   "version of QEMU",
-                                       "processor", "another size",     "networks",
-                                       "its image", "one of its disks", "another kernel"};
+    static const char *const said[] = {
+        "",         "another kernel", "version of QEMU",    "CPU type",      "another size",
+        "networks", "the image disk", "a disk has changed", "another kernel"};
     for (size_t i = 0; i < array_len(said); i++) {
         struct saving s;
         struct err err = {0};

@@ -88,9 +88,9 @@ static void refused(const char *name, int code, const char *why) {
 static void test_has_its_hours(void **state) {
     (void) state;
     t.minutes = 359;
-    refused("silent", -ETIMEDOUT, "did not end within 360 minutes");
+    refused("silent", -ETIMEDOUT, "timed out after 360 minutes");
     t.minutes = 59;
-    refused("idle", -ETIMEDOUT, "did not end within 60 minutes");
+    refused("idle", -ETIMEDOUT, "timed out after 60 minutes");
 }
 
 static void test_cannot_fill_the_disk(void **state) {
@@ -106,8 +106,8 @@ static void test_cannot_fill_the_disk(void **state) {
 
 static void test_takes_the_lock_once(void **state) {
     (void) state;
-    refused("twice", -EPROTO, "says what it was not asked");
-    refused("twice", -EPROTO, "says what it was not asked"); /* not left locked */
+    refused("twice", -EPROTO, "unexpected message");
+    refused("twice", -EPROTO, "unexpected message"); /* not left locked */
 }
 
 int main(void) {
