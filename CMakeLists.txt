@@ -7,8 +7,8 @@ include(options) # orlop_options (warnings, hardening, sanitizers), orlop_genera
 include(libraries) # PkgConfig::* targets, nng
 include(protobuf) # orlop_protobuf()
 
-add_subdirectory(runtime)
 add_subdirectory(proto)
+add_subdirectory(runtime)
 add_subdirectory(agent)
 add_subdirectory(scheduler)
 add_subdirectory(cli)

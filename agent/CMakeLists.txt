@@ -1,17 +1,17 @@
 # The node daemon: agent_main() in orlop_agent. Pure parts are a library of their own, so that their
 # tests link neither libuv nor the runtime.
 add_library(orlop_agent_core STATIC
-  health_state.c
-  reconcile/admit.c reconcile/advance.c reconcile/attempt.c reconcile/reconcile.c reconcile/rules.c reconcile/task.c
+  health/health_state.c
+  reconcile/admit.c reconcile/advance.c reconcile/attempt.c reconcile/reconcile.c reconcile/policy.c reconcile/task.c
   store/changes.c store/store.c store/tables.c)
 target_link_libraries(orlop_agent_core PUBLIC orlop_options orlop_base orlop_proto PkgConfig::libuv)
 
 # The tasks' nameserver.
-add_library(orlop_agent_dns STATIC dns/dns.c dns/kept.c dns/listener.c dns/message.c dns/table.c dns/upstream.c)
+add_library(orlop_agent_dns STATIC dns/dns.c dns/handover.c dns/listener.c dns/message.c dns/table.c dns/upstream.c)
 target_link_libraries(orlop_agent_dns PUBLIC orlop_options orlop_attach orlop_base orlop_keeper_client orlop_proto PkgConfig::libuv)
 
 # Who has how many of the pool's threads.
-add_library(orlop_agent_threads STATIC core/threads.c)
+add_library(orlop_agent_threads STATIC core/work_queue.c)
 target_link_libraries(orlop_agent_threads PUBLIC orlop_options orlop_base PkgConfig::libuv)
 
 add_library(orlop_agent_env STATIC prepare/env.c)
@@ -27,7 +27,7 @@ add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
 
 # The IMAGE_* requests.
-add_library(orlop_agent_images STATIC images/arrival.c images/blank.c images/call.c images/care.c images/fetch.c images/images.c images/import.c images/keep.c images/offer.c images/pull.c images/registry.c images/send.c images/shed.c images/source.c images/state_usage.c images/use.c)
+add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)
 target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv
   PRIVATE PkgConfig::jansson)
 
@@ -38,26 +38,26 @@ target_link_libraries(orlop_agent_cdi PUBLIC orlop_base orlop_proto orlop_image 
 
 # The shell: libuv, bus, runtime.
 add_library(orlop_agent STATIC
-  routes/config.c routes/haproxy.c routes/routes.c routes/steps.c routes/table.c
-  disk_check.c disk_rates.c docker_sockets.c kernel_limits.c network/asker.c
-  actions.c actions_remove.c core/core.c core/process.c core/writer.c health.c hooks.c keeper_link.c lease.c machines.c main.c mount_server.c oom.c parts.c places.c requests.c schedulers.c tail.c
-  network/connections.c network/faults.c network/firewall.c network/kept_ports.c network/kernel.c network/portholder.c network/ports.c network/relink.c network/silent.c network/view.c network/wanted.c
-  session/inventory.c session/links.c session/say.c session/session.c session/sets.c session/survey.c
+  ingress/config.c ingress/haproxy.c ingress/routes.c ingress/diff.c ingress/table.c
+  host/disk_check.c host/disk_rates.c host/docker_sockets.c host/kernel_limits.c network/dns_client.c
+  task/actions.c task/actions_remove.c core/core.c core/process.c core/writer.c health/health.c health/hooks.c core/keeper_client.c session/lease.c task/vm_startup.c main.c volumes/mount_server.c task/oom.c wiring.c volumes/mount_helper.c requests.c session/schedulers.c health/tail.c
+  network/conntrack.c network/faults.c network/firewall.c network/reserved_ports.c network/net_thread.c network/port_owner.c network/ports.c network/relink.c network/listen_check.c network/view.c network/desired.c
+  session/inventory.c session/links.c session/send.c session/session.c session/assignments.c session/host_scan.c
   prepare/cdi_apply.c prepare/cgroup_name.c prepare/cleanup.c prepare/confine.c prepare/criu.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
-  amend.c usage/process.c usage/usage.c usage/written.c
-  prepare/quota.c prepare/remains.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
+  task/live_update.c usage/process.c usage/usage.c usage/fs_diff.c
+  prepare/quota.c prepare/orphans.c prepare/resources.c prepare/tmpfs_quota.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward
   orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_mount orlop_net
   orlop_prepare orlop_renewal orlop_pb_guest orlop_vm_host)
-target_sources(orlop_agent PRIVATE port_forward.c usage/counters.c usage/history.c)
-target_sources(orlop_agent_core PRIVATE usage/hour.c)
+target_sources(orlop_agent PRIVATE exec/port_forward.c usage/counters.c usage/history.c)
+target_sources(orlop_agent_core PRIVATE usage/ring.c)
 target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
 
-target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/fill.c snapshot/folders.c snapshot/snapshots.c snapshot/still.c snapshot/swap.c
-  snapshot/sweep.c)
+target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapshot/dirs.c snapshot/snapshots.c snapshot/quiesce.c snapshot/swap.c
+  snapshot/gc.c)
 target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
-  snapshot/memory_machine.c)
-target_sources(orlop_agent PRIVATE snapshot/conduit.c snapshot/packs.c snapshot/ship.c)
+  snapshot/memory_vm.c)
+target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The agent's top-level struct, which owns every subsystem. main.c creates and frees them. Event loop only.
- * Only the wiring code (main.c, parts.c, actions.c, requests.c) uses it; subsystems see the core and callbacks. */
+ * Only the wiring code (main.c, wiring.c, task/actions.c, requests.c) uses it; subsystems see the core and callbacks. */
 #ifndef ORLOP_AGENT_AGENT_H
 #define ORLOP_AGENT_AGENT_H
 
 #include "agent/core/core.h"
-#include "agent/docker_sockets.h"
+#include "agent/host/docker_sockets.h"
 #include "agent/prepare/microvm_node.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 struct agent {
     struct core core;

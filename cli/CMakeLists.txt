@@ -2,22 +2,21 @@
 add_subdirectory(compose)
 
 # Everything but main: unit tests link it. Verbs see base, proto and cli/compose only.
-file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c migrate/*.c screen/*.c sim/*.c up/*.c
-  verbs/*.c watch/*.c)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
+file(GLOB sources CONFIGURE_DEPENDS build/*.c client/*.c commands/*.c core/*.c docker/*.c images/*.c node/*/*.c
+  operations/*/*.c output/*.c sim/*.c)
 # The manual is built in, for `orlop help`.
 set(manual ${PROJECT_SOURCE_DIR}/deploy/manual)
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS ${manual}/*.md)
-add_custom_command(OUTPUT topics.c DEPENDS ${pages} verbs/topics.cmake
-  COMMAND ${CMAKE_COMMAND} -DMANUAL=${manual} -DOUTPUT=topics.c -P ${CMAKE_CURRENT_SOURCE_DIR}/verbs/topics.cmake VERBATIM)
+add_custom_command(OUTPUT topics.c DEPENDS ${pages} commands/topics.cmake
+  COMMAND ${CMAKE_COMMAND} -DMANUAL=${manual} -DOUTPUT=topics.c -P ${CMAKE_CURRENT_SOURCE_DIR}/commands/topics.cmake VERBATIM)
 add_library(orlop_cli STATIC ${sources} topics.c)
-set_property(SOURCE verbs/cmd_version.c verbs/man.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
+set_property(SOURCE commands/cmd_version.c commands/man.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_cli PUBLIC orlop_options orlop_base orlop_tree orlop_proto orlop_pb_http orlop_pb_sim orlop_bus orlop_compose
   PkgConfig::libuv PkgConfig::jansson)
 target_link_libraries(orlop_cli PRIVATE orlop_tunnel orlop_confine_devices)
 
-add_subdirectory(http)
-add_subdirectory(page)
+add_subdirectory(gateway)
+add_subdirectory(dashboard)
 
 # The daemons' mains and the planner for `orlop sim`: all of scheduler/ and agent/ that cli/ knows (main.c).
 add_executable(orlop main.c)

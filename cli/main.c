@@ -8,16 +8,16 @@
 #include <unistd.h>
 
 #include "agent/main.h"
-#include "args.h"
-#include "mode.h"
-#include "project.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/nearest.h"
-#include "runtime/base/program.h"
+#include "cli/commands/help.h"
+#include "cli/core/args.h"
+#include "cli/core/mode.h"
+#include "cli/core/project.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/nearest.h"
+#include "proto/platform/program.h"
 #include "scheduler/main.h"
 #include "scheduler/sim/simulator.h"
-#include "verbs/help.h"
 
 /* Docker's verbs that people try, and what does it here. */
 static const struct {
@@ -73,7 +73,7 @@ static int run_http(void) {
     char path[PROGRAM_PATH_MAX], self[PROGRAM_PATH_MAX],
         *argv[] = {(char[]){"orlop-socket"}, self, NULL}; /* it has us build images */
     struct err err = {0};
-    if (program_self(self, &err) < 0 || program_find(argv[0], "../cli/http", path, &err) < 0)
+    if (program_self(self, &err) < 0 || program_find(argv[0], "../cli/gateway", path, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     execv(path, argv);
     return cli_fail(EXIT_FAILED, "cannot start %s: %s", path, err_text(errno));

@@ -1,3 +1,5 @@
+add_subdirectory(base)
+
 # keeper.proto by itself: the keeper is small and links nothing else.
 orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
@@ -11,17 +13,17 @@ orlop_protobuf(orlop_pb_sim sim.proto)
 target_link_libraries(orlop_pb_sim PUBLIC orlop_pb)
 
 # By itself for programs that are static.
-add_library(orlop_arena STATIC arena.c)
+add_library(orlop_arena STATIC codec/arena.c)
 target_link_libraries(orlop_arena PUBLIC orlop_options orlop_base)
 target_include_directories(orlop_arena SYSTEM PUBLIC ${libprotobuf_c_INCLUDE_DIRS})
 
 # The keeper links this too: of manifest.proto it needs the header alone.
-add_library(orlop_settings STATIC settings.c)
+add_library(orlop_settings STATIC model/settings.c)
 target_link_libraries(orlop_settings PUBLIC orlop_options orlop_base orlop_pb_keeper)
 add_dependencies(orlop_settings orlop_pb)
 
-add_library(orlop_proto STATIC check.c check_bounds.c check_files.c check_hooks.c check_join.c check_logging.c check_network.c
-  check_resources.c check_seccomp.c check_service.c check_tenant.c check_volume.c constraint.c endpoints.c logging.c mend.c pools.c template.c value.c)
+add_library(orlop_proto STATIC validate/check.c model/check_bounds.c validate/check_files.c validate/check_hooks.c validate/check_shared_ns.c validate/check_logging.c validate/check_network.c
+  validate/check_resources.c validate/check_seccomp.c validate/check_service.c validate/check_tenant.c validate/check_volume.c model/constraint.c model/endpoints.c model/logging.c codec/sanitize.c model/pools.c model/template.c model/value.c)
 target_link_libraries(orlop_proto PUBLIC orlop_arena orlop_pb orlop_pb_keeper orlop_settings
   PkgConfig::libprotobuf_c)
 
@@ -29,10 +31,10 @@ add_subdirectory(guest)
 add_subdirectory(identity)
 add_subdirectory(bus)
 
-target_sources(orlop_proto PRIVATE docker_socket.c microvm.c route.c tenant_place.c)
-target_sources(orlop_proto PRIVATE check_periodic.c check_snapshot.c schedule.c zone.c)
-target_sources(orlop_proto PRIVATE snapshot_file.c)
-target_sources(orlop_proto PRIVATE series.c)
+target_sources(orlop_proto PRIVATE model/docker_socket.c model/microvm.c validate/route.c model/tenant_index.c)
+target_sources(orlop_proto PRIVATE validate/check_periodic.c validate/check_snapshot.c model/schedule.c model/zone.c)
+target_sources(orlop_proto PRIVATE validate/snapshot_file.c)
+target_sources(orlop_proto PRIVATE model/series.c)
 
-add_library(orlop_tunnel STATIC tunnel.c)
+add_library(orlop_tunnel STATIC bus/tunnel.c)
 target_link_libraries(orlop_tunnel PUBLIC orlop_bus orlop_proto)

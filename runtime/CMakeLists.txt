@@ -1,5 +1,5 @@
-add_subdirectory(base)
-add_subdirectory(tree)
+add_subdirectory(linux)
+add_subdirectory(fs)
 add_subdirectory(container)
 add_subdirectory(confine)
 add_subdirectory(net)

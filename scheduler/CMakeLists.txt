@@ -2,16 +2,15 @@
 add_subdirectory(raft)
 
 # State and planning: pure, no loop, no bus. Tests and the simulator link only this.
-file(GLOB core CONFIGURE_DEPENDS plan/*.c state/*.c
-  snapshot/choice.c snapshot/clone.c snapshot/clone_app.c snapshot/info.c snapshot/landing.c snapshot/move.c snapshot/rollback.c)
+file(GLOB core CONFIGURE_DEPENDS plan/*.c state/*.c features/*/state/*.c)
 add_library(orlop_scheduler_core STATIC ${core})
 target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop_proto
   PRIVATE orlop_identity PkgConfig::libcrypto)
 
 # The process around it: loop, sessions of agents, API.
-file(GLOB daemon CONFIGURE_DEPENDS *.c api/*.c cluster/*.c core/*.c problems/*.c session/*.c sim/*.c snapshot/*.c webhook/*.c)
-list(REMOVE_ITEM daemon ${core})
+file(GLOB daemon CONFIGURE_DEPENDS *.c api/*.c cluster/*.c core/*.c fanout/*.c features/*/*.c listeners/*.c
+  problems/*.c session/*.c sim/*.c)
 add_library(orlop_scheduler STATIC ${daemon})
 target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_http orlop_pb_sim
   PRIVATE orlop_store orlop_bus PkgConfig::libcrypto PkgConfig::libuv)
-set_property(SOURCE api/methods.c api/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
+set_property(SOURCE api/methods.c features/metrics/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

@@ -8,23 +8,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proto/identity/seal.h"
-#include "proto/rules.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "scheduler/api/image_given.h"
+#include "proto/model/state_version.h"
 #include "scheduler/api/methods.h"
-#include "scheduler/api/requests.h"
+#include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
+#include "scheduler/core/fairness.h"
 #include "scheduler/core/roles.h"
-#include "scheduler/core/times.h"
-#include "scheduler/core/turns.h"
+#include "scheduler/features/images/image_access.h"
+#include "scheduler/features/tenants/request_limit.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 
 enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000, PLAN_LONG_US = 5000 };
 

@@ -11,21 +11,21 @@
 #include <stdlib.h>
 
 #include "loop.h"
-#include "proto/identity/fresh.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
 #include "proto/identity/seal.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
+#include "proto/identity/state_reset.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/collect.h"
-#include "scheduler/api/docker_port.h"
-#include "scheduler/api/http_port.h"
-#include "scheduler/certificates.h"
-#include "scheduler/cluster/bystander.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/worker_stub.h"
 #include "scheduler/core/group.h"
+#include "scheduler/features/images/node_gc.h"
+#include "scheduler/features/ingress/certificates.h"
+#include "scheduler/features/webhooks/notifier.h"
+#include "scheduler/listeners/docker_port.h"
+#include "scheduler/listeners/http_port.h"
 #include "scheduler/periodic.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/webhook/couriers.h"
 
 struct program {
     struct sched sched;

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "periodic.h"
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "scheduler/api/problem_list.h"
-#include "scheduler/cluster/timekeeper.h"
+#include "scheduler/cluster/clock_sync.h"
+#include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
-#include "scheduler/core/times.h"
-#include "scheduler/plan/due.h"
-#include "scheduler/plan/scaling.h"
+#include "scheduler/features/jobs/state/cron.h"
+#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/plan/autoscaler.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/quota_bytes.h"
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 enum { TELL_S = 60 };

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The leader's periodic work: scheduled jobs (plan/due.h), autoscaling (plan/scaling.h) and snapshots. It runs just
+/* The leader's periodic work: scheduled jobs (features/jobs/state/cron.h), autoscaling (plan/autoscaler.h) and snapshots. It runs just
  * after each wall clock second, so clock jumps and suspends are noticed promptly. Loop thread only.
- * One proposal is in flight at a time. Tenants are charged planning time (core/times.h), and each of their apps
+ * One proposal is in flight at a time. Tenants are charged planning time (core/cpu_budget.h), and each of their apps
  * starts at most PERIODIC_TENANT_RUNS runs a second. */
 #ifndef ORLOP_SCHEDULER_PERIODIC_H
 #define ORLOP_SCHEDULER_PERIODIC_H
 
-#include "scheduler/session/measure.h"
-#include "scheduler/snapshot/snapshots.h"
+#include "scheduler/features/snapshots/snapshots.h"
+#include "scheduler/session/usage_poll.h"
 
 enum { PERIODIC_TENANT_RUNS = 8 };
 

@@ -10,12 +10,12 @@
 #include <string.h>
 
 #include "agent/cdi/file.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/image/doc.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "runtime/image/json.h"
 
 enum { LIST_TEXT_MAX = 120 };
 

@@ -9,7 +9,7 @@
 
 #include "agent/cdi/edits.h"
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 enum {
     CDI_DIRS_MAX = 8,

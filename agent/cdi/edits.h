@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "keeper.pb-c.h"
-#include "proto/limits.h"
+#include "proto/model/limits.h"
 
 enum {
     CDI_NODES_MAX = 100, /* all limits are per task */

@@ -5,9 +5,9 @@
 #include <linux/mount.h>
 #include <string.h>
 
-#include "proto/value.h"
-#include "runtime/base/mem.h"
-#include "runtime/image/doc.h"
+#include "proto/base/mem.h"
+#include "proto/model/value.h"
+#include "runtime/image/json.h"
 
 enum { MODE = 0666, MAJOR_MAX = 4095, MINOR_MAX = 1048575 };
 

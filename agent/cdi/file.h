@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "agent/cdi/edits.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 /* Parses DATA as JSON or YAML, by NAME's extension. Validates version, kind and device names. */
 must_use int cdi_file_load(const char *name, const char *data, size_t n, json_t **ret,

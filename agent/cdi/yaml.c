@@ -7,7 +7,7 @@
 #include <yaml.h>
 
 #include "agent/cdi/file.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 enum { DEPTH_MAX = 32 };
 

@@ -7,13 +7,13 @@
 
 #include <uv.h>
 
-#include "agent/core/threads.h"
+#include "agent/core/work_queue.h"
 #include "agent/core/writer.h"
 #include "agent/prepare/prepare_task.h"
 #include "agent/reconcile/reconcile.h"
 #include "agent/store/store.h"
-#include "runtime/base/list.h"
-#include "runtime/base/paths.h"
+#include "proto/base/list.h"
+#include "proto/base/paths.h"
 
 enum core_stop {
     CORE_RUNS,
@@ -21,7 +21,7 @@ enum core_stop {
     CORE_HALTS,  /* SIGUSR1: stop containers and remove all kernel state */
 };
 
-/* Thread pool classes; see threads.h. */
+/* Thread pool classes; see work_queue.h. */
 enum core_work {
     CORE_TASKS,
     CORE_REMOVALS,

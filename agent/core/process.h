@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Returns a descriptor of /proc/PID, pinned to that process. -ESRCH: its start time is not START_TICKS. */
 must_use int process_open_first(pid_t pid, uint64_t start_ticks);

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "runtime/base/lane.h"
-#include "runtime/base/list.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/list.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
 
 struct waiter {
     struct list node;

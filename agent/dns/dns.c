@@ -9,10 +9,10 @@
 #include "agent/dns/listener.h"
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
-#include "proto/tenant.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
 
 enum { PORT = 53 };
 

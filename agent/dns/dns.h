@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "agent.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { DNS_CLIENTS_MAX = 256, DNS_CLIENTS_PER_NETWORK_MAX = 32, DNS_TENANT_WORK_MS = 5 };
 

@@ -12,10 +12,10 @@
 
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
-#include "proto/tenant.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
 
 enum { IDLE_MS = 10000, AGAIN_MS = 100, PARTS = 8, MS_NS = 1000000 };
 

@@ -4,10 +4,10 @@
 #define ORLOP_AGENT_DNS_LISTENER_H
 
 #include "agent/dns/dns.h"
-#include "agent/dns/kept.h"
+#include "agent/dns/handover.h"
 #include "agent/dns/message.h"
-#include "proto/tenant_place.h"
-#include "runtime/base/list.h"
+#include "proto/base/list.h"
+#include "proto/model/tenant_index.h"
 
 enum { DNS_BACKLOG = 64 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 enum {
     QR = 0x8000,

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     DNS_HEADER = 12,

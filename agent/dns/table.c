@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/defaults.h"
-#include "proto/limits.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/limits.h"
+#include "proto/model/tenant.h"
 
 enum { TTL = DEFAULT_DNS_TTL_S };
 

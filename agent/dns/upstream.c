@@ -10,13 +10,13 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "proto/share.h"
-#include "proto/tenant_place.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/list.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/list.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/fair_share.h"
+#include "proto/model/tenant_index.h"
 #include "runtime/net/hang_up.h"
 
 enum {

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "agent/exec/internal.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { ATTACH_BUDGET = 64 << 10 };
 

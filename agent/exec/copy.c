@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "agent/exec/internal.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/tree/tree.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "runtime/fs/tree.h"
 
 enum { COPIES_MAX = 16, COPIES_TENANT_MAX = 4, COPY_BUDGET = 64 << 10 };
 

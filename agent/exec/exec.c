@@ -17,9 +17,9 @@
 
 #include "agent/exec/internal.h"
 #include "agent/prepare/env.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/keeper/client.h"
 
 enum {

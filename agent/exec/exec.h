@@ -9,11 +9,11 @@
 
 #include <uv.h>
 
-#include "agent/keeper_link.h"
+#include "agent/core/keeper_client.h"
 #include "api.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/err.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/err.h"
+#include "proto/codec/arena.h"
 
 enum { EXECS_MAX = 256, EXECS_TENANT_MAX = 32 };
 

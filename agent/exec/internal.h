@@ -4,9 +4,9 @@
 #define ORLOP_AGENT_EXEC_INTERNAL_H
 
 #include "agent/exec/exec.h"
-#include "proto/share.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/list.h"
+#include "proto/base/buf.h"
+#include "proto/base/list.h"
+#include "proto/model/fair_share.h"
 
 enum {
     READ_BYTES = 32 * 1024,

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "agent/exec/internal.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum {
     REQUEST_BUDGET = 8 << 20, /* many short arguments take much more than their bytes */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/images/internal.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 void agent_images__no_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     (void) ctx;

@@ -6,10 +6,10 @@
 
 #include "agent/images/pull.h"
 #include "bus.pb-c.h"
-#include "proto/tenant.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/image_name.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
 
 enum { STEP = 10 }; /* percent: what is said goes to the scheduler */
 

@@ -4,11 +4,11 @@
 
 #include <errno.h>
 
-#include "agent/images/blank.h"
 #include "agent/images/internal.h"
+#include "agent/images/redact.h"
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 struct job {
     struct images_call call;

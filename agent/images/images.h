@@ -16,10 +16,10 @@
 
 #include "agent.pb-c.h"
 #include "manifest.pb-c.h"
+#include "proto/base/list.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/list.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
 #include "runtime/image/image.h"
 
 enum {

@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-#include "agent/images/arrival.h"
+#include "agent/images/incoming.h"
 #include "agent/images/internal.h"
 #include "agent/images/source.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { PENDING_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 

@@ -5,14 +5,14 @@
 
 #include <stdatomic.h>
 
-#include "agent/core/threads.h"
+#include "agent/core/work_queue.h"
 #include "agent/images/images.h"
 #include "api.pb-c.h"
 #include "images.pb-c.h"
-#include "proto/arena.h"
-#include "proto/tenant.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/codec/arena.h"
+#include "proto/model/tenant.h"
 
 enum { AGENT_IMAGES_ANSWER_MAX = BUS_FRAME_MAX, AGENT_IMAGES_REQUEST_MAX = 64 << 10 };
 enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* how long a failed fetch is remembered */
@@ -34,7 +34,7 @@ struct agent_images {
     int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, except in tests */
     int64_t collected_ms;   /* 0: never */
     struct map fetches;     /* struct fetch */
-    struct list sheds;      /* shed.c */
+    struct list sheds;      /* evict.c */
     struct list arrivals;   /* struct arrival */
     struct images_use *use; /* NULL until first requested */
 
@@ -54,7 +54,7 @@ struct images_share {
     char tenant[TENANT_NAME_MAX + 1];
     struct strv in_use;
 };
-/* APP: a full name (proto/tenant.h), or "". */
+/* APP: a full name (proto/model/tenant.h), or "". */
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes);
 /* Schedules eviction of the images that exceed SHARE. */
@@ -111,7 +111,7 @@ void agent_images__pull(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePullRequest *m);
 void agent_images__ask(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
-/* keep.c: IMAGE_KEEP. */
+/* replicate.c: IMAGE_KEEP. */
 void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
 /* offer.c: IMAGE_OFFER. */

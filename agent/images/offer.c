@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "agent/images/arrival.h"
+#include "agent/images/incoming.h"
 #include "agent/images/internal.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 enum {
     TICKET_LEN = AGENT_IMAGES_TICKET_LEN,

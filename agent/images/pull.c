@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/share.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/fair_share.h"
 #include "runtime/image/limits.h"
 
 struct layer {

@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "agent/images/pull.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
 
 struct call {
     struct agent_images *owner;

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/images/arrival.h"
+#include "agent/images/incoming.h"
 #include "agent/images/internal.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { PIECE = 256 << 10, AHEAD_MS = 20, STALL_MS = 60000 };
 

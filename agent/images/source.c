@@ -10,8 +10,8 @@
 
 #include "agent/images/internal.h"
 #include "bus.pb-c.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, TICKET_MAX = 64 };
 

@@ -7,11 +7,11 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "proto/disk_space.h"
-#include "runtime/base/anonymous.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/disk_space.h"
+#include "runtime/linux/anonymous_volume.h"
 
 enum type { IMAGES, BUILDS, VOLUMES, SNAPSHOTS, CONTAINERS, LOGS, CLUSTER, OTHER, TYPES };
 enum { LARGEST_MAX = 10 };

@@ -4,7 +4,7 @@
 #define ORLOP_AGENT_IMAGES_STATE_USAGE_H
 
 #include "api.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 /* *RET is allocated in A. */
 must_use int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,

@@ -5,8 +5,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
 
 struct record {
     uint64_t number[2], offset[2], hash;

@@ -21,11 +21,11 @@
 #include "agent/logs/logwatch.h"
 #include "agent/logs/message.h"
 #include "agent/logs/socket.h"
-#include "runtime/base/list.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
+#include "proto/base/list.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
 
 enum { TURN_BYTES = 64 * 1024, TASK_TEXT_MAX = 64, LAST_PAUSE_MS = 500, FAILURES_TOLD = 2 };
 

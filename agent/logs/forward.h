@@ -13,7 +13,7 @@
 #include <uv.h>
 
 #include "agent.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     FORWARD_PAUSE_MIN_MS = 250, /* reconnect back-off, doubling */

@@ -15,17 +15,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/threads.h"
+#include "agent/core/work_queue.h"
 #include "agent/logs/logwatch.h"
 #include "api.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/list.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/list.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 #include "runtime/keeper/logfile.h"
 
 enum {

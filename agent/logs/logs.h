@@ -9,8 +9,8 @@
 
 #include <uv.h>
 
+#include "proto/base/err.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/err.h"
 
 enum {
     LOGS_TASKS_MAX = 1024,

@@ -6,9 +6,9 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
 
 enum { KEY_MAX = 16, EVENTS_BYTES = 64 * 1024, BLIND = -1, BLIND_MS = 500 };
 

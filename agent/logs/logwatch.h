@@ -7,7 +7,7 @@
 
 #include <uv.h>
 
-#include "runtime/base/list.h"
+#include "proto/base/list.h"
 
 struct logwatch;
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     PRIORITY_ERROR = 3,

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/logging.h"
+#include "proto/model/logging.h"
 
 enum {
     LOG_MESSAGE_TEXT_MAX = 16 * 1024, /* longer lines come in pieces, as with Docker */

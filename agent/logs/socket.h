@@ -7,7 +7,7 @@
 
 #include <uv.h>
 
-#include "proto/logging.h"
+#include "proto/model/logging.h"
 
 enum { LOG_SOCKET_DEAD_MS = 30000 };
 

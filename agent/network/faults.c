@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static int add(struct faults *f, enum fault_kind kind, uint64_t id, const char *why) {
     if (f->n == f->room) {

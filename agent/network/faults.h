@@ -4,7 +4,7 @@
 #ifndef ORLOP_AGENT_NETWORK_FAULTS_H
 #define ORLOP_AGENT_NETWORK_FAULTS_H
 
-#include "agent/network/wanted.h"
+#include "agent/network/desired.h"
 
 enum fault_kind { FAULT_NETWORK, FAULT_SERVICE, FAULT_ADDRESS };
 

@@ -9,12 +9,12 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "proto/defaults.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
+#include "proto/platform/program.h"
 #include "runtime/net/firewall.h"
 
 enum {

@@ -8,15 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/network/kept_ports.h"
-#include "agent/network/portholder.h"
+#include "agent/network/port_owner.h"
+#include "agent/network/reserved_ports.h"
 #include "agent/store/changes.h"
-#include "proto/tenant.h"
-#include "proto/tenant_place.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
+#include "proto/model/tenant_index.h"
 #include "runtime/keeper/client.h"
 
 enum { RECONNECT_MS = 200 };

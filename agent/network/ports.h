@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Published ports: sends the full list (at most LIMIT_PORTS) to the port proxy on each change and reconnect. A port
  * that the proxy cannot bind is not forwarded, and is retried every PORTS_RETRY_MS; tenants also wait for its
- * reservation to expire (kept_ports.h).
+ * reservation to expire (reserved_ports.h).
  * Call on the event loop; the pool searches /proc for the port's owner. Owns the connection to proxy.sock. */
 #ifndef ORLOP_AGENT_NETWORK_PORTS_H
 #define ORLOP_AGENT_NETWORK_PORTS_H
 
 #include "agent.pb-c.h"
 #include "agent/core/core.h"
-#include "proto/limits.h"
+#include "proto/model/limits.h"
 
 struct ports;
 

@@ -9,14 +9,14 @@
 #include <unistd.h>
 
 #include "agent/core/process.h"
+#include "agent/network/desired.h"
 #include "agent/network/view.h"
-#include "agent/network/wanted.h"
 #include "agent/prepare/prepare_task.h"
-#include "proto/microvm.h"
-#include "proto/value.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+#include "proto/model/value.h"
 #include "runtime/net/attach.h"
 #include "runtime/net/net.h"
 
@@ -134,7 +134,7 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
     if (!has_links(t)) return;
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    if (t->st->amended && t->parts.amended != t->st->revision) return; /* amend.c does */
+    if (t->st->amended && t->parts.amended != t->st->revision) return; /* live_update.c does */
     if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = new_job(core, view, t);
     t->parts.relinking = true;

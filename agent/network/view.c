@@ -7,15 +7,15 @@
 #include <stdio.h>
 
 #include "agent/dns/dns.h"
-#include "agent/network/asker.h"
+#include "agent/network/desired.h"
+#include "agent/network/dns_client.h"
 #include "agent/network/faults.h"
 #include "agent/network/ports.h"
-#include "agent/network/wanted.h"
 #include "agent/store/changes.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 enum { NAMES_SOON_MS = 20, CROWDED_MS = 60000 };
 

@@ -2,12 +2,12 @@
 /* Applies the network view (the networks, services and peers sent by the scheduler) to the kernel, DNS and the port
  * proxy. Only then may the tasks assigned with it start, and the scheduler receives Applied. A failure is retried
  * every VIEW_RETRY_MS.
- * Call on the event loop; kernel changes run on the network thread (kernel.h), and later changes queue up. */
+ * Call on the event loop; kernel changes run on the network thread (net_thread.h), and later changes queue up. */
 #ifndef ORLOP_AGENT_NETWORK_VIEW_H
 #define ORLOP_AGENT_NETWORK_VIEW_H
 
 #include "agent/core/core.h"
-#include "agent/network/kernel.h"
+#include "agent/network/net_thread.h"
 #include "agent/network/ports.h"
 #include "agent/prepare/prepare_task.h"
 #include "runtime/net/net.h"

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "agent/prepare/dirs.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/image/doc.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/image/json.h"
 #include "runtime/keeper/client.h"
 
 enum { HOOKS_BYTES_MAX = 32 << 10 }; /* they go to the keeper in one packet with all the rest */

@@ -4,10 +4,10 @@
 #include <stdio.h>
 
 #include "agent/store/store.h"
+#include "proto/base/str.h"
 #include "proto/identity/container_id.h"
-#include "proto/microvm.h"
-#include "proto/tenant.h"
-#include "runtime/base/str.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/keeper/records.h"
 

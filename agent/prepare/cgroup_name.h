@@ -7,7 +7,7 @@
 #define ORLOP_AGENT_PREPARE_CGROUP_NAME_H
 
 #include "agent/reconcile/task.h"
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
 
 enum { CGROUP_NAME_MAX = TASK_SANDBOX_MAX };
 

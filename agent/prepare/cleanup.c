@@ -9,12 +9,12 @@
 #include <sys/mount.h>
 
 #include "agent/prepare/dirs.h"
-#include "agent/prepare/room.h"
+#include "agent/prepare/tmpfs_quota.h"
 #include "agent/reconcile/task.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
 
 /* The keeper has said that it ended. Whoever is in there all the same is a container whose start
@@ -41,7 +41,7 @@ int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgro
 int cleanup_task(const struct paths *p, const char *task, struct err *err) {
     char dir[PREPARE_PATH_MAX];
     auto_fd int files = open(prepare_task_dir(p, task, dir), O_PATH | O_DIRECTORY | O_CLOEXEC);
-    /* Who has a folder of its root open can keep that from ever being empty: it is gone all the same (remains.h). */
+    /* Who has a folder of its root open can keep that from ever being empty: it is gone all the same (orphans.h). */
     (void) renameat(files, PREPARE_ROOT, files, PREPARE_ROOT ".gone");
     int r = fd_remove_tree(AT_FDCWD, dir);
     return r < 0 ? err_set(err, r, "remove %s", dir) : 0;

@@ -3,8 +3,8 @@
 #ifndef ORLOP_AGENT_PREPARE_CLEANUP_H
 #define ORLOP_AGENT_PREPARE_CLEANUP_H
 
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
 
 /* Removes the cgroup and private files of SANDBOX ("<task>-<boot>.<attempt>"). Interfaces disappear with its
  * namespace; check with net_link_exists. */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/prepare/confine.h"
 
-#include "proto/microvm.h"
-#include "proto/tenant.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
 #include "runtime/container/prepare.h"
 
 /* Privileged is all that this machine can give, less what the service itself drops. */

@@ -7,7 +7,7 @@
 
 #include "agent.pb-c.h"
 #include "keeper.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 must_use int confine_caps(const Orlop__Service *s, uint64_t *ret, struct err *err);
 /* APP is the full name of S's app. *ret is the filter's descriptor, owned by the caller, or -1. */

@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "proto/arena.h"
-#include "proto/docker_socket.h"
-#include "proto/tenant.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/tenant.h"
 
 #define RIGHTS_FILE "orlop-rights"
 

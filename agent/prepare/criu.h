@@ -7,7 +7,7 @@
 #define ORLOP_AGENT_PREPARE_CRIU_H
 
 #include "agent.pb-c.h"
-#include "runtime/base/program.h"
+#include "proto/platform/program.h"
 #include "snapshot_api.pb-c.h"
 
 struct criu_programs {

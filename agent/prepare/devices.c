@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 static int look_at(const char *source, struct stat *st, struct err *err) {
     /* No magic link: /proc/self/fd/3 would be a descriptor of ours. */

@@ -11,8 +11,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 const char *prepare_task_dir(const struct paths *p, const char *id,
                              char buf[static PREPARE_PATH_MAX]) {

@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/anonymous.h"
-#include "runtime/base/err.h"
-#include "runtime/base/paths.h"
+#include "proto/base/err.h"
+#include "proto/base/paths.h"
+#include "runtime/linux/anonymous_volume.h"
 
 enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 /* Subdirectories that the replica's next task may inherit. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 struct variable {
     char *text;

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Keeps each name's last value at its first position, updates *N and clears freed slots. Fails with -ENOMEM. */
 must_use int env_unique(char **env, size_t *n);

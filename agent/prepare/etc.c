@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 static const struct prepare_network *first_outer(const struct prepare_input *in) {
     for (size_t i = 0; i < in->n_networks; i++)

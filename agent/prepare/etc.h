@@ -4,7 +4,7 @@
 #define ORLOP_AGENT_PREPARE_ETC_H
 
 #include "agent/prepare/prepared.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf *b);
 /* OF_NODE is the host's resolv.conf. Host-network containers inherit all that their service does not override;

@@ -11,10 +11,10 @@
 
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/microvm_task.h"
-#include "proto/microvm.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
 
 #define GIVEN PREPARE_MEMORY ".given"
 #define TOLD PREPARE_MEMORY ".told"

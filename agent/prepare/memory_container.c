@@ -8,8 +8,8 @@
 #include "agent/prepare/criu.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/memory.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static int make_place(const struct prepare_input *in, char ret[static PREPARE_PATH_MAX],
                       struct err *err) {

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "agent/prepare/memory.h"
-#include "proto/defaults.h"
-#include "proto/tenant.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
+#include "proto/model/tenant.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/net/attach.h"
 #include "runtime/vm/vm.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Prepares a micro-VM task: its disks, files, interfaces and jail. The jail is an ordinary container whose init,
  * orlop-vm, runs QEMU and stands in for the workload.
- * Runs in the thread pool. See runtime/vm/vm.h and proto/guest.proto. */
+ * Runs in the thread pool. See runtime/vm/vm.h and proto/schema/guest.proto. */
 #ifndef ORLOP_AGENT_PREPARE_MICROVM_H
 #define ORLOP_AGENT_PREPARE_MICROVM_H
 
@@ -9,7 +9,7 @@
 #include "agent/prepare/microvm_task.h"
 #include "agent/prepare/prepared.h"
 #include "guest.pb-c.h"
-#include "proto/defaults.h"
+#include "proto/model/defaults.h"
 #include "runtime/container/cgroup.h"
 
 enum { MICROVM_KVM_MAJOR = 10, MICROVM_KVM_MINOR = 232 };

@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "agent/prepare/microvm.h"
-#include "proto/settings.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/settings.h"
+#include "proto/platform/program.h"
 #include "runtime/container/prepare.h"
 #include "runtime/vm/vm.h"
 

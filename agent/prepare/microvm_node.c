@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "runtime/vm/files.h"
 #include "runtime/vm/kvm.h"
 #include "runtime/vm/vm.h"

@@ -7,10 +7,10 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
 #include "runtime/vm/boot.h"
-#include "runtime/vm/templates.h"
+#include "runtime/vm/template_cache.h"
 
 struct microvm_node {
     bool offered, emulated;

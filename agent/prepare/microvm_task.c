@@ -7,12 +7,12 @@
 #include <sys/stat.h>
 
 #include "guest.pb-c.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/user.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/criu.h"
+#include "runtime/linux/user.h"
 #include "runtime/vm/vm.h"
 
 enum { REPORT_BYTES = 4096 };

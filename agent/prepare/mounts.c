@@ -13,20 +13,20 @@
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
-#include "agent/prepare/remains.h"
 #include "agent/prepare/volumes.h"
-#include "proto/check.h"
-#include "proto/docker_socket.h"
-#include "proto/tenant.h"
-#include "proto/value.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/user.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/tenant.h"
+#include "proto/model/value.h"
+#include "proto/platform/sys.h"
+#include "proto/validate/check.h"
 #include "runtime/container/prepare.h"
+#include "runtime/linux/user.h"
 
 enum { FILE_TEXT_MAX = 1 << 20, FILE_MODE = 0444, TMPFS_MODE = 01777 };
 
@@ -318,7 +318,7 @@ static int add_socket_folder(struct mounts *m, const char *link, struct err *err
 }
 
 /* A socket that is mounted is dead for good with who listens. So its folder is, in which each agent makes it anew
- * (agent/docker_sockets.h), and where the service wants the socket, a symbolic link. */
+ * (agent/host/docker_sockets.h), and where the service wants the socket, a symbolic link. */
 static int add_docker_socket(struct mounts *m, const char *target, struct err *err) {
     char link[PREPARE_PATH_MAX + 16];
     snprintf(link, sizeof link, "%s/link", m->private_dir);

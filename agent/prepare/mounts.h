@@ -6,7 +6,7 @@
 
 #include "agent/cdi/cdi.h"
 #include "agent/prepare/prepared.h"
-#include "agent/prepare/room.h"
+#include "agent/prepare/tmpfs_quota.h"
 #include "agent/prepare/volumes.h"
 
 struct microvm;

@@ -8,8 +8,8 @@
 #include "agent/prepare/spec.h"
 #include "agent/reconcile/task.h"
 #include "keeper.pb-c.h"
-#include "proto/limits.h"
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
+#include "proto/model/limits.h"
 #include "runtime/image/image.h"
 #include "runtime/mount/mount.h"
 
@@ -44,7 +44,7 @@ struct prepare_input {
     const char **borrowed;
 };
 
-/* A host or external mount. It can hang, so places.h performs it. */
+/* A host or external mount. It can hang, so mount_helper.h performs it. */
 struct prepared_place {
     const char *name;   /* the volume's name on this node, or the host path */
     const char *volume; /* name in the Compose file; NULL for a bind mount */

@@ -12,11 +12,11 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/reopen.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "runtime/linux/reopen.h"
 
 enum {
     BLOCK_BYTES = 1024, /* of a struct if_dqblk, whatever the file system's are */

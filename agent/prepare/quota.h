@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
 
 /* Returns a tenant's inode limit for BYTES, at ext4's ratio so that the disk has enough for all. 0: unlimited. */
 uint64_t quota_files(uint64_t bytes);
@@ -37,7 +37,7 @@ must_use int quota_measure(int dir, uint64_t *ret_bytes, uint64_t *ret_files);
 
 bool quota_is_limited(const char *dir); /* by its own project, or by that of a directory above it */
 
-/* --- for remains.h. HOME: any directory of the project's file system --- */
+/* --- for orphans.h. HOME: any directory of the project's file system --- */
 
 #define QUOTA_NOTES "projects" /* in STATE; project IDs recorded here are not reused */
 const char *quota_note_path(const struct paths *p, uint32_t project,

@@ -8,12 +8,12 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "proto/defaults.h"
-#include "proto/tenant.h"
-#include "proto/value.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/tenant.h"
+#include "proto/model/value.h"
 
 static enum cgroup_rate_kind kind_of(Orlop__DeviceRate__Kind k) {
     switch (k) {

@@ -4,7 +4,7 @@
 #define ORLOP_AGENT_PREPARE_RESOURCES_H
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 #include "runtime/container/cgroup.h"
 
 /* *ret borrows from TASK and A. */

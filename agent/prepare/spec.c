@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "agent/prepare/env.h"
-#include "proto/defaults.h"
-#include "proto/template.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/words.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/template.h"
+#include "proto/model/tenant.h"
+#include "proto/platform/os_names.h"
 #include "runtime/keeper/client.h"
 
 struct words {

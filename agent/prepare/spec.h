@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
+#include "proto/codec/arena.h"
 #include "runtime/image/image.h"
 
 struct spec_health {

@@ -4,7 +4,7 @@
 #ifndef ORLOP_AGENT_PREPARE_VOLUME_LOCK_H
 #define ORLOP_AGENT_PREPARE_VOLUME_LOCK_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { VOLUME_LOCK_MS = 100 };
 

@@ -12,11 +12,11 @@
 
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volume_lock.h"
-#include "proto/tenant.h"
-#include "runtime/base/copy.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
+#include "proto/platform/sys.h"
+#include "runtime/fs/copy_tree.h"
 
 enum { APP_NAME_MAX = 256 };
 
@@ -26,7 +26,7 @@ bool volumes_name_ok(const char *name) {
     for (size_t i = 0; i < n; i++) {
         char c = name[i];
         bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-        if (!plain && !strchr("_.-@", c)) return false; /* "@": proto/tenant.h */
+        if (!plain && !strchr("_.-@", c)) return false; /* "@": proto/model/tenant.h */
     }
     return true;
 }

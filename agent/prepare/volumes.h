@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "api.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 
 enum {
     VOLUMES_PATH_MAX = 512,

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "agent/reconcile/internal.h"
-#include "proto/microvm.h"
-#include "proto/tenant.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
 #include "runtime/vm/vm.h"
 
 static void say_waiting(struct rec *r, struct task *t, const char *text) {

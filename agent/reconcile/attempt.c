@@ -5,8 +5,8 @@
 #include <sys/wait.h>
 
 #include "agent/reconcile/internal.h"
-#include "proto/tenant.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
 
 static int64_t deadline_of(const struct rec *r, const struct task *t) {
     switch ((enum task_state) t->state) {

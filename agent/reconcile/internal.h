@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Internal interfaces of the reconciler: events (reconcile.c), initial state (admit.c), transitions (attempt.c),
- * wait conditions (advance.c) and policies (rules.c). Event loop only; no I/O. */
+ * wait conditions (advance.c) and policies (policy.c). Event loop only; no I/O. */
 #ifndef ORLOP_AGENT_RECONCILE_INTERNAL_H
 #define ORLOP_AGENT_RECONCILE_INTERNAL_H
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "agent/reconcile/internal.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { EXIT_NOT_FOUND = 127, EXIT_NOT_EXECUTABLE = 126, EXIT_NOT_STARTED = 125 };
 

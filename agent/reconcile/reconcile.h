@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The reconciler: a deterministic state machine that turns assigned tasks and events into actions.
- * It has no clock, I/O or randomness. actions.c and keeper_link.c execute each action and report the result as an
+ * It has no clock, I/O or randomness. actions.c and keeper_client.c execute each action and report the result as an
  * event. A crash can lose any result; the keeper's next list repairs the state.
  * Event loop only. It owns the tasks and only reads the store. task.c has the state diagram, and
  * tests/unit/agent/test_reconcile.c is the specification. */
@@ -8,9 +8,9 @@
 #define ORLOP_AGENT_RECONCILE_RECONCILE_H
 
 #include "agent/reconcile/task.h"
-#include "proto/defaults.h"
-#include "proto/tenant_place.h"
-#include "runtime/base/map.h"
+#include "proto/base/map.h"
+#include "proto/model/defaults.h"
+#include "proto/model/tenant_index.h"
 
 enum {
     REC_BACKOFF_MIN_MS = 100,

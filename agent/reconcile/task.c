@@ -21,7 +21,7 @@
 
 #include <stdio.h>
 
-#include "proto/microvm.h"
+#include "proto/model/microvm.h"
 
 #define B(s) SM_BIT(TASK_##s)
 const struct sm_state task_states[TASK__COUNT] = {

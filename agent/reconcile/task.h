@@ -11,10 +11,10 @@
 
 #include "agent.pb-c.h"
 #include "agent/store/store.h"
-#include "proto/join.h"
-#include "proto/limits.h"
-#include "runtime/base/list.h"
-#include "runtime/base/sm.h"
+#include "proto/base/list.h"
+#include "proto/base/sm.h"
+#include "proto/model/limits.h"
+#include "proto/model/shared_ns.h"
 
 enum task_state {
     TASK_NEW = 0,   /* awaiting the keeper's list */
@@ -122,17 +122,18 @@ struct task_parts {
     uint64_t left_idx;         /* actions.c: assignment version at the first drain check */
     int sockets;      /* actions_remove.c: its namespace's socket statistics in /proc, or -1 */
     bool kept_out;    /* actions.c: the last prepare was refused because of SYS_PTRACE */
-    bool relinking;   /* network/relink.c, amend.c: a job is recreating interfaces */
+    bool relinking;   /* network/relink.c, live_update.c: a job is recreating interfaces */
     uint64_t widened; /* network/relink.c: addresses of large networks that it has routes to */
-    uint64_t amended; /* amend.c: the revision applied in place; 0: none */
-    char amend_failed[128];       /* the error, if that partly failed */
-    struct health_watch *health;  /* health.c: while it runs and is not paused */
-    struct silent_watch *silent;  /* network/silent.c: until its published ports are listened on */
-    struct hook_run *hooks;       /* hooks.c: its post_start or pre_stop */
-    struct machine *booting;      /* machines.c: a micro-VM whose workload does not run yet */
+    uint64_t amended; /* live_update.c: the revision applied in place; 0: none */
+    char amend_failed[128];      /* the error, if that partly failed */
+    struct health_watch *health; /* health.c: while it runs and is not paused */
+    struct silent_watch
+        *silent;             /* network/listen_check.c: until its published ports are listened on */
+    struct hook_run *hooks;  /* hooks.c: its post_start or pre_stop */
+    struct machine *booting; /* vm_startup.c: a micro-VM whose workload does not run yet */
     struct log_forward *forward;  /* logs/forward.c: while lines may need forwarding */
     struct docker_socket *docker; /* docker_sockets.c: from its start until it is cleaned */
-    bool stilled;                 /* snapshot/still.c: it is frozen for a snapshot */
+    bool stilled;                 /* snapshot/quiesce.c: it is frozen for a snapshot */
     struct list untold;           /* session/: queue of unreported status changes */
 };
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Internal interfaces of the session: protocol (session.c), outgoing messages (say.c), streams (links.c), storing
- * assignments (sets.c), host addresses and IP routes (survey.c). Event loop only. */
+/* Internal interfaces of the session: protocol (session.c), outgoing messages (send.c), streams (links.c), storing
+ * assignments (assignments.c), host addresses and IP routes (host_scan.c). Event loop only. */
 #ifndef ORLOP_AGENT_SESSION_INTERNAL_H
 #define ORLOP_AGENT_SESSION_INTERNAL_H
 
 #include "agent/session/session.h"
 #include "proto/bus/bus.h"
-#include "proto/tenant_place.h"
+#include "proto/model/tenant_index.h"
 
 enum { SESSION__BUDGET = 128 << 20 /* of one decoded message */, SESSION__SENT = 16 };
 
@@ -97,7 +97,7 @@ void session__look(struct asession *s);
 void session__again(struct asession *s); /* reopens superseded streams */
 void session__close_links(struct asession *s);
 
-/* sets.c */
+/* assignments.c */
 void sets_take(struct asession *s, struct down *d); /* takes ownership of D */
 void sets_drop(struct asession *s);
 

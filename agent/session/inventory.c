@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "agent/session/session.h"
-#include "proto/rules.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "runtime/container/cgroup.h"
 
 enum { PROC_MAX = 64 * 1024 };

@@ -6,9 +6,9 @@
 #include "agent/network/view.h"
 #include "agent/session/internal.h"
 #include "bus.pb-c.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 static void on_reopen(uv_timer_t *t) {
     session__look(t->data);

@@ -12,8 +12,8 @@
 #include <inttypes.h>
 
 #include "agent/session/internal.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 /* ---- sending ---- */
 

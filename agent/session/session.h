@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The agent's session with the leader (proto/agent.proto). It sends Hello to every scheduler, and the newest Welcome
+/* The agent's session with the leader (proto/schema/agent.proto). It sends Hello to every scheduler, and the newest Welcome
  * identifies the leader. It then stores the incarnation, sends Report, receives a full Wanted and sends Applied.
  * Deltas, heartbeats and status batches follow. Pending messages are flags, sent when the stream is writable.
  * Event loop only. It owns the streams and borrows the connections. The session fails if more than
@@ -9,8 +9,8 @@
 #define ORLOP_AGENT_SESSION_SESSION_H
 
 #include "agent/core/core.h"
-#include "runtime/base/disk.h"
-#include "runtime/base/reach.h"
+#include "proto/base/disk.h"
+#include "proto/base/host_subnets.h"
 
 struct afirewall;
 struct asession;

@@ -10,15 +10,15 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/snapshot/folders.h"
+#include "agent/snapshot/dirs.h"
 #include "agent/snapshot/memory.h"
-#include "agent/snapshot/still.h"
-#include "proto/microvm.h"
-#include "proto/tenant.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "agent/snapshot/quiesce.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
 
 enum { CAPTURE_LOOK_MS = 1, CAPTURE_NOTES_MAX = 16 };
 enum { CAPTURE_TENANT_MEMORY = 256 << 20 }; /* ours, outside its cgroup: about 800,000 files */

@@ -6,7 +6,7 @@
 #ifndef ORLOP_AGENT_SNAPSHOT_CAPTURE_H
 #define ORLOP_AGENT_SNAPSHOT_CAPTURE_H
 
-#include "agent/snapshot/part.h"
+#include "agent/snapshot/internal.h"
 #include "proto/bus/bus.h"
 
 enum { CAPTURE_SILENT_MS = 5000, CAPTURE_STILL_MS = 30000, CAPTURE_READY_MS = 300000 };

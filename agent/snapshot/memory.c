@@ -8,10 +8,10 @@
 #include <sys/statvfs.h>
 
 #include "agent/prepare/cgroup_name.h"
-#include "proto/microvm.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
 #include "runtime/container/cgroup.h"
 
 const struct memory_ops *memory_ops_of(const struct task *t) {

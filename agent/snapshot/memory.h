@@ -4,8 +4,8 @@
 #ifndef ORLOP_AGENT_SNAPSHOT_MEMORY_H
 #define ORLOP_AGENT_SNAPSHOT_MEMORY_H
 
-#include "agent/snapshot/folders.h"
-#include "agent/snapshot/part.h"
+#include "agent/snapshot/dirs.h"
+#include "agent/snapshot/internal.h"
 #include "snapshot_api.pb-c.h"
 
 /* A text with ERR->code 0 is a warning. */

@@ -6,16 +6,16 @@
 #include <unistd.h>
 
 #include "agent/core/process.h"
-#include "agent/health.h"
+#include "agent/health/health.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/criu.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/memory.h"
 #include "agent/prepare/spec.h"
 #include "agent/snapshot/memory.h"
-#include "proto/microvm.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/criu.h"
 

@@ -7,14 +7,14 @@
 
 #include "agent/prepare/memory.h"
 #include "agent/snapshot/capture.h"
+#include "agent/snapshot/gc.h"
 #include "agent/snapshot/memory.h"
-#include "agent/snapshot/packs.h"
-#include "agent/snapshot/still.h"
+#include "agent/snapshot/quiesce.h"
 #include "agent/snapshot/swap.h"
-#include "agent/snapshot/sweep.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "agent/snapshot/transfer.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes_going,
                    struct asnapshots **ret) {

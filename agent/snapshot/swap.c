@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "agent/snapshot/fill.h"
-#include "proto/tenant.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "agent/snapshot/restore.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
 #include "snapshot_api.pb-c.h"
 
 struct swap_job {

@@ -4,7 +4,7 @@
 #ifndef ORLOP_AGENT_SNAPSHOT_SWAP_H
 #define ORLOP_AGENT_SNAPSHOT_SWAP_H
 
-#include "agent/snapshot/part.h"
+#include "agent/snapshot/internal.h"
 #include "proto/bus/bus.h"
 
 void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 enum { STORE_CHANGES_MAX = 512 };
 

@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
-#include "proto/pools.h"
-#include "runtime/base/host.h"
+#include "proto/base/host.h"
+#include "proto/codec/arena.h"
+#include "proto/model/pools.h"
 
 enum {
     ASTORE_ID_BYTES = 16,

@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "agent/store/tables.h"
-#include "proto/endpoints.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/reserve.h"
-#include "runtime/base/storelog.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/endpoints.h"
+#include "runtime/linux/reserve.h"
+#include "runtime/linux/storelog.h"
 
 enum { REWRITE_MIN_BYTES = 1 << 20, REWRITE_FACTOR = 4, PREALLOCATE_BYTES = 1 << 20 };
 static const char log_name[] = "log", attempts_name[] = "attempts",

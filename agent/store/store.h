@@ -10,9 +10,9 @@
 #define ORLOP_AGENT_STORE_STORE_H
 
 #include "agent/store/entries.h"
-#include "runtime/base/err.h"
-#include "runtime/base/map.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/base/str.h"
 #include "store.pb-c.h"
 
 enum { ASTORE_BYTES_MAX = 64 << 20 };

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/endpoints.h"
-#include "proto/limits.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/storelog.h"
+#include "proto/base/mem.h"
+#include "proto/model/endpoints.h"
+#include "proto/model/limits.h"
+#include "proto/model/tenant.h"
+#include "runtime/linux/storelog.h"
 #include "store.pb-c.h"
 
 enum { KEY_MAX = 160 };

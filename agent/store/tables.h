@@ -6,8 +6,8 @@
 
 #include "agent/store/changes.h"
 #include "agent/store/entries.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/map.h"
+#include "proto/base/buf.h"
+#include "proto/base/map.h"
 
 struct store_tables {
     struct astore_info info;

@@ -12,11 +12,11 @@
 
 #include "agent/prepare/cgroup_name.h"
 #include "metrics.pb-c.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/own_use.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/container/cgroup_counters.h"
+#include "runtime/linux/self_usage.h"
 #include "runtime/net/net.h"
 
 enum { COUNTERS_TEXT_MAX = 16 << 20 };

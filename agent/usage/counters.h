@@ -7,7 +7,7 @@
 
 #include "agent/core/core.h"
 #include "proto/bus/bus.h"
-#include "proto/counters.h"
+#include "proto/model/counters.h"
 
 enum { COUNTERS_BYTES = 32 << 20 };
 

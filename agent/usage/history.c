@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "agent/usage/counters.h"
-#include "agent/usage/hour.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "agent/usage/ring.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 enum { HISTORY_BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 

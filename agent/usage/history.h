@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Serves USAGE_HISTORY: samples the counters periodically and stores their rates (hour.h). The history is in memory,
+/* Serves USAGE_HISTORY: samples the counters periodically and stores their rates (ring.h). The history is in memory,
  * and lost on an agent restart. Runs on the event loop, with one pool job at a time. */
 #ifndef ORLOP_AGENT_USAGE_HISTORY_H
 #define ORLOP_AGENT_USAGE_HISTORY_H

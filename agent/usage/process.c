@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "agent/core/process.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { STAT_MAX = 4096, STATUS_MAX = 64 << 10, NET_MAX = 1 << 20 };
 

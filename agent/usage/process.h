@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "api.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 enum { PROCESS_COMMAND_MAX = 4096 };
 

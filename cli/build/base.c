@@ -9,13 +9,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "dockerfile.h"
 #include "files.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 
 enum { HEX_LEN = 64, LINK_LEN = 26, PREFIX_LEN = sizeof "sha256:" - 1 };
 

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 
 #include "api.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/err.h"
-#include "runtime/base/paths.h"
+#include "proto/base/err.h"
+#include "proto/base/paths.h"
+#include "proto/codec/arena.h"
 
 /* Precedes the digest in a base image's last history entry, until result.h removes it. */
 #define BUILD_BASE_MARK "orlop-base "
@@ -19,7 +19,7 @@
 struct build_base {
     char dir[PATHS_FULL_MAX];    /* a new directory for this build */
     char images[PATHS_FULL_MAX]; /* the node's image store */
-    char made[PATHS_FULL_MAX];   /* made.h */
+    char made[PATHS_FULL_MAX];   /* layer_blob.h */
     json_t *layers, *list;
     json_t *added; /* digest -> manifest */
     bool adds;     /* an added image has ONBUILD ADD */

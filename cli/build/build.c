@@ -14,16 +14,16 @@
 #include <unistd.h>
 
 #include "build_internal.h"
+#include "build_net.h"
+#include "build_sandbox.h"
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "files.h"
-#include "gate.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 #include "result.h"
-#include "room.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
 #include "step.h"
 
 enum { BASES_MAX = 64, OWN_FAILURE = 125, HEREDOCS_SINCE = 133, VERSION_MS = 20000 };

@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
+#include "cli/client/client.h"
 #include "cli/compose/compose.h"
-#include "cli/link/client.h"
 
 struct build_options {
     bool quiet;

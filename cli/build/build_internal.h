@@ -5,10 +5,10 @@
 
 #include "base.h"
 #include "build.h"
-#include "call.h"
+#include "buildah.h"
 #include "cli/images/image_import.h"
 #include "dockerfile.h"
-#include "runtime/base/program.h"
+#include "proto/platform/program.h"
 
 struct build {
     struct cli *cli;
@@ -24,7 +24,7 @@ struct build {
         inlined[PATHS_FULL_MAX + 8], runtime[PATHS_FULL_MAX + 16], views[PATHS_FULL_MAX + 8];
     struct build_places places;
     int lock;
-    int piped; /* piped.h */
+    int piped; /* piped_secret.h */
     struct arena arena;
     const Orlop__ImageListAnswer *images;
     struct build_base base;
@@ -32,7 +32,7 @@ struct build {
     struct strv given;   /* names of the images that Buildah may use */
     struct strv digests; /* parallel to GIVEN */
     struct strv ignored; /* patterns of the context's .dockerignore */
-    struct strv folders; /* call.h */
+    struct strv folders; /* buildah.h */
     struct strv known;   /* "STAGE=DIGEST" */
     char *seen;          /* path of the filtered context */
     bool open_source;    /* dockerfile.h */

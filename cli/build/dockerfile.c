@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/duration.h"
+#include "cli/core/duration.h"
 #include "dockerfile_lines.h"
 
 static void put_raw(struct reader *r, const struct instruction *in) {

@@ -27,13 +27,13 @@
 #include <stddef.h>
 
 #include "files.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/str.h"
 #include "variables.h"
 
 enum { DOCKERFILE_MAX = 4 << 20 };
 
-/* Named build contexts on Buildah's command line (call.h). */
+/* Named build contexts on Buildah's command line (buildah.h). */
 #define DOCKERFILE_CONTEXT "orlop-context"
 #define DOCKERFILE_WORKDIR "orlop-workdir" /* empty */
 #define DOCKERFILE_INLINED "orlop-inlined" /* heredoc files */

@@ -5,9 +5,9 @@
 
 #include <jansson.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "dockerfile.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "variables.h"
 
 enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX };

@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/text.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 int files_put(const char *dir, const void *data, size_t n, struct err *err, const char *name, ...) {
     char below[1024], path[2048];

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { FILES_DOCUMENT_MAX = 16 << 20, FILES_HEX = 65 };
 

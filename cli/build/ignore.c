@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "files.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { FILE_MAX = 1 << 20 };
 

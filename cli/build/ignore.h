@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 
 /* The patterns of TEXT, cleaned: "!src/x". */
 void ignore_parse(const char *text, struct strv *ret);

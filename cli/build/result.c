@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "dockerfile.h"
 #include "files.h"
-#include "made.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "layer_blob.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { PREFIX_LEN = sizeof "sha256:" - 1 };
 

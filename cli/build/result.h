@@ -5,7 +5,7 @@
 #define ORLOP_CLI_BUILD_RESULT_H
 
 #include "base.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 /* Before `buildah push oci:DIR`: creates an empty file per stored layer, so that Buildah skips it. */
 must_use int build_result_prepare(const struct build_base *b, const char *dir, struct err *err);

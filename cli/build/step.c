@@ -11,19 +11,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "files.h"
-#include "filter.h"
 #include "ignore.h"
-#include "origin.h"
-#include "piped.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/user.h"
+#include "mount_source.h"
+#include "piped_secret.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
 #include "runtime/confine/devices.h"
+#include "runtime/linux/user.h"
+#include "step_seccomp.h"
 
 enum { SECRET_MAX = 1 << 20, CONFIG_MAX = 256 << 20, MOUNTINFO_MAX = 64 << 20, DEPTH_MAX = 256 };
 
@@ -279,7 +279,7 @@ static int set_home(json_t *env, const json_t *process, int root) {
     return set_variable(env, "HOME", is_known ? user.home : "/");
 }
 
-/* Buildah's mount has none (call.c). ROOT is a copy for the step, whose cgroup lets it open the harmless ones:
+/* Buildah's mount has none (buildah.c). ROOT is a copy for the step, whose cgroup lets it open the harmless ones:
  * debootstrap needs them. */
 static int allow_devices(int root, struct err *err) {
     static const struct mount_attr devices = {.attr_clr = MOUNT_ATTR_NODEV};

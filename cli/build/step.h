@@ -2,7 +2,7 @@
 /* The OCI runtime that Buildah calls: a wrapper around crun that makes RUN behave as in Docker.
  * It resolves STEP_MOUNT targets (from dockerfile.h) relative to WORKDIR or into variables, and removes only the
  * mount points that they created; Buildah would also remove existing ones. It sets the user's HOME, rejects mounts
- * of host files (origin.h) and filters system calls (filter.h). An unprivileged step can open only the devices that
+ * of host files (mount_source.h) and filters system calls (step_seccomp.h). An unprivileged step can open only the devices that
  * containers can. */
 #ifndef ORLOP_CLI_BUILD_STEP_H
 #define ORLOP_CLI_BUILD_STEP_H

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "cli/core/cli.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 
 enum { LONGEST = 4 << 20, DEPTH_MAX = 16, NAME_SHOWN = 60, CHANGED_MAX = 1024 };
 

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 
 struct variables {
     struct strv all; /* "NAME=VALUE"; "NAME": its value is not known */

@@ -6,7 +6,7 @@
 #define ORLOP_CLI_BUILD_VIEW_H
 
 #include "files.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 struct view {
     const char *context;         /* absolute; the patterns are relative to it */
@@ -18,7 +18,7 @@ struct view {
 /* Prepares V in the next free DIR/N. *RET_SEEN is its future mount point (mem_free). */
 must_use int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct err *err);
 
-/* Mounts all views prepared in DIR. Call in the sandbox (room.h), so that they end with the build. */
+/* Mounts all views prepared in DIR. Call in the sandbox (build_sandbox.h), so that they end with the build. */
 must_use int views_mount(const char *dir, struct err *err);
 
 /* Hashes the names, modes and content at PATH. -ENOENT: PATH does not exist. */

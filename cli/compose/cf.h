@@ -16,9 +16,9 @@
 #include <yaml.h>
 
 #include "compose.h"
-#include "proto/arena.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 
 enum {
     CF_ARENA_BYTES = 256 << 20,
@@ -254,7 +254,7 @@ int64_t cf_file_of_text(struct compose_project *c, const char *path, const char 
                         const char *text, size_t len);
 const struct cf_file *cf_file(const struct compose_project *c, uint32_t file);
 
-/* held.c: tests whether PATH is frozen, reads through c->held, and records the mounts of MODEL (before profiles
+/* frozen_files.c: tests whether PATH is frozen, reads through c->held, and records the mounts of MODEL (before profiles
  * apply). */
 bool cf_is_held(const struct compose_project *c, const char *path);
 must_use int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char **ret,

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/value.h"
-#include "runtime/base/nearest.h"
+#include "proto/base/nearest.h"
+#include "proto/model/value.h"
 #include "schema.h"
 
 static const char *const kind_names[] = {

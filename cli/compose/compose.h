@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 
 /* The key of the network that takes the place of Docker's default bridge, for an app's services with
  * `network_mode: bridge` or `default`. As in Docker, it is separate from the app's default network. */

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "cf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/text.h"
+#include "proto/base/fd.h"
+#include "proto/base/text.h"
 
 const struct cf_file *cf_file(const struct compose_project *c, uint32_t file) {
     return c->files[file < c->n_files ? file : 0];

@@ -10,7 +10,7 @@
 
 #include "load.h"
 #include "owner.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 /* Is there a file that nobody has named? In a folder like /tmp anybody could have put one, to be deployed by the next
  * who works there. */

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 const char *cf_full_path(struct compose_project *c, const char *path) {
     return cf_path_join(c, c->directory, path);

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/check.h"
-#include "proto/value.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 /* ---- memory of the manifest ---- */
 

@@ -28,7 +28,7 @@ void *cf_m_grow(struct cf_manifest *m, void *list, size_t n);
 /* Reports N as unsupported: an error, or a warning in permissive mode. */
 void cf_refuse(struct compose_project *c, const struct cf_node *n, const char *fmt, ...)
     printf_like(3, 4);
-/* Runs a validator of proto/value.h on S, and reports its error at N. */
+/* Runs a validator of proto/model/value.h on S, and reports its error at N. */
 void cf_look_at_value(struct compose_project *c, const struct cf_node *n, const char *s,
                       int (*value)(const char *s, struct err *err));
 /* Reports every key below N that the schema marks as unsupported or ignored. */

@@ -7,7 +7,7 @@
 
 #include "load.h"
 #include "manifest.h"
-#include "proto/template.h"
+#include "proto/model/template.h"
 
 enum { CONTENT_MAX = 500 << 10 };
 

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/constraint.h"
-#include "proto/defaults.h"
-#include "proto/limits.h"
+#include "proto/model/constraint.h"
+#include "proto/model/defaults.h"
+#include "proto/model/limits.h"
 
 static bool is_job(const Orlop__Service *s) {
     return s->mode == ORLOP__SERVICE__MODE__REPLICATED_JOB ||

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/value.h"
+#include "proto/model/value.h"
 
 /* ---- devices ---- */
 

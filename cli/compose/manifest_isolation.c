@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Selects a container or a micro-VM: `isolation`, or `runtime: microvm`. */
 #include "manifest.h"
-#include "proto/microvm.h"
+#include "proto/model/microvm.h"
 
 static const char *class_of(struct cf_manifest *m, const struct cf_node *n) {
     const char *isolation = cf_get_str(n, "isolation"), *runtime = cf_get_str(n, "runtime");

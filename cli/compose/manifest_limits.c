@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Limits beside memory, CPU and processes: shares, sets of CPUs, swap, block devices, storage. */
 #include "manifest.h"
-#include "proto/check.h"
+#include "proto/validate/check.h"
 
 static void add_rates(struct cf_manifest *m, Orlop__Resources *r, const struct cf_node *list,
                       Orlop__DeviceRate__Kind kind, const char *key) {

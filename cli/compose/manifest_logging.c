@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/check.h"
-#include "proto/logging.h"
+#include "proto/model/logging.h"
+#include "proto/validate/check.h"
 
 static void max_size(struct cf_manifest *m, Orlop__Logging *l, const struct cf_node *v) {
     int64_t size;

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/check.h"
-#include "proto/docker_socket.h"
-#include "proto/value.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 static Orlop__Mount *new_mount(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *at,
                                const char *target) {

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/autoscale.h"
-#include "proto/limits.h"
-#include "proto/schedule.h"
+#include "proto/model/autoscale.h"
+#include "proto/model/limits.h"
+#include "proto/model/schedule.h"
 #include "zone_file.h"
 
 static const struct cf_node *replicas_of(const struct cf_node *service) {

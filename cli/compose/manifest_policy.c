@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/check.h"
+#include "proto/validate/check.h"
 
 /* ---- healthcheck ---- */
 

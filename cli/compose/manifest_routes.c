@@ -3,7 +3,7 @@
 #include <ctype.h>
 
 #include "manifest.h"
-#include "proto/route.h"
+#include "proto/validate/route.h"
 
 Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path) {
     Orlop__Route *r = cf_m_alloc(m, sizeof *r);

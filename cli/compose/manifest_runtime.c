@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/settings.h"
-#include "proto/value.h"
-#include "runtime/base/sysctl.h"
+#include "proto/base/sysctl.h"
+#include "proto/model/settings.h"
+#include "proto/model/value.h"
 
 /* ---- uts ---- */
 

@@ -5,8 +5,8 @@
 
 #include "load.h"
 #include "manifest.h"
-#include "proto/check.h"
-#include "proto/value.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 enum { PROFILE_BYTES = 256 << 10 };
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/check.h"
-#include "proto/value.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 /* ---- parts ---- */
 

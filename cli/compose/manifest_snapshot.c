@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
-#include "proto/schedule.h"
+#include "proto/model/schedule.h"
 
 enum { KEEP_DAY_MS = 24 * 3600 * 1000 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cf.h"
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 /* A mapping of more than INDEXED entries gets a hash index at the first look: slots hold 1 + the
  * entry's number, 0 = free. Whatever changes the set of keys drops or extends it. */

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 bool owner_is_trusted(uid_t owner) {
     const char *sudo = getenv("SUDO_UID");

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/value.h"
+#include "proto/model/value.h"
 #include "schema.h"
 
 struct range {

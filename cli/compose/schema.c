@@ -2,9 +2,9 @@
 /* The schema tables. schema.h describes the fields. */
 #include <string.h>
 
-#include "proto/limits.h"
-#include "proto/settings.h"
-#include "proto/value.h"
+#include "proto/model/limits.h"
+#include "proto/model/settings.h"
+#include "proto/model/value.h"
 #include "schema.h"
 
 #define K(x) (1U << (x))

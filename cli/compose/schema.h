@@ -62,7 +62,7 @@ struct cf_key {
     int64_t min, max;         /* of integers, unless both 0 */
     const char *const *words; /* the only strings allowed */
     const char *pattern;      /* extended regular expression, anywhere in the string */
-    /* Validator from proto/value.h, run during conversion on the string, list items or mapping keys. */
+    /* Validator from proto/model/value.h, run during conversion on the string, list items or mapping keys. */
     int (*fine)(const char *s, struct err *err);
     /* Supported values; "service:NAME" matches any name. */
     const char *const *done;

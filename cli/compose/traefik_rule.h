@@ -4,7 +4,7 @@
 #define ORLOP_CLI_COMPOSE_TRAEFIK_RULE_H
 
 #include "cf.h"
-#include "proto/route.h"
+#include "proto/validate/route.h"
 
 struct traefik_places {
     struct {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "load.h"
-#include "proto/constraint.h"
+#include "proto/model/constraint.h"
 
 /* ---- references ---- */
 

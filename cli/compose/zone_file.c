@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/uio.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { HEAD_BYTES = 44, TYPE_BYTES = 6, FILE_MAX = 1 << 20 };
 

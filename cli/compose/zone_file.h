@@ -4,8 +4,8 @@
 #ifndef ORLOP_CLI_COMPOSE_ZONE_FILE_H
 #define ORLOP_CLI_COMPOSE_ZONE_FILE_H
 
-#include "proto/arena.h"
-#include "proto/zone.h"
+#include "proto/codec/arena.h"
+#include "proto/model/zone.h"
 
 enum { ZONE_FILE_FROM_S = 1735689600 }; /* 2025; fixed, so manifests are reproducible */
 

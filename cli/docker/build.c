@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 
 enum { FILE_MAX = 8 << 20 };
 

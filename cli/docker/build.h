@@ -4,8 +4,8 @@
 #ifndef ORLOP_CLI_DOCKER_BUILD_H
 #define ORLOP_CLI_DOCKER_BUILD_H
 
-#include "runtime/base/str.h"
-#include "shape.h"
+#include "proto/base/str.h"
+#include "schema.h"
 
 extern const struct shape docker_build_shape[];
 

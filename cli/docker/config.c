@@ -3,14 +3,14 @@
  * it. Equivalent settings use one form (NanoCpus, not CpuQuota). */
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
 #include "inspect.h"
 #include "labels.h"
-#include "proto/defaults.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
 
 static json_t *number(uint64_t n) {
     return need(json_integer((json_int_t) n));

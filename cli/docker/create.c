@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
-#include "proto/check.h"
-#include "proto/limits.h"
-#include "proto/value.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/model/limits.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 /* FROM, of Config or HostConfig, is the key TO. */
 static const struct field {

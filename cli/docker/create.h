@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 struct docker_wish {
     const char *container, *app; /* CONTAINER also names the service */

@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
-#include "proto/limits.h"
-#include "proto/value.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/limits.h"
+#include "proto/model/value.h"
 
 /* LINK: "db", "db:alias"; as Docker gives it back, "/db:/web/alias". */
 static const char *alias_of(const json_t *link) {

@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
 #include "cli/compose/compose.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 
 enum { YAML_MAX = 8 << 20 };
 

@@ -2,9 +2,9 @@
 /* Converts individual Docker API values to Compose values. */
 #include "create_parts.h"
 
-#include "cli/cli.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 void create_set(json_t *to, const char *key, json_t *value) {
     ensure(json_object_set_new(to, key, need(value)) == 0);
@@ -144,7 +144,7 @@ json_t *create_logging(const json_t *v) {
     if (*shape_text(v, "Type")) create_set(out, "driver", json_string(shape_text(v, "Type")));
     if (create_is_default(options)) return out;
     json_t *rest = need(json_deep_copy(options));
-    (void) json_object_del(rest, "labels"); /* for those who read it: details.h */
+    (void) json_object_del(rest, "labels"); /* for those who read it: log_details.h */
     (void) json_object_del(rest, "env");
     create_set(out, "options", rest);
     return out;

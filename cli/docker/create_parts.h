@@ -7,10 +7,10 @@
 #include <stdbool.h>
 
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
-#include "shape.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/codec/arena.h"
+#include "schema.h"
 
 /* Schemas of the body and of parts shared with other bodies. The functions below take validated input. */
 extern const struct shape create_shape[], create_health_shape[], create_ulimit_shape[],

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Keeps original request values: clients recreate a container if `inspect` differs from what they sent. */
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 const char *const docker_sent_members[] = {
     "Binds",      "Mounts",       "Tmpfs",      "VolumesFrom", "Links",       "NanoCpus",

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 /* Same output as jansson's JSON_COMPACT, five times faster because it does not check J for cycles. */
 void dump_json(const json_t *j, struct buf *to);

@@ -3,13 +3,13 @@
 
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/duration.h"
-#include "cli/link/container.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
 #include "create_parts.h"
 #include "labels.h"
 #include "network.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { KILLED = 9, LABELS_BYTES = 4 << 10 };
 

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "api.pb-c.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 /* An ordered array of Compose events: two for a stopped container, none if Docker has no equivalent. */
 json_t *docker_events(const Orlop__Event *e);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 /* No digest: lists ask for each container, and a name comes before any id. */
 char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {

@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/duration.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "shape.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "schema.h"
 
 int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
     size_t values = m->n_layers; /* about; a plain node may say more layers than the config has */

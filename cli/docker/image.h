@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "api.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { DOCKER_IMAGE_VALUES_MAX = 32768 };
 

@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "cli/cli.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 bool docker_subnet_of(const Orlop__NetworkInfo *n, struct docker_subnet *ret) {
     ret->network = n;

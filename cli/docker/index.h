@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 #include "api.pb-c.h"
-#include "runtime/base/map.h"
+#include "proto/base/map.h"
 
 struct docker_subnet {
     uint32_t first, bits; /* its first address, and the length of its prefix: not 0 */

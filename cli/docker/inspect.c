@@ -4,15 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
 #include "cli/docker/id.h"
-#include "cli/duration.h"
-#include "cli/link/container.h"
-#include "cli/screen/render.h"
-#include "proto/join.h"
-#include "runtime/base/mem.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/model/shared_ns.h"
 
 static void set(json_t *to, const char *key, json_t *value) {
     ensure(json_object_set_new(to, key, need(value)) == 0);

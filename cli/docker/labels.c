@@ -7,7 +7,7 @@
 #include "create.h"
 #include "create_parts.h"
 #include "inspect.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 static void add(struct docker_labels *l, const char *key, const char *value) {
     l->added[l->n_added].key = key;

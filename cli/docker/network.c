@@ -3,13 +3,13 @@
 
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/link/container.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
 #include "inspect.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static const char *const predefined[] = {CREATE_BRIDGE, "host", "none"};
 

@@ -3,9 +3,9 @@
 
 #include <time.h>
 
-#include "cli/cli.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "cli/core/cli.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 enum { DAY_MS = 86400000 };
 

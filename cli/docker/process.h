@@ -4,7 +4,7 @@
 #define ORLOP_CLI_DOCKER_PROCESS_H
 
 #include "api.pb-c.h"
-#include "cli/screen/rows.h"
+#include "cli/output/rows.h"
 
 /* Of a row that is Orlop.Process, with its container and service. */
 extern const struct field docker_process_fields[];

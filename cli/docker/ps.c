@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
 #include "process.h"
-#include "proto/value.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/value.h"
 
 enum { COLUMNS_MAX = 32 };
 

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "api.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* ARGS is e.g. "-ef" (the default for ""), "aux" or "-o pid,comm". Returns the Docker API's titles and rows as a new
  * reference, or NULL with ERR naming the unsupported argument. */

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/screen/render.h"
+#include "cli/core/cli.h"
+#include "cli/output/render.h"
 #include "inspect.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { COMMAND_SHOWN = 20, ID_SHOWN = 12 };
 

@@ -4,7 +4,7 @@
 #define ORLOP_CLI_DOCKER_ROW_H
 
 #include "api.pb-c.h"
-#include "cli/screen/rows.h"
+#include "cli/output/rows.h"
 
 /* A row for rows.h: render_task's object. APP: its manifest, for networks and mounts; NULL: they are left out. */
 json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app);

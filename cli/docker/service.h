@@ -7,8 +7,8 @@
 
 #include "api.pb-c.h"
 #include "index.h"
-#include "proto/arena.h"
-#include "shape.h"
+#include "proto/codec/arena.h"
+#include "schema.h"
 
 /* The label that marks such a service, and the annotation for `ForceUpdate`, which replaces its tasks. */
 #define SWARM_MADE "orlop.docker-service"

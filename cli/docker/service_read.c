@@ -3,13 +3,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
-#include "proto/check.h"
-#include "proto/value.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 #include "service.h"
 
 #define TASK "TaskTemplate."

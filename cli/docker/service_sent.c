@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Clients compare a service's spec with what they sent, so the label SWARM_MADE keeps the fields that the manifest
  * normalizes. Viewers can read the label, so it excludes variables and arguments. */
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "service.h"
 
 static const char *const members[] = {"TaskTemplate.ContainerSpec.Image",

@@ -3,10 +3,10 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
 #include "inspect.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "service.h"
 
 bool swarm_made(Orlop__KeyValue *const *service_labels, size_t n) {

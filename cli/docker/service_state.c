@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Renders the status of services and tasks in Swarm's format. */
-#include "cli/cli.h"
-#include "cli/link/container.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
 #include "create_parts.h"
 #include "inspect.h"
 #include "network.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "service.h"
 
 /* To Swarm a task runs once it is healthy, and proxies send requests to what runs. */

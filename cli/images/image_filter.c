@@ -4,11 +4,11 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/duration.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { NS_PER_MS = 1000000, DIGITS_MIN = 12 };
 

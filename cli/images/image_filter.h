@@ -6,8 +6,8 @@
 #define ORLOP_CLI_IMAGE_FILTER_H
 
 #include "api.pb-c.h"
-#include "cli/args.h"
-#include "proto/arena.h"
+#include "cli/core/args.h"
+#include "proto/codec/arena.h"
 
 #define IMAGE_FILTER_WORDS "dangling, reference, label, before, since, until"
 

@@ -9,14 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/fdio.h"
-#include "cli/screen/render.h"
+#include "cli/core/fdio.h"
+#include "cli/output/render.h"
 #include "image_pull.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 
 enum { CHUNK_MAX = 64 << 10, ANSWER_MAX = 4 << 20, SHOW_MS = 200 };
 

@@ -3,7 +3,7 @@
 #ifndef ORLOP_CLI_IMAGE_IMPORT_H
 #define ORLOP_CLI_IMAGE_IMPORT_H
 
-#include "cli/link/client.h"
+#include "cli/client/client.h"
 
 enum import_says {
     IMPORT_SAYS_ALL,    /* progress, then name, digest and size */

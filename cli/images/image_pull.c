@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/screen/progress.h"
-#include "cli/screen/render.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "cli/output/progress.h"
+#include "cli/output/render.h"
+#include "proto/base/clock.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 
 enum { SHOW_MS = 100, LAYERS_MAX = 256, ID_MAX = 16 };
 

@@ -4,7 +4,7 @@
 #ifndef ORLOP_CLI_IMAGE_PULL_H
 #define ORLOP_CLI_IMAGE_PULL_H
 
-#include "cli/link/client.h"
+#include "cli/client/client.h"
 #include "registry_auth.h"
 
 /* The credentials for IMAGE's registry, in A, or NULL. A lookup error is only a warning, since the image may be

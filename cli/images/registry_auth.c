@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
 #include "registry_helper.h"
-#include "runtime/base/mem.h"
 
 /* Docker Hub: what images are named by, and what its login is kept under since its first version. */
 #define HUB "docker.io"

@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
-#include "cli/part_file.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/text.h"
+#include "cli/core/atomic_file.h"
+#include "cli/core/cli.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/base/text.h"
 
 void registry_file_fini(struct registry_file *f) {
     json_decref(f->doc);

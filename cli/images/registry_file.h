@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { REGISTRY_FILE_MAX = 4 << 20 };
 

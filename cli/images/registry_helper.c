@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 
 enum { HELPER_MS = 120000, ANSWER_MAX = 64 << 10, NAME_MAX_ = 64 };
 

@@ -3,13 +3,13 @@
 
 #include <stdio.h>
 
-#include "cli/args.h"
-#include "cli/link/client.h"
-#include "cli/link/dry_run.h"
-#include "cli/link/open.h"
-#include "cli/project.h"
+#include "cli/client/client.h"
+#include "cli/client/dry_run.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
 #include "image_pull.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 struct how {
     struct image_pull image;

@@ -3,7 +3,7 @@
 #ifndef ORLOP_CLI_SERVICE_IMAGES_H
 #define ORLOP_CLI_SERVICE_IMAGES_H
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 
 int service_images_pull(struct cli *cli, int argc, char **argv);
 int service_images_push(struct cli *cli, int argc, char **argv);

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/amount.h"
-#include "cli/cli.h"
-#include "proto/limits.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/nearest.h"
+#include "cli/core/cli.h"
+#include "cli/core/quantity.h"
+#include "proto/base/mem.h"
+#include "proto/base/nearest.h"
+#include "proto/model/limits.h"
 
 enum { WORDS_MAX = 64, LINE_MAX_BYTES = 4096, VALUE_MAX_BYTES = 255 };
 

@@ -3,7 +3,7 @@
 #ifndef ORLOP_CLI_SIM_STEP_H
 #define ORLOP_CLI_SIM_STEP_H
 
-#include "proto/simulator.h"
+#include "proto/ipc/simulator.h"
 
 struct step {
     Orlop__SimStep what; /* for `up` and `run`, the app is described below */

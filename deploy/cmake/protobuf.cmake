@@ -8,9 +8,9 @@ function(orlop_protobuf target)
     get_filename_component(name ${proto} NAME_WE)
     add_custom_command(
       OUTPUT ${out}/${name}.pb-c.c ${out}/${name}.pb-c.h
-      COMMAND ${PROTOC_C} --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --c_out=${out}
-        ${CMAKE_CURRENT_SOURCE_DIR}/${proto}
-      DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto})
+      COMMAND ${PROTOC_C} --proto_path=${CMAKE_CURRENT_SOURCE_DIR}/schema --c_out=${out}
+        ${CMAKE_CURRENT_SOURCE_DIR}/schema/${proto}
+      DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schema/${proto})
     list(APPEND sources ${out}/${name}.pb-c.c ${out}/${name}.pb-c.h)
   endforeach()
   add_library(${target} STATIC ${sources})

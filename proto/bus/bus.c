@@ -6,8 +6,8 @@
 #include <errno.h>
 
 #include "internal.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 int64_t bus__now(const struct bus *b) {
     return (int64_t) uv_now(b->loop);

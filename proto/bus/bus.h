@@ -9,7 +9,7 @@
  * - Accepted connections queue BUS_QUEUE_BYTES in total; above that, the longest-stalled one is closed. Shared
  * connections (schedulers, HTTP workers, those with an urgent stream) have a separate, threefold budget and reject
  * large responses first. One node may use just over a third of it.
- * - A connection has BUS_STREAMS_MAX streams, fewer for untrusted peers (places.c).
+ * - A connection has BUS_STREAMS_MAX streams, fewer for untrusted peers (peer_limits.c).
  * - A connection that ignores PING for BUS_DEAD_MS (ten times that without streams) is closed. */
 #ifndef ORLOP_PROTO_BUS_H
 #define ORLOP_PROTO_BUS_H
@@ -21,9 +21,9 @@
 #include <sys/types.h>
 #include <uv.h>
 
+#include "proto/base/err.h"
+#include "proto/base/host.h"
 #include "proto/identity/cert.h"
-#include "runtime/base/err.h"
-#include "runtime/base/host.h"
 
 struct identity;
 

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static int resize(struct wire_bytes *b, size_t cap) {
     uint8_t *p = mem_resize(b->p, cap, 1);

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     BYTES_RX_MIN = 512, /* enough for PING and PONG */

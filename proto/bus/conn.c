@@ -11,7 +11,7 @@
 
 #include "bus.pb-c.h"
 #include "internal.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { SILENT_PING = 2, SILENT_DEAD = BUS_DEAD_MS / BEAT_MS, IDLE_SLOWER = 10 };
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "bus.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     FRAME_PREFIX = 4,

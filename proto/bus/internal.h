@@ -8,8 +8,8 @@
 #include "bus.h"
 #include "frame.h"
 #include "mailbox.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
 #include "wire.h"
 
 enum {
@@ -179,7 +179,7 @@ bool queues__take_answer(const struct bus_conn *c, size_t len);
 bool queues__take_request(const struct bus_conn *c, size_t len);
 void queues__keep_bounded(struct bus *b);
 
-/* places.c */
+/* peer_limits.c */
 bool places__is_stranger(const struct bus_conn *c);
 bool places__is_trusted(const struct bus_conn *c); /* exempt from per-peer limits */
 /* Accounts for the receive buffer of C. May close C or another connection. */

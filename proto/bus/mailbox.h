@@ -12,9 +12,9 @@
 #include <stdatomic.h>
 #include <uv.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/host.h"
-#include "runtime/base/list.h"
+#include "proto/base/err.h"
+#include "proto/base/host.h"
+#include "proto/base/list.h"
 
 /* Senders are hashed to lanes. Addresses and names use separate sets of lanes. */
 enum { MAILBOX_LANE_BITS = 8, MAILBOX_LANES = 2 << MAILBOX_LANE_BITS, MAILBOX_LANES_MS = 10 };

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "internal.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
 
 enum { RELAY_MAX = BUS_WINDOW + BUS_FRAME_MAX, PREFIX = sizeof(uint32_t), QUEUE_MIN = 4096 };
 enum { ASKER_MAX = 32 };

@@ -12,14 +12,14 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 #include "proto/identity/identity.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
 
 enum { ANSWER_BUDGET = 1 << 20, CAS_MAX = 64 << 10, SOON_MS = 5000 };
 

@@ -14,9 +14,9 @@
 
 #include "bus.pb-c.h"
 #include "internal.h"
-#include "proto/mend.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/sanitize.h"
 
 enum { TABLE_MIN = 16, CREDIT_STEP = BUS_WINDOW / 4, ERRNO_MAX = 4095 };
 

@@ -8,9 +8,9 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/identity/identity_internal.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
 
 enum {
     SEAL_MAX = 64 << 10,       /* encrypted at a time */

@@ -11,8 +11,8 @@
 #include <nng/nng.h>
 #include <string.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 enum { SPARE_MAX = 256 << 10 };
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/arena.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 
 enum { READ_BYTES = 64 << 10, KEEP_BYTES = 256 << 10 };
 

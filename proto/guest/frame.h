@@ -9,8 +9,8 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
 
 struct arena;
 

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 
 #include "frame.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { PHASE_MAX = 31, KERNEL_MAX = 64, SIGNAL_MAX = 64, TERMINAL_MAX = 65535, ERRNO_MAX = 4095 };
 

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "guest.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     GUEST_VERSION = 1,

@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "age_int.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum {
     PART = 64 << 10,

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { AGE_KEY_LEN = 32, AGE_KEYS_MAX = 16, AGE_SCRYPT_LOG = 17 };
 

@@ -6,7 +6,7 @@
 #include <openssl/evp.h>
 
 #include "age.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 enum {
     AGE_TAG = 16,

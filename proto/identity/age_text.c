@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "age_int.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { TEXT_MAX = 80 };
 

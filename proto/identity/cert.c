@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "openssl.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* Of OpenSSL's reasons there are two: no memory, and what was given is not what it should be. The
  * queue of errors is a thread's, and would be found by the next one who looks. */

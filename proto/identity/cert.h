@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/err.h"
 #include "role.h"
-#include "runtime/base/err.h"
 
 enum {
     CERT_PEM_MAX = 8192, /* per object; longer input is rejected */

@@ -5,7 +5,7 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* For each task, when one is looked for. By EVP it takes five times as long. */
 static void digest_of(const char *root, unsigned char ret[static SHA256_DIGEST_LENGTH]) {

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "identity_internal.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { FILE_MAX = 64 << 10 };
 

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { FILE_MAX = 64 << 10 };
 

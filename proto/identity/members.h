@@ -5,8 +5,8 @@
 #define ORLOP_PROTO_IDENTITY_MEMBERS_H
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
+#include "proto/codec/arena.h"
 
 /* DIR: STATE/cluster. -ENOENT: none are known. What is returned lives in A. */
 must_use int members_load(const char *dir, struct arena *a, const Orlop__Members **ret,

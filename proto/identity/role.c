@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "role.h"
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static const char *const names[ROLE__COUNT] = {
     [ROLE_NONE] = "none",

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
 
 enum { VERSION = 1, NONCE_LEN = 12, TAG_LEN = 16, KEYS_FILE_MAX = 1 << 30 };
 

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { SEAL_KEY_LEN = 32, SEAL_NAME_LEN = 4 };
 

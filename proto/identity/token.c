@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 static const char prefix[] = "orlop-";
 

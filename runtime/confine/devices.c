@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/vfs.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/container/cgroup_ops.h"
 
 #define TOP "/sys/fs/cgroup" /* the runtimes look nowhere else */

@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* PID is the init of container NAME, not yet started. Fails unless its cgroup is named after the container, because
  * the cgroup could be shared. */

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 #include "runtime/container/cgroup.h"
 
 int confine_join(const char *parent, const char *name, struct err *err) {

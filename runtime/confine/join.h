@@ -3,7 +3,7 @@
 #ifndef ORLOP_CONFINE_JOIN_H
 #define ORLOP_CONFINE_JOIN_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Moves the caller into the cgroup PARENT/NAME in every hierarchy. */
 must_use int confine_join(const char *parent, const char *name, struct err *err);

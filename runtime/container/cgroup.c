@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #include "cgroup_ops.h"
-#include "proto/defaults.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/platform/sys.h"
 
 enum { FILE_TEXT_MAX = 1 << 20, DEPTH_MAX = 32, REMOVE_PATIENCE_MS = 2000, PIDS_UNKNOWN = 4096 };
 

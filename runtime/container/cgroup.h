@@ -12,8 +12,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "proto/limits.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
+#include "proto/model/limits.h"
 
 enum cgroup_mode { CGROUP_MODE_NONE, CGROUP_MODE_V1, CGROUP_MODE_HYBRID, CGROUP_MODE_V2 };
 

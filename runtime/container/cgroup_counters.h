@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/counters.h"
+#include "proto/model/counters.h"
 
 /* Sets only the available counters. Without ALL, reads only CPU time and memory (three files). */
 void cgroup_read_counters(const char *parent, const char *name, bool all,

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "cgroup_ops.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { ANY = -1, RULE_INSNS_MAX = 7, HEAD_INSNS = 6, RETURN_INSNS = 2 };
 

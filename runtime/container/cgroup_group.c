@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "cgroup_ops.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 /* A group pays for its members' bookkeeping, too: each must meet its own limit first. */
 enum { SPARE_BYTES = 4 << 20 };

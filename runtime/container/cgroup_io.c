@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cgroup_ops.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 static bool has_file(int dir, const char *name) {
     return faccessat(dir, name, F_OK, 0) == 0;

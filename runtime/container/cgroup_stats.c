@@ -5,9 +5,9 @@
 
 #include "cgroup_counters.h"
 #include "cgroup_ops.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { STATS_TEXT_MAX = 1 << 20 };
 

@@ -15,14 +15,14 @@
 
 #include "cgroup.h"
 #include "criu.h"
-#include "limits.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/sysctl.h"
-#include "runtime/base/words.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/base/sysctl.h"
+#include "proto/model/defaults.h"
+#include "proto/platform/os_names.h"
+#include "proto/platform/sys.h"
+#include "rlimits.h"
 #include "runtime/net/attach.h"
 
 enum { EXIT_NOT_STARTED = 127, KEEP_MAX = 384 };

@@ -11,8 +11,8 @@
 #include "cgroup.h"
 #include "container.h"
 #include "process.h"
-#include "proto/limits.h"
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
+#include "proto/model/limits.h"
 
 enum {
     CHILD_SYS_PARTS = 7, /* of a tenant's /sys */

@@ -9,10 +9,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "filter.h"
 #include "process.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "seccomp_eval.h"
 
 /* A session keyring of its own, else the workload could read what ours holds. A kernel without
  * keys, or one that is out of quota, has nothing to leak or denies keyctl by the filter anyway. */

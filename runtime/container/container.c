@@ -10,9 +10,9 @@
 #include "cgroup.h"
 #include "child.h"
 #include "launcher.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
 #include "spawn.h"
 #include "terminal.h"
 

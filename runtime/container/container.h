@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #include "keeper.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* What the child writes to status_fd, once, when a phase fails; then it ends with code 127. The end
  * of the file without a report means that execve succeeded (the fd is CLOEXEC) or that the child

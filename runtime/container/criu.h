@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 #define CRIU_PHASE "memory" /* the phase reported for a failed restore */
 

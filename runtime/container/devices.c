@@ -12,8 +12,8 @@
 
 #include "child.h"
 #include "mounts.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 static const char node_name[] = ".orlop-device";
 

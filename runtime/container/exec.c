@@ -17,12 +17,12 @@
 
 #include "cgroup.h"
 #include "handover.h"
-#include "limits.h"
 #include "mounts.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "rlimits.h"
 #include "spawn.h"
 #include "terminal.h"
 

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "container.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 struct handover *handover_open(void) {
     void *page = mmap(NULL, sizeof(struct handover), PROT_READ | PROT_WRITE,

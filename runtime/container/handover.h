@@ -7,7 +7,7 @@
 
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct handover { /* the shared page; container_exec_next() reads and frees it */
     pid_t pid;

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "child.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 enum { WORDS_MAX = LIMIT_HOOK_WORDS, SAID_MAX = 120, STATE_MAX = 1024 };
 

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "process.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 /* Everything that is ready; when MAIN ended, its code as a shell would give it, else -1. */
 static int reap(pid_t main_pid) {

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "child.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 
 static int enter(int pidfd, int what, struct err *err) {
     if (setns(pidfd, what) == 0) return 0;

@@ -19,7 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { LAUNCHERS_MAX = 8 };
 /* One mapping: what must not be touched, the child's stack, the thread's. */

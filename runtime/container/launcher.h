@@ -9,7 +9,7 @@
 
 #include <sys/types.h>
 
-#include "runtime/base/budget.h"
+#include "proto/base/budget.h"
 
 struct launcher;
 struct clone_args;

@@ -12,9 +12,9 @@
 
 #include "child.h"
 #include "mounts.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 
 enum { CPUS_MAX = 8192 };
 

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "child.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 
 enum { SYMLINKS_MAX = 40 };
 

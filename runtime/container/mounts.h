@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct mount_option { /* ends with a NULL key; a NULL value makes it a flag */
     const char *key, *value;

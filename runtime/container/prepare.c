@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 
 enum {
     UMOUNT_DETACH = 2,

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* A detached overlay mount of LAYERS (top first, absolute directories) with UPPER and WORK (made by
  * the caller, same file system). SCRATCH is an empty directory of ours to attach it to for a

@@ -4,7 +4,7 @@
 #include <sys/prctl.h>
 
 #include "prepare.h"
-#include "runtime/base/words.h"
+#include "proto/platform/os_names.h"
 
 /* What this machine lets us give away: a nested or hardened host may lack some. */
 static uint64_t available_caps(void) {

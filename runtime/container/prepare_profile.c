@@ -13,11 +13,11 @@
 #include "manifest.pb-c.h"
 #include "prepare.h"
 #include "process.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/words.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/os_names.h"
+#include "proto/platform/sys.h"
 
 enum { ARGS = 6 };
 

@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "prepare.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "seccomp_table.h"
 
 enum { KEPT_MAX = 64, X32_BIT = 0x40000000 };

@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/limits.h"
-#include "runtime/base/err.h"
-#include "runtime/base/user.h"
+#include "proto/base/err.h"
+#include "proto/model/limits.h"
+#include "runtime/linux/user.h"
 
 enum {
     PROCESS_STRINGS_MAX = 65536, /* argv and env each: the kernel's own limit is on bytes */

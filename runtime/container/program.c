@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "process.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
 
 /* A descriptor of the host that leaked, reached as /proc/self/fd/N, would make a working directory
  * outside the root; the kernel then answers "(unreachable)/..." or ENOENT. */

@@ -12,9 +12,9 @@
 
 #include "child.h"
 #include "criu.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 
 enum { RESUME_S = 25 }; /* less than the agent waits for a start */
 

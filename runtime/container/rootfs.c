@@ -14,12 +14,12 @@
 #include "cgroup_tree.h"
 #include "child.h"
 #include "mounts.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/platform/sys.h"
 #include "terminal.h"
 
 enum { UMOUNT_DETACH = 2 };

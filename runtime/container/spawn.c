@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "launcher.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 
 struct pipes {
     int status[2], go[2];

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "child.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 /* A pipe that its reader holds open for writing too: reading waits for ever, as on a terminal at
  * which nobody sits. */

@@ -8,7 +8,7 @@
 #include <termios.h>
 
 #include "mounts.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 /* The kernel counts the terminals of all containers together. And it keeps up to 60 KiB for each that no cgroup counts. */
 const struct mount_option *terminal__options(bool tenant) {

@@ -1,4 +1,4 @@
-add_library(orlop_criu_texts STATIC texts.c)
+add_library(orlop_criu_texts STATIC parse.c)
 target_link_libraries(orlop_criu_texts PUBLIC orlop_base)
 add_executable(orlop-criu main.c resume.c run.c save.c)
 target_link_libraries(orlop-criu PRIVATE orlop_criu_texts orlop_cgroup)

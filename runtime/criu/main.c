@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/container/criu.h"
-#include "runtime/criu/verbs.h"
+#include "runtime/criu/commands.h"
 
 int main(int argc, char **argv) {
     bool saves = argc == 8 && str_eq(argv[1], "save");

@@ -8,13 +8,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/criu.h"
+#include "runtime/criu/commands.h"
 #include "runtime/criu/run.h"
-#include "runtime/criu/verbs.h"
 
 /* The mount at TARGET of the sandbox, without those on it, is at NAME of the room, too. */
 static int show_mount(const char *target, const char *name, struct err *err) {

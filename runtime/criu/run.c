@@ -11,12 +11,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/criu.h"
-#include "runtime/criu/texts.h"
+#include "runtime/criu/parse.h"
 
 enum { ARGUMENT_MAX = PROGRAM_PATH_MAX + 64, LOG_BYTES = 8192 };
 

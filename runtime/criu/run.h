@@ -4,8 +4,8 @@
 #ifndef ORLOP_CRIU_RUN_H
 #define ORLOP_CRIU_RUN_H
 
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 
 #define RUN_ROOM "/run" /* CRIU always writes here */
 

@@ -9,15 +9,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/criu.h"
+#include "runtime/criu/commands.h"
+#include "runtime/criu/parse.h"
 #include "runtime/criu/run.h"
-#include "runtime/criu/texts.h"
-#include "runtime/criu/verbs.h"
 
 enum { MOUNTINFO_BYTES = 64 << 20, STATUS_BYTES = 1 << 20 };
 

@@ -4,10 +4,10 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "proto/base/mem.h"
 #include "proto/identity/openssl.h"
-#include "proto/identity/site.h"
-#include "runtime/base/mem.h"
-#include "runtime/fetch/acme_ask.h"
+#include "proto/identity/route_cert.h"
+#include "runtime/fetch/acme_client.h"
 
 enum { ACME_FIRST_PAUSE_MS = 100, ACME_PAUSE_MS = 3000, ACME_LOOKS = 40, ACME_REQUEST_MAX = 4096 };
 enum { ACME_CREATED = 201 };

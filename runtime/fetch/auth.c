@@ -5,10 +5,10 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 #include "runtime/fetch/challenge.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 
 enum { TOKEN_MAX = 32 << 10, TOKEN_ANSWER_MAX = 64 << 10 };
 

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "runtime/image/digest.h"
 
 /* A connection that brought less than this, or not the end, was in vain: who sends a byte at a time is not

@@ -5,9 +5,9 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/digest.h"
 
 #define TAG_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789\"-_.=+/"

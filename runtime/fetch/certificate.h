@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Appends the certificates to FD and returns their count. *TEXT (mem_free, NUL-terminated) may be replaced. */
 must_use int fetch_certificates(char **text, size_t n, int fd);

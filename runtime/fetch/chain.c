@@ -6,8 +6,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "proto/base/str.h"
 #include "proto/identity/openssl.h"
-#include "runtime/base/str.h"
 
 enum { CHAIN_MAX = 32 };
 

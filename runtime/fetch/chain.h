@@ -6,7 +6,7 @@
 
 #include <curl/curl.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Applies to future connections of CURL. A rejected handshake sets WHY, which must outlive them, to -EKEYREJECTED. */
 void fetch_guard_chains(CURL *curl, struct err *why);

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 static const char *skip(const char *s, const char *what) {
     return s + strspn(s, what);

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 #include "runtime/image/fetch_protocol.h"
 
 enum { FETCH_ENDPOINTS_MAX = 16, FETCH_HOST_MAX = 256 };

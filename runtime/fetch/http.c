@@ -11,9 +11,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/fetch/address.h"
 #include "runtime/fetch/chain.h"
 #include "runtime/fetch/proxy.h"

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 #include "runtime/fetch/endpoint.h"
 #include "runtime/fetch/retry.h"
 #include "runtime/fetch/trust.h"

@@ -11,9 +11,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "proto/webhook_protocol.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/ipc/webhook_protocol.h"
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/acme.h"
 #include "runtime/fetch/bucket.h"

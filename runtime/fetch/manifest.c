@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/fetch/cause.h"
-#include "runtime/image/doc.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "runtime/fetch/registry_error.h"
+#include "runtime/image/json.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/platform.h"
 

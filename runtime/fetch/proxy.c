@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/fetch/address.h"
 #include "runtime/fetch/endpoint.h"
 

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/fetch/cause.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "runtime/fetch/registry_error.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/manifest.h"

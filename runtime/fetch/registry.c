@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/fetch/cause.h"
+#include "proto/base/mem.h"
+#include "runtime/fetch/registry_error.h"
 
 enum { LOGINS_MAX = 3 }; /* tried for one request */
 

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/text.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "runtime/fetch/address.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 
 enum { SETTINGS_MAX = 1 << 20, PORT_DIGITS = 5 };
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/webhook_protocol.h"
+#include "proto/ipc/webhook_protocol.h"
 #include "runtime/fetch/http.h"
 
 static void post_once(struct http *h, const struct webhook_post *p, struct webhook_result *ret) {

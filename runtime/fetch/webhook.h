@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop-fetch webhook`: posts payloads that the scheduler has signed (proto/webhook_protocol.h) to the configured
+/* `orlop-fetch webhook`: posts payloads that the scheduler has signed (proto/ipc/webhook_protocol.h) to the configured
  * URL. It does not follow redirects. Single-threaded. */
 #ifndef ORLOP_FETCH_WEBHOOK_H
 #define ORLOP_FETCH_WEBHOOK_H

@@ -8,9 +8,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
-#include "runtime/tree/tree.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
+#include "runtime/fs/tree.h"
 
 enum { ROOT = 3 }; /* the descriptor behind the standard streams */
 

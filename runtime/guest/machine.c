@@ -16,11 +16,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 
 static const char port_name[] = "orlop.control";
 enum { PORT_PATIENCE_MS = 10000, LOOK_MS = 1, LINGER_MS = 500, FILES_MAX = 1 << 20 };

@@ -8,7 +8,7 @@
 #include <net/if.h>
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { MACHINE_DISK_MAX = 32 };
 

@@ -7,11 +7,11 @@
 
 #include "machine.h"
 #include "memory.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "renew.h"
 #include "resume.h"
 #include "root.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 #include "start.h"
 
 static const struct guest_ops ops = {

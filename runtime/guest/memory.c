@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 /* Nobody has got on for 5 of 10 s. */
 static const char trigger[] = "full 5000000 10000000";

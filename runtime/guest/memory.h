@@ -4,7 +4,7 @@
 #ifndef ORLOP_GUEST_MEMORY_H
 #define ORLOP_GUEST_MEMORY_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 must_use int memory_watch(struct err *err);
 

@@ -11,12 +11,12 @@
 #include <sys/time.h>
 #include <time.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/machine_id.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "runtime/linux/machine_id.h"
 
 enum { ENTROPY_MAX = 512, NS = 1000000000 };
 

@@ -4,7 +4,7 @@
 #define ORLOP_GUEST_RENEW_H
 
 #include "guest.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 must_use int renew_machine(const Orlop__GuestRenew *r, struct err *err);
 /* Writes /etc/machine-id under ROOT, and D-Bus's copy if present. Skips an image without /etc. */

@@ -14,11 +14,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "proto/limits.h"
+#include "proto/base/fd.h"
+#include "proto/model/limits.h"
+#include "proto/platform/sys.h"
 #include "renew.h"
 #include "root.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
 #include "runtime/net/attach.h"
 
 struct addresses {

@@ -5,7 +5,7 @@
 #define ORLOP_GUEST_RESUME_H
 
 #include "guest.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Implements guest_ops.resume. -EADDRNOTAVAIL if the workload listens on an address that it has lost. */
 must_use int resume_workload(const Orlop__GuestStart *s, int pidfd, struct err *err);

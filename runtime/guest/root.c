@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "machine.h"
-#include "runtime/base/copy.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "runtime/fs/copy_tree.h"
 
 enum { UMOUNT_DETACH = 2, PATH_LEN = 48, DISKS_MAX = 64 };
 

@@ -4,7 +4,7 @@
 #define ORLOP_GUEST_ROOT_H
 
 #include "guest.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Mounts the image with a writable layer on a disk or in memory. */
 must_use int root_make(const Orlop__GuestStart *s, struct err *err);

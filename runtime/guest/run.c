@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 
 /* QUEUE_MAX: nothing more is read for a peer that has so much to take. */
 enum { QUEUE_MAX = 256 << 10, CREDIT_WORTH = GUEST_WINDOW / 4 };

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "copy.h"
-#include "proto/arena.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "run.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
 
 struct guest {

@@ -8,14 +8,14 @@
 #include <unistd.h>
 
 #include "machine.h"
-#include "proto/arena.h"
-#include "proto/limits.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
+#include "proto/model/limits.h"
+#include "proto/platform/sys.h"
 #include "renew.h"
 #include "root.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
 #include "runtime/container/cgroup.h"
 
 static const char parent[] = "orlop", group[] = "workload";

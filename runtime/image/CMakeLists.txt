@@ -3,8 +3,8 @@ add_library(orlop_fetch_protocol STATIC fetch_protocol.c)
 target_link_libraries(orlop_fetch_protocol PUBLIC orlop_base)
 
 # The store, and the way to the process that reads archives for it.
-add_library(orlop_image STATIC alias.c care.c commit.c config.c digest.c disk.c doc.c export.c fetcher.c garbage.c gc.c import.c index.c limits.c manifest.c
-  parts.c platform.c platforms.c process.c pull.c pull_blob.c push.c query.c remove.c share.c stage.c store.c users.c worker.c)
+add_library(orlop_image STATIC alias.c maintenance.c commit.c config.c digest.c disk.c json.c export.c fetcher.c eviction.c gc.c import.c index.c limits.c manifest.c
+  partial.c platform.c blob_list.c process.c pull.c pull_blob.c push.c query.c remove.c quota.c stage.c store.c users.c worker.c)
 target_link_libraries(orlop_image PUBLIC orlop_base orlop_fetch_protocol
   PRIVATE PkgConfig::jansson PkgConfig::libcrypto)
 add_subdirectory(archive)

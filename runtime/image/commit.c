@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "runtime/base/log.h"
+#include "proto/base/log.h"
 #include "runtime/image/query.h"
 
 /* All platforms came earlier. */

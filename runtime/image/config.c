@@ -6,9 +6,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/image/digest.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/manifest.h"
 

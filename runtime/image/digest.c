@@ -5,7 +5,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 int image__hash_init(struct image_hash *h) {
     h->ctx = EVP_MD_CTX_new();

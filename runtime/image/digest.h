@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/image_name.h"
+#include "proto/base/image_name.h"
 
 struct image_hash {
     void *ctx; /* EVP_MD_CTX */

@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/quota.h"
 #include "runtime/image/reader.h"
-#include "runtime/image/share.h"
 #include "runtime/image/users.h"
 
 enum { SEAL_BYTES = 4096, CHUNK = 1 << 20 };
@@ -26,7 +26,7 @@ static int open_disk(struct image_store *s, const char *hex) {
     int fd = openat(s->disks, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return -errno;
     (void) flock(fd, LOCK_SH |
-                         LOCK_NB); /* in use (share.c); a machine that has it must hold up nobody */
+                         LOCK_NB); /* in use (quota.c); a machine that has it must hold up nobody */
     return fd;
 }
 

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
-#include "runtime/image/platforms.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "runtime/image/blob_list.h"
 
 enum { BLOCK = 512, TEXT_MAX = 8 << 20, OCTAL_MAX_BITS = 33, DOCUMENTS = 3 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 union control {
     struct cmsghdr align;

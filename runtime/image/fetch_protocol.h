@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/image_name.h"
+#include "proto/base/err.h"
+#include "proto/base/image_name.h"
 
 enum {
     FETCH_CONTROL = 3,

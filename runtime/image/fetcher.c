@@ -7,9 +7,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 
 static char program_name[] = "orlop-fetch";
 

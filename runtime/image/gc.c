@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/image/platforms.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "runtime/image/blob_list.h"
 
 static int mark(struct map *m, const char *hex) {
     return map_set(m, hex, m);

@@ -11,9 +11,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/map.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/base/str.h"
 
 enum {
     IMAGE_DIGEST_MAX = 72, /* "sha256:" + 64 + NUL */
@@ -55,7 +55,7 @@ struct image_info {
 };
 void image_info_fini(struct image_info *i);
 
-/* A tenant's image quota (share.h). An image that does not fit with those in use fails with -EDQUOT. */
+/* A tenant's image quota (quota.h). An image that does not fit with those in use fails with -EDQUOT. */
 struct image_share {
     const char *tenant;        /* "<tenant>@"; NULL: no tenant, other fields ignored */
     uint64_t bytes;            /* quota on this node; 0, UINT64_MAX: unlimited */
@@ -158,7 +158,7 @@ struct image_pull_request {
     void *ctx;
 };
 
-/* Downloads, verifies and unpacks the missing blobs, resuming partial downloads. Errors: runtime/fetch/cause.h and
+/* Downloads, verifies and unpacks the missing blobs, resuming partial downloads. Errors: runtime/fetch/registry_error.h and
  * http.h; -ENOSPC. */
 must_use int image_pull(struct image_store *s, const struct image_pull_request *q,
                         struct image_info *ret, struct err *err);
@@ -217,7 +217,7 @@ must_use int image_untag(struct image_store *s, const char *name, struct image_r
                          struct err *err);
 void image_removed_fini(struct image_removed *r);
 
-/* ---- care.c ---- */
+/* ---- maintenance.c ---- */
 
 /* Tags image NAME as TO, moving the tag if it exists. PULLED: TO can be pulled again. */
 must_use int image_tag(struct image_store *s, const char *name, const char *to, bool pulled,
@@ -242,7 +242,7 @@ must_use int image_prune(struct image_store *s, const struct image_prune *p,
 uint64_t image_garbage_ms(uint64_t excess_bytes);
 /* Returns the bytes to free to get below the disk usage threshold, or 0. */
 uint64_t image_disk_excess(const struct image_store *s);
-bool image_disk_is_low(const struct image_store *s); /* on bytes or inodes: runtime/base/disk.h */
+bool image_disk_is_low(const struct image_store *s); /* on bytes or inodes: proto/base/disk.h */
 /* Updates the image's last-used time. */
 void image_use(struct image_store *s, const char *digest);
 

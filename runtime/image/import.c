@@ -6,13 +6,13 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 #include "runtime/image/commit.h"
 #include "runtime/image/query.h"
+#include "runtime/image/quota.h"
 #include "runtime/image/reader.h"
-#include "runtime/image/share.h"
 
 struct import {
     struct image_store *store;

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/alias.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/manifest.h"
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <sys/utsname.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/image/doc.h"
+#include "proto/base/mem.h"
+#include "runtime/image/json.h"
 #include "runtime/image/limits.h"
 
 static const struct {

@@ -13,16 +13,16 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/alias.h"
+#include "runtime/image/blob_list.h"
 #include "runtime/image/commit.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 #include "runtime/image/platform.h"
-#include "runtime/image/platforms.h"
 #include "runtime/image/query.h"
-#include "runtime/image/share.h"
+#include "runtime/image/quota.h"
 
 enum { TICK_MS = 200, PROCESSES_MAX = 4, ROUNDS_MAX = 3 };
 

@@ -4,7 +4,7 @@
 #define ORLOP_IMAGE_PULL_H
 
 #include "runtime/image/fetcher.h"
-#include "runtime/image/parts.h"
+#include "runtime/image/partial.h"
 #include "runtime/image/platform.h"
 #include "runtime/image/process.h"
 

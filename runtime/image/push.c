@@ -8,10 +8,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/image/blob_list.h"
 #include "runtime/image/fetcher.h"
-#include "runtime/image/platforms.h"
 #include "runtime/image/query.h"
 
 enum { TICK_MS = 200 };

@@ -8,9 +8,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/reader.h"
 
@@ -143,7 +143,7 @@ static int add_paths(struct image_store *s, const struct image_config_doc *c, st
     return 0;
 }
 
-/* The time of its config is that of its last use: care.c. Better older than not. */
+/* The time of its config is that of its last use: maintenance.c. Better older than not. */
 static void touch(struct image_store *s, const struct image_manifest *m) {
     (void) utimensat(s->blobs, m->config.hex, NULL, 0);
 }

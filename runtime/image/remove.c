@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/store.h"
 

@@ -11,8 +11,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
 
 enum { STAGED_NAME_MAX = IMAGE_HEX_MAX + 2 };
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/store.h"
 

@@ -7,12 +7,12 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/reserve.h"
-#include "runtime/image/parts.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/image/partial.h"
 #include "runtime/image/users.h"
+#include "runtime/linux/reserve.h"
 
 static int open_sub(struct image_store *s, const char *name, int *ret, struct err *err) {
     int r = fd_mkdirs(s->dir, name, 0700);

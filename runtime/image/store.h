@@ -7,7 +7,7 @@
 
 #include <pthread.h>
 
-#include "runtime/base/list.h"
+#include "proto/base/list.h"
 #include "runtime/image/config.h"
 #include "runtime/image/image.h"
 #include "runtime/image/index.h"
@@ -16,7 +16,7 @@
 
 /* On a layer's directory: hides what the layers below have there (overlayfs). */
 #define IMAGE_OPAQUE_XATTR "trusted.overlay.opaque"
-/* On a manifest: whose image it is (share.h). */
+/* On a manifest: whose image it is (quota.h). */
 #define IMAGE_TENANT_XATTR "trusted.orlop.tenant"
 enum { IMAGE_TENANT_XATTR_MAX = 256 };
 
@@ -32,7 +32,7 @@ struct image_store {
     struct strv held;    /* digests, one entry a hold; guarded by mutex */
     struct map users;    /* by hex (users.c); guarded by mutex */
     struct strv checked; /* hex of disks that were read whole (disk.c); guarded by mutex */
-    struct strv loading; /* names of the parts that pulls fill (parts.h); guarded by mutex */
+    struct strv loading; /* names of the parts that pulls fill (partial.h); guarded by mutex */
     struct list makers;  /* of disks (disk.c); guarded by mutex */
     pthread_cond_t made; /* signalled when a disk build ends */
 };

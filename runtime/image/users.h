@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Tracks which tenants run which images, to charge them (share.h) and prevent eviction by others. Kept in memory and
+/* Tracks which tenants run which images, to charge them (quota.h) and prevent eviction by others. Kept in memory and
  * rebuilt when the agent starts. An entry ends when its tenant evicts the image or the image is removed. Requires
  * the store's mutex. */
 #ifndef ORLOP_IMAGE_USERS_H

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/process.h"
 #include "runtime/image/reader.h"

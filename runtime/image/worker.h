@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { IMAGE_WORKER_CONTROL = 3 };
 

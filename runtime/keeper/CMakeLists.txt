@@ -2,14 +2,14 @@
 add_library(orlop_lease STATIC lease.c)
 target_link_libraries(orlop_lease PUBLIC orlop_options orlop_base)
 add_library(orlop_keeper_core STATIC loop.c outq.c packet.c process.c reap.c records.c
-  request.c sink.c)
+  request.c log_writer.c)
 target_link_libraries(orlop_keeper_core PUBLIC orlop_options orlop_base orlop_settings
   "$<LINK_GROUP:RESCAN,orlop_pb_keeper,${PROTOBUF_C_STATIC}>")
 
 # All but the clone itself (runtime/container), so that tests can put another one in its place.
-add_library(orlop_keeper_roles STATIC anchor.c roles.c held.c keeper.c table.c start.c stop.c
-  answer.c peer.c pump.c hold.c exec.c fuse.c recover.c relay.c strays.c tap.c terminal.c upgrade.c
-  unblock.c watchdog.c proxy.c proxy_ports.c proxy_tcp.c proxy_udp.c)
+add_library(orlop_keeper_roles STATIC anchor.c roles.c anchor_fdstore.c keeper.c table.c start.c stop.c
+  response.c peer.c log_pump.c fdstore.c exec.c lease_watchdog.c recover.c relay.c orphans.c attach.c terminal.c upgrade.c
+  unblock.c fifo_watchdog.c proxy.c proxy_ports.c proxy_tcp.c proxy_udp.c)
 target_link_libraries(orlop_keeper_roles PUBLIC orlop_keeper_core orlop_attach orlop_cgroup orlop_lease)
 
 if(TARGET orlop_container)

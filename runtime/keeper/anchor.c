@@ -17,11 +17,11 @@
 #include <unistd.h>
 
 #include "process.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "reap.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
 
 enum { REAP_AGAIN_MS = 100 };
 
@@ -110,7 +110,7 @@ static void find_start(void *ctx, const struct record_start *r) {
     if (r->pid == *unknown) *unknown = 0;
 }
 
-/* Else it is a relay, an exec or a stray (strays.c), and its record would only fill RUN. */
+/* Else it is a relay, an exec or a stray (orphans.c), and its record would only fill RUN. */
 static bool may_be_sandbox(const struct anchor *a, pid_t pid) {
     return records_read_starts(&a->records, find_start, &pid) < 0 || pid == 0;
 }

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct anchor_config {
     const char *state, *run; /* NULL: environment, defaults */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Supervisor internals, shared by anchor.c, roles.c (supervised processes) and held.c (descriptor store). */
+/* Supervisor internals, shared by anchor.c, roles.c (supervised processes) and anchor_fdstore.c (descriptor store). */
 #ifndef ORLOP_KEEPER_ANCHOR_INT_H
 #define ORLOP_KEEPER_ANCHOR_INT_H
 
@@ -11,9 +11,9 @@
 #include "lease.h"
 #include "loop.h"
 #include "outq.h"
+#include "proto/base/map.h"
+#include "proto/base/paths.h"
 #include "records.h"
-#include "runtime/base/map.h"
-#include "runtime/base/paths.h"
 
 enum {
     ROLE_BACKOFF_MIN_MS = 100,
@@ -80,7 +80,7 @@ void anchor__role_ended(struct anchor *a, struct role *r,
 struct role *anchor__role_of_child(struct anchor *a, pid_t pid);
 void anchor__on_role_end(struct anchor *a, enum role_id id, int wait_status); /* anchor.c */
 
-/* held.c */
+/* anchor_fdstore.c */
 void anchor__held_turn(struct anchor *a); /* connect to the keeper when it is time */
 void anchor__held_rest(struct anchor *a); /* drains a dead keeper's messages */
 void anchor__held_farewell(struct anchor *a);

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "outq.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 struct keeper_client {
     int fd;

@@ -7,8 +7,8 @@
 #include <stddef.h>
 
 #include "keeper.pb-c.h"
-#include "proto/limits.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
+#include "proto/model/limits.h"
 
 struct keeper_client;
 

@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "keeper.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "reap.h"
 #include "relay.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
 
 /* Its peer hears no more of it. */
 static void exec_leave(struct exec *e) {

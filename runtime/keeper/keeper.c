@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "process.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
 
 /* The one of this process; large, so not on the stack. No child needs a page of it. */
 static _Alignas(4096) struct keeper the_keeper;

@@ -13,21 +13,21 @@
 
 #include "keeper.pb-c.h"
 #include "lease.h"
+#include "log_writer.h"
 #include "loop.h"
 #include "outq.h"
-#include "proto/share.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/base/paths.h"
+#include "proto/model/fair_share.h"
 #include "records.h"
 #include "request.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
-#include "runtime/base/paths.h"
 #include "runtime/container/container.h"
-#include "sink.h"
 
 enum {
     KEEPER_PID_BUCKETS = 1024,
     KEEPER_PEERS_MAX = 16,
-    KEEPER_EXECS_MAX = 1024,       /* not reaped yet, all peers together: proto/share.h */
+    KEEPER_EXECS_MAX = 1024, /* not reaped yet, all peers together: proto/model/fair_share.h */
     KEEPER_EXECS_OF_ONE_MAX = 128, /* per container or tenant, which can prevent their reaping */
     KEEPER_ENDED_KEPT = 2,         /* ended attempts of a task beside its newest */
     KEEPER_CLOSE_WAITERS_MAX = 8,
@@ -165,7 +165,7 @@ struct hold {
     struct loop_source names_late; /* timeout for an agent to claim them */
 };
 
-/* The lease watchdog (fuse.c). */
+/* The lease watchdog (lease_watchdog.c). */
 struct fuse {
     int conn;  /* while it is open, the fuse stays; -1 = none */
     int first; /* pidfd of the first process of the namespace that goes with it */
@@ -236,7 +236,7 @@ void keeper__compact(struct keeper *k); /* when enough is stale */
 /* keeper.c: sets whether forks inherit the tables and heap. Repeat before each clone, as the heap grows. */
 void keeper__hide_memory(struct keeper *k, bool hidden);
 
-/* start.c, stop.c, answer.c, exec.c: the requests. */
+/* start.c, stop.c, response.c, exec.c: the requests. */
 void keeper__start(struct keeper *k, struct peer *p, Orlop__KeeperRequest *req, const int *fds,
                    size_t n_fds);
 void keeper__close(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req);
@@ -269,7 +269,7 @@ void keeper__await_record(struct keeper *k, struct attempt *a); /* waits for its
 void keeper__await_turn(struct keeper *k); /* every AWAIT_TICK_MS while k->awaiting is not empty */
 enum { AWAIT_TICK_MS = 10 };
 
-/* answer.c */
+/* response.c */
 void keeper__entry(const struct attempt *a, Orlop__SandboxEntry *ret); /* borrows A's strings */
 void keeper__send(struct peer *p, Orlop__KeeperMessage *m, int fd);
 void keeper__send_done(struct peer *p, uint64_t id);
@@ -282,7 +282,7 @@ must_use int keeper__listen(struct keeper *k, struct err *err); /* connections q
 void keeper__serve(struct keeper *k);                           /* starts accepting them */
 void keeper__peer_close(struct peer *p);
 
-/* pump.c: FIFO -> log file. */
+/* log_pump.c: FIFO -> log file. */
 must_use int keeper__pump_init(struct keeper *k);
 must_use int keeper__streams_open(struct keeper *k, struct attempt *a, struct err *err);
 must_use int keeper__streams_make(struct keeper *k, struct attempt *a,
@@ -305,7 +305,7 @@ void keeper__pump_end(struct keeper *k); /* at shutdown; drops unwritable output
 must_use int keeper__fifo_mount(const struct paths *p, struct err *err);
 void keeper__fifo_unmount(const struct paths *p);
 
-/* tap.c: attach. FDS are borrowed pipes for stdout and stderr; -1 = none. */
+/* attach.c: attach. FDS are borrowed pipes for stdout and stderr; -1 = none. */
 must_use int keeper__taps_open(struct keeper *k, struct attempt *a, const int fds[static 2],
                                struct err *err);
 must_use int keeper__taps_start(struct keeper *k, struct attempt *a, const Orlop__SandboxSpec *s,
@@ -325,7 +325,7 @@ void keeper__terminal_close(struct keeper *k, struct attempt *a);
 void keeper__terminal_given(struct keeper *k, const char *name, int fd); /* TAKES */
 void keeper__terminals_answered(struct keeper *k); /* all that the anchor had has been given */
 
-/* hold.c: the anchor holds the FIFOs, terminals and the pidfd too. */
+/* fdstore.c: the anchor holds the FIFOs, terminals and the pidfd too. */
 must_use int keeper__hold_listen(struct keeper *k, struct err *err);
 void keeper__hold_stream(struct keeper *k, struct stream *s);
 void keeper__hold_drop(struct keeper *k, struct stream *s);
@@ -339,14 +339,14 @@ void keeper__hold_turn(struct keeper *k); /* no anchor: start one */
 /* recover.c */
 must_use int keeper__recover(struct keeper *k, struct err *err);
 
-/* fuse.c. keeper__fuse: k->fuse.first is the process with which a sandbox has to end. -EBUSY: the lease is
+/* lease_watchdog.c. keeper__fuse: k->fuse.first is the process with which a sandbox has to end. -EBUSY: the lease is
  * over. */
 must_use int keeper__fuse(struct keeper *k, struct err *err);
 void keeper__lease_recover(struct keeper *k);
 void keeper__lease_turn(struct keeper *k);
 int64_t keeper__lease_deadline_ms(const struct keeper *k); /* INT64_MAX = none */
 
-/* strays.c */
+/* orphans.c */
 must_use int keeper__strays_init(struct keeper *k);
 void keeper__strays_turn(struct keeper *k);
 

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 #define LEASE_NONE INT64_MAX /* no other node could take over */
 

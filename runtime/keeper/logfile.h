@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The container log format and its reader (blocking, not thread-safe).
  * In STATE/tasks/ID/log/, N.log holds raw bytes and N.idx fixed {time, stream, offset} records, each covering the
- * bytes up to the next. The highest N is current, and lines may span files. The keeper (sink.h) writes a record
+ * bytes up to the next. The highest N is current, and lines may span files. The keeper (log_writer.h) writes a record
  * before its bytes and may overwrite one that covers none, so readers trust only records below a previously read
  * file size. A zero record ends the preallocated index.
  * A corrupt record is merged into the previous one and reported by log_reader_damage(). The data is spliced and has
@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct log_record {
     int64_t time_unix_ns;

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stddef.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 int loop_init(struct loop *l) {
     *l = (struct loop){.epoll = epoll_create1(EPOLL_CLOEXEC)};

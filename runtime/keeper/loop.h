@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <sys/epoll.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { LOOP_BATCH = 64 };
 

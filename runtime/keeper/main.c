@@ -11,12 +11,12 @@
 #include "anchor.h"
 #include "keeper.h"
 #include "process.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 #include "proxy.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
 #include "unblock.h"
 
 enum { EXIT_USAGE = 2, ARGS_MAX = 32 };

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 struct packet {
     struct list node;

@@ -7,9 +7,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "proto/limits.h"
-#include "runtime/base/err.h"
-#include "runtime/base/list.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+#include "proto/model/limits.h"
 
 struct outq {
     struct list packets;

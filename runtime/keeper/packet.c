@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "outq.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 enum { PACKET_SNDBUF = 512 * 1024 };
 

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "keeper.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 
 static void forget_waiters(struct keeper *k, const struct peer *p) {
     const char *id;

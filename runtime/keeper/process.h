@@ -5,8 +5,8 @@
 
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/paths.h"
+#include "proto/base/err.h"
+#include "proto/base/paths.h"
 
 /* Make RUN if it is missing and take RUN/NAME for the life of the process. -EAGAIN: another one of
  * the role runs (its pid is in the message). */

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "process.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proxy_int.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
 
 struct proxy_peer {
     struct list node;

@@ -5,7 +5,7 @@
 #ifndef ORLOP_KEEPER_PROXY_H
 #define ORLOP_KEEPER_PROXY_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct proxy_config {
     const char *state, *run;

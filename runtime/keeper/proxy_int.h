@@ -10,11 +10,11 @@
 #include "keeper.pb-c.h"
 #include "loop.h"
 #include "outq.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/base/paths.h"
 #include "proxy.h"
 #include "request.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
-#include "runtime/base/paths.h"
 
 enum {
     PROXY_CONNECTIONS_MAX = 8192, /* fewer where descriptors are few: FDS_PER_CONNECTION each */

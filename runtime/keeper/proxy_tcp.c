@@ -8,9 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proxy_int.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 enum {
     ACCEPT_BATCH = 64,

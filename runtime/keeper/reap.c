@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <sys/ioctl.h>
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 static int wait_status_of(const siginfo_t *s) {
     if (s->si_code == CLD_EXITED) return (s->si_status & 0xff) << 8;

@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum {
     RECORD_TASK_MAX = 64, /* "<u64>.<u64>.<u64>" with its NUL, with room */

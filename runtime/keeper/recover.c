@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Recovers records, running containers and FIFOs after a keeper restart.
  * Pidfds are opened before exit records are read, so a process that is already reaped has a record, or the anchor is
- * about to write it (held.c). A pid must match its boot ID and start ticks (for tenants, its cgroup). */
+ * about to write it (anchor_fdstore.c). A pid must match its boot ID and start ticks (for tenants, its cgroup). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "keeper.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
 
 struct recovery {

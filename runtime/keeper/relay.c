@@ -15,9 +15,9 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 
 enum { LANES = 3, LANE_BYTES = 32 << 10, TERMINAL_BYTES = 1 << 20 /* more than one holds */ };
 enum { FD_PATH_MAX = 32, UNREAD_LOOK_MS = 1000 };

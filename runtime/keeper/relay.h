@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* By the number of the stream; -1: it is not relayed. */
 struct relay {

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "proto/limits.h"
-#include "proto/settings.h"
+#include "proto/base/str.h"
+#include "proto/model/limits.h"
+#include "proto/model/settings.h"
 #include "records.h"
-#include "runtime/base/str.h"
 
 enum {
     PATH_LEN_MAX = 4095,

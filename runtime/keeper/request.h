@@ -7,8 +7,8 @@
 #include <stddef.h>
 
 #include "keeper.pb-c.h"
-#include "runtime/base/budget.h"
-#include "runtime/base/err.h"
+#include "proto/base/budget.h"
+#include "proto/base/err.h"
 
 /* *ret lives in B. -EBADMSG: not a message, or over budget (*ret is NULL); -EINVAL or -EOPNOTSUPP:
  * a value out of range, *ret is set, so that its id can be answered. */

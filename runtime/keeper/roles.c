@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "anchor_int.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 
 static char word_proxy[] = "proxy", word_scheduler[] = "scheduler", word_agent[] = "agent",
             word_http[] = "http", word_self[] = "orlop-keeper", word_orlop[] = "orlop";

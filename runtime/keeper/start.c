@@ -21,14 +21,14 @@
 #include <unistd.h>
 
 #include "keeper.h"
-#include "proto/defaults.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
+#include "proto/platform/sys.h"
 #include "reap.h"
 #include "relay.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
 #include "runtime/container/criu.h"
 
 static void answer_started(struct peer *p, uint64_t id, const struct attempt *a) {

@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #include "keeper.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "reap.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
 #include "runtime/container/cgroup.h"
 
 enum { UNREAPED_MAX_MS = 10000, UNRECORDED_MAX_MS = 30000, RELAY_MAX_MS = 5000 };

@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "keeper.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sm.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/sm.h"
+#include "proto/base/str.h"
 
 enum { COMPACT_MIN = 128 };
 

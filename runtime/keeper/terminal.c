@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hold.h"
+#include "fdstore.h"
 #include "keeper.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
 
 static void on_terminal(struct loop_source *s, uint32_t events) {
     (void) events;

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "keeper.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/platform/sys.h"
 
 static bool calm(const struct keeper *k) {
     const char *id;

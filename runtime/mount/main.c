@@ -5,7 +5,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 #include "runtime/image/fetch_protocol.h"
 #include "runtime/mount/mount.h"
 

@@ -6,10 +6,10 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include "runtime/base/copy.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
 #include "runtime/container/prepare.h"
+#include "runtime/fs/copy_tree.h"
 #include "runtime/mount/mount.h"
 
 struct sought {

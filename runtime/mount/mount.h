@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { MOUNT_CONTROL = 3, MOUNT_WORD_MAX = 4096 };
 

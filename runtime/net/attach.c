@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #include "attach_netlink.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 struct mac {
     uint8_t b[6];

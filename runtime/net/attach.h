@@ -5,7 +5,7 @@
 #define ORLOP_NET_ATTACH_H
 
 #include "keeper.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* A rtnetlink socket of the host, opened before its namespace is left: the host's end of each link
  * is set up through it. */

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { ATTACH_BATCH_MAX = 2048, ATTACH_REQUESTS_MAX = 8 };
 

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "fastpath.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* linux 5.8; the user-space headers of Debian 12 have the attribute, but not what goes into it. */
 enum { FILTER_ORIG_FLAGS = 1, FILTER_REPLY_FLAGS = 2, FILTER_IP_SRC = 1, FILTER_PROTO_NUM = 8 };

@@ -12,14 +12,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admit.h"
+#include "ifname.h"
+#include "iproute.h"
 #include "link_remove.h"
-#include "names.h"
-#include "proto/value.h"
-#include "routes.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/value.h"
+#include "reinject.h"
 #include "uplink.h"
 
 enum { LINKS_MAX = 65536 };

@@ -4,9 +4,9 @@
 #ifndef ORLOP_NET_DEVICES_H
 #define ORLOP_NET_DEVICES_H
 
-#include "names.h"
+#include "ifname.h"
 #include "netlink.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "state.h"
 
 struct devices {

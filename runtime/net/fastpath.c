@@ -12,13 +12,13 @@
 #include "fastpath_attach.h"
 #include "fastpath_load.h"
 #include "fastpath_maps.h"
-#include "names.h"
+#include "ifname.h"
 #include "overlay.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { LINKS_MAX = 65536 };
 

@@ -11,9 +11,9 @@
 
 #include <bpf/bpf.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 #define TCX_INGRESS ((enum bpf_attach_type) 46) /* Debian 12's headers do not have it yet */
 enum { PROGRAMS_MAX = 64 };

@@ -9,8 +9,8 @@
 #include <bpf/bpf.h>
 
 #include "fastpath.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 enum {
     BATCH = 1024,

@@ -10,9 +10,9 @@
 #include "fastpath_attach.h"
 #include "fastpath_load.h"
 #include "overlay.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
 
 #define FLOWS "orlop_flows_1"
 enum { FDS = 8, MAPS_MAX = 16 };

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/defaults.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
 
 /* Our rules. All our devices are called ol..., and nobody else's. The comment tells people whose a
  * rule is, and us which. A text here is never changed, only added to: it is how a later release

@@ -8,7 +8,7 @@
 #define ORLOP_NET_FIREWALL_H
 
 #include "netlink.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 enum {
     FIREWALL_CHAINS_MAX = 32,

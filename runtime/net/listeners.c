@@ -10,7 +10,7 @@
 #include <sched.h>
 #include <string.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 /* What listens on ::ffff:127.0.0.1 is on IPv4's loopback. */
 static bool is_loopback(uint8_t family, const __be32 *address) {

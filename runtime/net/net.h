@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
-#include "proto/pools.h"
-#include "runtime/base/err.h"
-#include "runtime/base/host.h"
+#include "proto/base/err.h"
+#include "proto/base/host.h"
+#include "proto/model/pools.h"
 
 struct net;
 

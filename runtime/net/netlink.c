@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum {
     DUMP_BYTES =

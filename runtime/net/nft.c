@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* libnftables opens its socket without CLOEXEC. A child that inherited it would own orlop_hold on
  * after our death, and the next agent would find the table taken. */

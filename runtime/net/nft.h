@@ -7,7 +7,7 @@
 #ifndef ORLOP_NET_NFT_H
 #define ORLOP_NET_NFT_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct nft_ctx;
 

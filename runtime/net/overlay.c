@@ -11,13 +11,13 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "ifname.h"
 #include "link_remove.h"
-#include "names.h"
 #include "overlay_netlink.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
 
 enum {
     STRAYS_MAX = 256, /* at a time */

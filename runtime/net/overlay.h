@@ -7,9 +7,9 @@
 #ifndef ORLOP_NET_OVERLAY_H
 #define ORLOP_NET_OVERLAY_H
 
-#include "names.h"
+#include "ifname.h"
 #include "netlink.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "state.h"
 #include "wireguard.h"
 

@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "names.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "ifname.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
 
 enum {
     METRIC = 0x4f51, /* a task's own link comes first, should both be there for a moment */

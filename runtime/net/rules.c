@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "overlay.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 /* What each kind of forward uses. */
 static const struct kind {

@@ -4,7 +4,7 @@
 #ifndef ORLOP_NET_RULES_H
 #define ORLOP_NET_RULES_H
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "state.h"
 
 enum { NET__RULES_MAX = 64 * 1024 * 1024 };
@@ -16,7 +16,7 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
 /* Everything of S but its stale slots. The chains that this makes are marked in S. */
 void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net__state *s);
 
-/* The reinjection table (admit.h). It is separate because a kernel without `dup` rejects it; the proxy then serves
+/* The reinjection table (reinject.h). It is separate because a kernel without `dup` rejects it; the proxy then serves
  * the ports. */
 void net__rules_admit(struct buf *out);
 

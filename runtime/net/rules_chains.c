@@ -2,11 +2,11 @@
 /* The static chains of both tables. Rules in far() apply only with several nodes. */
 #include <stdio.h>
 
-#include "admit.h"
 #include "overlay.h"
-#include "proto/defaults.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "reinject.h"
 #include "rules_int.h"
-#include "runtime/base/str.h"
 
 /* Sets that both tables have, because both filter. */
 static const char shared_sets[] = "  set ours { type devgroup; }\n"
@@ -504,7 +504,7 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
              "}\n");
 }
 
-/* Behind everybody's `input` chains; see admit.h. What comes back and is published no more must not
+/* Behind everybody's `input` chains; see reinject.h. What comes back and is published no more must not
  * go round again. */
 void net__rules_admit(struct buf *out) {
     buf_printf(out,

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 struct net__state *net__state_new(void) {
     return mem_zalloc(sizeof(struct net__state));

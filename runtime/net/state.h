@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "net.h"
-#include "proto/limits.h"
+#include "proto/model/limits.h"
 
 enum {
     NET__SLOTS_MAX = 2 * LIMIT_REPLICAS, /* while an update goes on there are two of each */

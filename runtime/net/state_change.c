@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "state.h"
 #include "state_int.h"
 

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/tenant.h"
-#include "proto/value.h"
-#include "runtime/base/log.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "proto/model/value.h"
 #include "state_int.h"
 
 static uint32_t mask(uint32_t prefix_len) {

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { RECORD_MAX = NET__UPLINKS_MAX * IF_NAMESIZE, PATH_BYTES = 64 + IF_NAMESIZE };
 

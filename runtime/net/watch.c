@@ -10,12 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "admit.h"
 #include "devices.h"
+#include "iproute.h"
 #include "overlay.h"
-#include "routes.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "reinject.h"
 
 enum { RECEIVE_BYTES = 8 << 20, READ_BYTES = 256 * 1024 };
 

@@ -13,13 +13,13 @@
 #include <sys/random.h>
 
 #include "devices.h"
+#include "ifname.h"
 #include "link_remove.h"
-#include "names.h"
 #include "overlay.h"
 #include "overlay_netlink.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
 
 _Static_assert(NET_KEY_BYTES == WG_KEY_LEN, "the kernel's keys");
 enum { STRAYS_MAX = 64 };

@@ -6,9 +6,9 @@
 
 #include <sys/stat.h>
 
-#include "runtime/base/map.h"
-#include "runtime/snapshot/crew.h"
+#include "proto/base/map.h"
 #include "runtime/snapshot/reflink.h"
+#include "runtime/snapshot/thread_pool.h"
 
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
 
@@ -86,7 +86,7 @@ must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, 
 must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n);
 void content_forget(struct inode *i);
 
-/* known.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
+/* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
 /* Returns the size of the directory's previous tree; 0 if unknown. */
 uint64_t known_load(struct snapstore_capture *c, struct source *s);
 /* FOUND: one for each entry of the tree, or none. */

@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
 
 enum {
     CHUNKS_MAX = 1 << 26, /* 4 TiB */

@@ -7,7 +7,7 @@
 
 #include <pthread.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/snapshot/store.h"
 
 #define CHUNK_NONE UINT32_MAX

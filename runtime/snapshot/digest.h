@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "runtime/snapshot/snapstore.h"
 
 enum { PRINT_BYTES = 16, PRINT_KEY_BYTES = 16 };

@@ -5,8 +5,8 @@
 #include <linux/limits.h>
 #include <sys/stat.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h) {
     buf_putc(b, (char) depth);

@@ -9,7 +9,7 @@
 
 #include <assert.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "runtime/snapshot/snapstore.h"
 
 #define LISTING_MAGIC "orlop tree 1\n"

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/snapshot/chunks.h"
 
 static int read_fd(void *ctx, void *data, size_t n, struct err *err) {

@@ -10,7 +10,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { EXTENTS_A_CALL = 1024, EXTENTS_MAX_BYTES = 64 << 20 };
 

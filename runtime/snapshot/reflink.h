@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 /* State of one copy. Initialize to {0}. */
 struct reflink {

@@ -10,7 +10,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* Those of the tree before, and ACLs that it has inherited. */
 static int clear_xattrs(const char *path) {

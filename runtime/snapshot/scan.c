@@ -8,11 +8,11 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/reopen.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
+#include "runtime/linux/reopen.h"
 #include "runtime/snapshot/capture.h"
 
 enum { KEY_MAX = 40, QUIET_MS = 1000 };

@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 int shelf_go_on(const struct shelf *s, struct err *err) {
     bool cancelled = s->options.cancel && atomic_load(s->options.cancel);

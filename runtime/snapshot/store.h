@@ -12,7 +12,7 @@
 
 #include <sys/types.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/snapshot/digest.h"
 #include "runtime/snapshot/listing.h"
 

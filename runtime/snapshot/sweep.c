@@ -4,8 +4,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "runtime/snapshot/capture.h"
 
 static bool is_root(const struct snapstore_sweep *what, const struct snapstore_id *id) {

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct vm_boot {
     int kernel, initrd; /* open for reading, the caller's */

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "execs.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/keeper/outq.h"
 
 enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 };

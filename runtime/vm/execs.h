@@ -6,7 +6,7 @@
 #define ORLOP_VM_EXECS_H
 
 #include "link.h"
-#include "runtime/base/list.h"
+#include "proto/base/list.h"
 #include "vm.h"
 
 #define EXECS_SOCKET VM_RUN "/exec.sock"

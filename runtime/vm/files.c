@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 #include "vm.h"
 
 enum { TIMEOUT_MS = 30000, SAID_MAX = 32 << 10 };

@@ -3,7 +3,7 @@
 #ifndef ORLOP_VM_FILES_H
 #define ORLOP_VM_FILES_H
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 /* Adds absolute paths of files to RET, to be found at the same paths in the jail: QEMU, its loader and
  * libraries, its firmware. -ENOENT: QEMU is missing, or too old; ERR says it for `orlop why`. */

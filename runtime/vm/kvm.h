@@ -4,7 +4,7 @@
 #ifndef ORLOP_VM_KVM_H
 #define ORLOP_VM_KVM_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* 0: it can. -ENOENT, -EACCES, -ENOTSUP: ERR says why not. */
 must_use int vm_kvm_runs(struct err *err);

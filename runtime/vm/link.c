@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 void link_init(struct link *l, int fd) {
     guest_channel_init(&l->channel, fd, GUEST_UP_MAX);

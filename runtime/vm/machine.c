@@ -18,16 +18,16 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "checkpoint.h"
 #include "execs.h"
 #include "launch.h"
-#include "order.h"
-#include "proto/arena.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "renew.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 #include "runtime/keeper/outq.h"
-#include "saved.h"
+#include "spec.h"
 #include "tail.h"
 #include "template.h"
 #include "vm.h"

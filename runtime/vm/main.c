@@ -8,12 +8,12 @@
 #include "client.h"
 #include "execs.h"
 #include "machine.h"
-#include "order.h"
-#include "proto/arena.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 #include "proto/guest/frame.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/platform/sys.h"
+#include "spec.h"
 #include "vm.h"
 
 /* A root of theirs is made for the program, so there is nothing to choose. */

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/base/mem.h"
 #include "qmp.h"
-#include "runtime/base/mem.h"
 #include "tsc.h"
 #include "vm.h"
 #include "vmm.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/image/doc.h"
+#include "proto/base/fd.h"
+#include "runtime/image/json.h"
 #include "vm.h"
 
 /* {"QMP": {"version": {"qemu": {"major": 7, ...}, ...}, ...}} */

@@ -9,10 +9,10 @@
 
 #include <unistd.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
 #include "qmp.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
 
 enum { ANSWER_MS = 20000, SLICE_MS = 1000, AGAIN_MS = 2, PIECES_AT_ONCE = 64 };
 

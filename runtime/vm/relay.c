@@ -5,8 +5,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
 #include "proto/guest/session.h"
-#include "runtime/base/fd.h"
 
 static void make_non_blocking(int fd) {
     int flags = fd < 0 ? -1 : fcntl(fd, F_GETFL);

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 enum relay_stream { RELAY_OUTPUT, RELAY_ERRORS, RELAY__STREAMS };
 

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <sys/random.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/machine_id.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/str.h"
+#include "runtime/linux/machine_id.h"
 
 enum { ENTROPY = 64 };
 

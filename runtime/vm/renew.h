@@ -4,7 +4,7 @@
 #define ORLOP_VM_RENEW_H
 
 #include "guest.pb-c.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* The time is now; entropy is new; the machine-id stays if there is one. What R points to is static. */
 must_use int renew_fill(Orlop__GuestRenew *r, struct err *err);

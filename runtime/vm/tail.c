@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 void tail_add(struct tail *t, const char *text, size_t n) {
     if (n > TAIL_BYTES) {

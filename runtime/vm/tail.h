@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { TAIL_BYTES = 4096 };
 

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
-#include "templates.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
+#include "template_cache.h"
 
 enum { PAGE = 4096 };
 

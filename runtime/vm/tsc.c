@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <x86intrin.h>
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 enum { MEASURE_NS = 20000000, TOGETHER_NS = 2000, TRIES = 1000 };
 

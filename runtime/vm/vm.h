@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 #define VM_PROGRAM "/orlop-vm"
 #define VM_RUN "/run"
@@ -31,7 +31,7 @@ enum {
     VM_TRANSLATED_MIB = 64, /* emulated: room for translated code, which fills */
     VM_MONITOR_MIB = 48,    /* QEMU's own, orlop-vm, page tables */
     VM_CPU_MIB = 4,         /* stacks and buffers of each processor */
-    VM_TEMPLATE_MIB = 160,  /* more for the jail that leaves a template (templates.h) */
+    VM_TEMPLATE_MIB = 160,  /* more for the jail that leaves a template (template_cache.h) */
     VM_MEMORY_MIN_MIB = 128,
     VM_CPUS_MAX = 64,
     VM_DEVICES_MAX = 22, /* disks and networks; QEMU's microvm has 24 places */

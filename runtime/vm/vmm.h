@@ -6,9 +6,9 @@
 #include <stdbool.h>
 
 #include "guest.pb-c.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 
 /* The monitor's ends of three socket pairs. */
 struct vmm_ends {

@@ -5,19 +5,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "asker.h"
 #include "bearer.h"
-#include "blank.h"
-#include "gather.h"
+#include "caller.h"
 #include "method.h"
-#include "proto/share.h"
-#include "requests.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/fair_share.h"
+#include "redact.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/renew.h"
-#include "scheduler/session/heard.h"
+#include "scheduler/fanout/gather.h"
+#include "scheduler/features/tenants/request_limit.h"
+#include "scheduler/session/agent_state.h"
 #include "scope.h"
 #include "socket.h"
 

@@ -2,7 +2,7 @@
 #include "app_state.h"
 
 #include "blocker.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 

@@ -3,19 +3,19 @@
 
 #include <string.h>
 
-#include "runtime/base/disk.h"
-#include "runtime/base/str.h"
+#include "proto/base/disk.h"
+#include "proto/base/str.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_may.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/snaps.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
-#include "told.h"
+#include "task_report.h"
 
 enum { DEPENDENCY_DEPTH_MAX = 32 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Distinguishes blocked work from slow work. A blocker is a condition that the cluster cannot resolve itself: a node
  * that is down, missing capacity, a full disk, a paused container or a failed dependency. Its text names the cause,
- * the node and the remedy. Clients stop waiting when one persists (cli/link/wait.h).
+ * the node and the remedy. Clients stop waiting when one persists (cli/client/wait.h).
  * No I/O. Results are in the arena and never NULL; "" means no blocker, or out of memory. */
 #ifndef ORLOP_SCHEDULER_BLOCKER_H
 #define ORLOP_SCHEDULER_BLOCKER_H

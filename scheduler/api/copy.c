@@ -6,19 +6,19 @@
 #include <string.h>
 
 #include "handlers.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "route.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
-#include "scheduler/state/quota.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/shares.h"
-#include "told.h"
+#include "task_report.h"
 
 enum { HELD_MAX = 16, HELD_BYTES_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 

@@ -5,25 +5,25 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "blank.h"
-#include "job_words.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "redact.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/jobs/job_status.h"
+#include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/images.h"
-#include "scheduler/state/jobs.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_may.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/stay.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
-#include "told.h"
+#include "task_report.h"
 
 /* So often in a row, and it is told as failed, though it is tried again. */
 enum { TRIES_HOPELESS = 2 };

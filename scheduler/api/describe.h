@@ -8,7 +8,7 @@
 
 #include "api.pb-c.h"
 #include "proto/bus/bus.h"
-#include "proto/tenant.h"
+#include "proto/model/tenant.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/state.h"
 
@@ -18,7 +18,7 @@ struct describe {
     const struct agents *agents; /* NULL: omit notes on firewalls */
     uint64_t acked_idx;
     int64_t now_ms;      /* cluster time */
-    bool without_values; /* blank.h */
+    bool without_values; /* redact.h */
     bool last_good;      /* AppStatusRequest.last_good */
     struct arena arena;
     const struct spec_service

@@ -4,18 +4,18 @@
 
 #include "describe.h"
 #include "handlers.h"
-#include "proto/tenant.h"
-#include "route.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/plan/foresee.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/plan/predict.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/tenants.h"
 
 struct dry {
     struct describe d; /* of the copy */

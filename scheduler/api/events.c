@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "handlers.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
 #include "scheduler/state/names.h"
 #include "scope.h"
 

@@ -4,14 +4,14 @@
 
 #include "handlers.h"
 #include "metrics.pb-c.h"
-#include "proto/tenant.h"
-#include "route.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/jobs.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "told.h"
+#include "task_report.h"
 
 const struct task *api__container(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);

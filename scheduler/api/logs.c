@@ -10,16 +10,16 @@
 #include <stdio.h>
 
 #include "handlers.h"
-#include "proto/check.h"
-#include "proto/tenant.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/shares.h"
 
 enum { MERGE_MS = 100, SEND_LINES = 256, SEND_BYTES = 256 << 10, BATCH_BUDGET = 32 << 20 };
 enum { NAMES_SHOWN = 3 };

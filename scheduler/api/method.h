@@ -4,7 +4,7 @@
 #ifndef ORLOP_SCHEDULER_API_METHOD_H
 #define ORLOP_SCHEDULER_API_METHOD_H
 
-#include "proto/flow.h"
+#include "proto/model/flow.h"
 #include "scheduler/core/roles.h"
 
 enum method_effect {
@@ -13,7 +13,7 @@ enum method_effect {
     METHOD_READS = 1,
     /* A read without that confirmation, of node data or this scheduler's local data. */
     METHOD_LOOKS,
-    /* May change the state or a node. Counts as several requests in a tenant's rate limit (requests.h). */
+    /* May change the state or a node. Counts as several requests in a tenant's rate limit (request_limit.h). */
     METHOD_WRITES,
 };
 
@@ -28,7 +28,7 @@ enum method_by {
     BY_THIS = 1,       /* the receiving scheduler */
     BY_LEADER,         /* followers forward it */
     BY_LEADER_OR_THIS, /* the same, but served from local state without a quorum */
-    BY_NODE,           /* the leader forwards it to one node or all (route.h) */
+    BY_NODE,           /* the leader forwards it to one node or all (fanout.h) */
     BY_TRUSTED_NODE, /* affects others or carries credentials: the client's node or a scheduler node */
 };
 

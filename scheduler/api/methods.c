@@ -6,7 +6,6 @@
 #include "bearer.h"
 #include "handlers.h"
 #include "http.pb-c.h"
-#include "http_port.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
 #include "problem_list.h"
@@ -18,7 +17,8 @@
 #include "scheduler/cluster/members.h"
 #include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
-#include "scheduler/cluster/spread.h"
+#include "scheduler/features/images/distribute.h"
+#include "scheduler/listeners/http_port.h"
 #include "scheduler/session/agents.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
@@ -45,7 +45,7 @@ static void not_here(struct sched *s, struct bus_stream *stream, const ProtobufC
 }
 
 /* Method, least role, effect, tenants, who answers, how a node is waited for; request, handler; what follows, answer.
- * cli/http/api/calls.cmake reads these rows, too. */
+ * cli/gateway/api/calls.cmake reads these rows, too. */
 static const struct method rows[] = {
     {ORLOP__METHOD__VERSION, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_THIS, NODE_NONE,
      &orlop__empty__descriptor, answer_version, FLOW_ONE, &orlop__version_answer__descriptor},

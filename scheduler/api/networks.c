@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "handlers.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 #include "scheduler/state/net.h"
-#include "scheduler/state/net_standing.h"
+#include "scheduler/state/net_standalone.h"
 #include "write.h"
 
 void api__network_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

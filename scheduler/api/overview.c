@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 /* OVERVIEW: streams apps, services, nodes and containers, then their changes. It is built once per tenant for all
- * readers (board.h): after log entries, and periodically for data outside the log. Each pass is followed by a pause
+ * readers (feed.h): after log entries, and periodically for data outside the log. Each pass is followed by a pause
  * many times its duration, which bounds CPU use on large clusters. */
 #include <errno.h>
 
-#include "board.h"
 #include "describe.h"
+#include "feed.h"
 #include "handlers.h"
-#include "held.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/str.h"
-#include "scheduler/core/times.h"
-#include "scheduler/core/turns.h"
+#include "proto/base/clock.h"
+#include "proto/base/str.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/core/fairness.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
-#include "told.h"
+#include "task_report.h"
+#include "watch_limit.h"
 
 enum {
     OVERVIEW_REST_MS = 100,

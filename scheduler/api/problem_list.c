@@ -3,13 +3,13 @@
 
 #include <stdlib.h>
 
-#include "routing.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
-#include "scheduler/core/times.h"
-#include "told.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/features/ingress/route_status.h"
+#include "task_report.h"
 
 enum {
     SCAN_SLICE_NS = 15 * 1000 * 1000,

@@ -7,12 +7,12 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "method.h"
-#include "proto/check_bounds.h"
-#include "proto/limits.h"
-#include "proto/value.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/limits.h"
+#include "proto/model/value.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/identities.h"
-#include "scheduler/state/tenants.h"
 
 /* The tenant of who asks: what the log says of its certificate. *ret "": it is of none. */
 static int tenant_of(const struct sched *s, const struct bus_peer *peer, const char **ret,

@@ -5,14 +5,14 @@
 #ifndef ORLOP_SCHEDULER_API_SCOPE_H
 #define ORLOP_SCHEDULER_API_SCOPE_H
 
-#include "proto/arena.h"
-#include "proto/tenant.h"
+#include "proto/codec/arena.h"
+#include "proto/model/tenant.h"
 #include "scheduler/core/sched.h"
 
 struct scope {
     char tenant[TENANT_NAME_MAX]; /* "": none */
     bool own;                     /* the caller is the tenant's user, not an administrator */
-    bool looks;                   /* redact the response: blank.h */
+    bool looks;                   /* redact the response: redact.h */
     char task[STATE_TASK_ID_MAX]; /* the calling container (socket.h), or "" */
     uint32_t method;
     const uint8_t *body; /* borrowed from the request, or from the arena */

@@ -4,13 +4,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "blank.h"
 #include "bus.pb-c.h"
 #include "handlers.h"
-#include "proto/defaults.h"
-#include "proto/docker_socket.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/docker_socket.h"
+#include "redact.h"
 #include "scheduler/state/rules.h"
 
 static const char ended[] = "the calling container has exited, or has no docker.sock";

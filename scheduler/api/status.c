@@ -7,14 +7,14 @@
 #include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
-#include "held.h"
-#include "proto/tenant.h"
-#include "routing.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/core/turns.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "scheduler/core/fairness.h"
+#include "scheduler/features/ingress/route_status.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
+#include "watch_limit.h"
 
 struct asker {
     bool without_values, last_good;

@@ -3,16 +3,16 @@
 #include <errno.h>
 #include <string.h>
 
-#include "blank.h"
 #include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
-#include "held.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/core/turns.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "redact.h"
+#include "scheduler/core/fairness.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
+#include "watch_limit.h"
 
 enum { ABSENT = 1 }; /* seen_mark of who waits for it to come */
 

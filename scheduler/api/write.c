@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/unsure.h"
-#include "runtime/base/mem.h"
-#include "scheduler/core/times.h"
+#include "proto/base/mem.h"
+#include "proto/model/write_outcome.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/tenants.h"
 
 struct write_call {
     struct sched *sched;

@@ -5,11 +5,11 @@
 
 #include "cluster.h"
 #include "internal.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "scheduler/state/only_copy.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 
 enum { CHUNK = 256 << 10, BACKUP_MAX = 512 << 20 };
 

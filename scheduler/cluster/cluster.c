@@ -6,18 +6,18 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "book.h"
-#include "bystander.h"
 #include "ca.h"
 #include "load.h"
+#include "member_list.h"
 #include "members.h"
 #include "peers.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/seal.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "scheduler/features/images/distribute.h"
 #include "scheduler/session/agents.h"
-#include "spread.h"
+#include "worker_stub.h"
 
 static void on_turn(struct sched_waiter *w) {
     struct cluster *c = container_of(w, struct cluster, waiter);

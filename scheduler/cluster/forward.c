@@ -6,8 +6,8 @@
 #include "internal.h"
 #include "join.h"
 #include "peers.h"
-#include "proto/rules.h"
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
+#include "proto/model/state_version.h"
 
 static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
                              const struct store_view *v) {

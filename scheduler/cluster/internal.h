@@ -4,10 +4,10 @@
 #define ORLOP_SCHEDULER_CLUSTER_INTERNAL_H
 
 #include "bus.pb-c.h"
-#include "copies.h"
-#include "pace.h"
+#include "cert_limit.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
+#include "scheduler/features/images/image_copies.h"
 #include "scheduler/state/members.h"
 
 enum {
@@ -53,7 +53,7 @@ struct cluster {
     uv_timer_t minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
     struct copies copies;
-    struct list searches; /* fetch.c */
+    struct list searches; /* image_relay.c */
     struct map spreading; /* digest -> struct spread_image */
     uint64_t leader;      /* at the last check */
     bool closing, proposing, dropping;

@@ -7,15 +7,15 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "book.h"
 #include "internal.h"
+#include "member_list.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 #include "sign.h"
 
 enum { SUFFIX_MAX = 5 /* "-1000" */, TRIES_MAX = 20 };

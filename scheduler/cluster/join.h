@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Issues certificates in exchange for join tokens. The leader responds once the new member is in the log; an invalid
- * token causes no write. Tenants' tokens and tokens that are no longer valid are rate limited (pace.h). Up to
+ * token causes no write. Tenants' tokens and tokens that are no longer valid are rate limited (cert_limit.h). Up to
  * JOIN_NAMES_MAX names are tried. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_JOIN_H
 #define ORLOP_SCHEDULER_CLUSTER_JOIN_H

@@ -2,11 +2,11 @@
 /* Handlers that list and remove schedulers. */
 #include <errno.h>
 
-#include "book.h"
 #include "cluster.h"
 #include "internal.h"
-#include "proto/unsure.h"
-#include "runtime/base/mem.h"
+#include "member_list.h"
+#include "proto/base/mem.h"
+#include "proto/model/write_outcome.h"
 
 enum { ANSWER_BYTES = 1 << 20 };
 

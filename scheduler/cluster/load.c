@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "book.h"
+#include "member_list.h"
 #include "peers.h"
-#include "proto/defaults.h"
-#include "runtime/base/host.h"
-#include "runtime/base/str.h"
+#include "proto/base/host.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
 #include "scheduler/session/agents.h"
 
 enum { MINUTE_MS = 60 * 1000 };

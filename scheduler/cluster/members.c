@@ -8,13 +8,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "book.h"
+#include "member_list.h"
 #include "peers.h"
+#include "proto/base/host.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/members.h"
-#include "runtime/base/host.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 
 /* --- the leader's part ----------------------------------------------------------------------- */
 

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "book.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "member_list.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static struct peer *peer_of(struct cluster *c, const struct bus_conn *conn) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)

@@ -5,12 +5,12 @@
 #include <signal.h>
 #include <string.h>
 
-#include "book.h"
 #include "cluster.h"
 #include "internal.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/log.h"
-#include "runtime/base/str.h"
+#include "member_list.h"
+#include "proto/base/buf.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
 
 static bool is_named(const Orlop__MemberRecoverRequest *q, const char *node) {
     for (size_t i = 0; i < q->n_lost; i++)

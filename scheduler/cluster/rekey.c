@@ -10,12 +10,12 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "book.h"
+#include "member_list.h"
 #include "peers.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/seal.h"
-#include "runtime/base/log.h"
-#include "runtime/base/str.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/raft/store.h"
 

@@ -10,12 +10,12 @@
 
 #include "internal.h"
 #include "peers.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 #include "scheduler/core/roles.h"
 #include "sign.h"
 

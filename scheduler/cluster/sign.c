@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/identity/role.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
 
 enum { TRUSTED_MAX = IDENTITIES_CAS_MAX * CERT_PEM_MAX };
 

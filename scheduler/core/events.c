@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/tenant.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/words.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "proto/platform/os_names.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/state/jobs.h"
 #include "scheduler/state/members.h"
-#include "scheduler/state/shares.h"
 
 enum { TALLIES = 251 };
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
 
 /* Gives the group access to api.sock, and search permission on RUN. */
 void group_let_in(const struct paths *p);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "group.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "scheduler/state/members.h"
 
 /* Root, who we run as, or a member of the group: the socket's mode says the same, but it may be changed

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/codec/sanitize.h"
 #include "proto/identity/seal.h"
-#include "proto/mend.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
 #include "urgency.h"
 
 _Noreturn void sched_die(const char *why) {

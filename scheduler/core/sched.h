@@ -6,11 +6,11 @@
 
 #include <uv.h>
 
+#include "proto/base/paths.h"
 #include "proto/bus/bus.h"
-#include "proto/tenant.h"
-#include "runtime/base/paths.h"
+#include "proto/model/tenant.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/raft/store.h"
-#include "scheduler/state/shares.h"
 #include "scheduler/state/state.h"
 
 struct agents;
@@ -51,7 +51,7 @@ struct sched {
     struct events *events;
     struct problems *problems;     /* problems/problems.h */
     struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
-    struct http_port *http;        /* api/http_port.h; NULL: none */
+    struct http_port *http;        /* listeners/http_port.h; NULL: none */
     const struct figures *figures; /* owned by periodic.c; may be NULL */
     struct snapshots *snapshots;   /* owned by periodic.c */
     struct seal *seal;             /* NULL: the log is not encrypted */
@@ -78,7 +78,7 @@ struct sched {
 
     struct list waiting; /* struct sched_waiter */
     int64_t look_ms;     /* when throttled waiters can run; INT64_MAX: none */
-    struct list held;    /* open watches: api/held.h */
+    struct list held;    /* open watches: api/watch_limit.h */
     bool turning;        /* the waiters are being run */
     struct map marks;    /* app -> cached status mark: api/status.c */
 
@@ -87,19 +87,19 @@ struct sched {
     bool for_another;  /* the current caller is not a tenant's user: sched_payer */
     bool for_onlooker; /* it is a read by a viewer or non-tenant container */
     struct sched_dry_runs dry_runs;
-    struct map tenants_requests;     /* tenant -> rate limiter: api/requests.h */
-    struct map tenants_times;        /* tenant -> CPU budget: times.h */
+    struct map tenants_requests;     /* tenant -> rate limiter: tenants/request_limit.h */
+    struct map tenants_times;        /* tenant -> CPU budget: cpu_budget.h */
     struct shares_time tenants_time; /* budget of all tenants together */
     int64_t
         applying_ns; /* times_cpu_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */
-    struct map tenants_images; /* tenant -> allowed images: api/image_given.h */
+    struct map tenants_images; /* tenant -> allowed images: images/image_access.h */
     struct list event_readers; /* api/events.c */
-    struct list gatherings;    /* struct share: api/gather.h */
+    struct list gatherings;    /* struct share: fanout/gather.h */
     struct list rounds;        /* struct share: fan-outs of tenants and viewers */
     struct map rounds_bytes;   /* "<caller>/<node>" -> buffered bytes of a worker node */
     struct map boards;         /* tenant -> overview feed with readers: api/overview.c */
-    unsigned listings;         /* api/listing.c */
+    unsigned listings;         /* api/container_list.c */
     size_t log_bytes;          /* buffered for log readers */
 };
 
@@ -113,7 +113,7 @@ static inline const char *sched_payer(const struct sched *s, const char *app) {
 struct sched_waiter {
     struct list link;
     void (*turn)(struct sched_waiter *w);
-    const char *app; /* borrowed; its tenant is charged (turns.h); may be NULL */
+    const char *app; /* borrowed; its tenant is charged (fairness.h); may be NULL */
 };
 
 int64_t sched_now_ms(struct sched *s); /* cluster time, never before the last entry's */

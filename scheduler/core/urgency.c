@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "urgency.h"
 
-#include "proto/tenant.h"
+#include "proto/model/tenant.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
 

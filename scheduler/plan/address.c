@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_growth.h"
-#include "scheduler/state/net_standing.h"
+#include "scheduler/state/net_standalone.h"
 
 /* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
 struct owned {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fit_ask.h"
-#include "runtime/base/mem.h"
-#include "scheduler/state/snaps.h"
+#include "fit_query.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 
 enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
 

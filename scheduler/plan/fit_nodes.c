@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "scheduler/state/placing.h"
+#include "proto/base/mem.h"
+#include "scheduler/state/place_policy.h"
 
 enum {
     QUESTIONS_MAX = 1024,

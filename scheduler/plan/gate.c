@@ -5,14 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/jobs.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_may.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/snaps.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 

@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_GATE_H
 #define ORLOP_SCHEDULER_PLAN_GATE_H
 
-#include "proto/check_bounds.h"
+#include "proto/model/check_bounds.h"
 #include "scheduler/state/state.h"
 
 enum gate {

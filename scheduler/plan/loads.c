@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/tenants.h"
 
 enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
 

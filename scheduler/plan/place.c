@@ -5,8 +5,8 @@
 
 #include "fit.h"
 #include "place_why.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 

@@ -3,13 +3,13 @@
 
 #include <errno.h>
 
-#include "proto/constraint.h"
-#include "proto/microvm.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/placing.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/constraint.h"
+#include "proto/model/microvm.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
-#include "scheduler/state/stay.h"
 
 /* --- how full -------------------------------------------------------------------------------- */
 

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/placing.h"
+#include "proto/base/buf.h"
+#include "proto/base/str.h"
+#include "scheduler/state/place_policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 

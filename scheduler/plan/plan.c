@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/state/rules.h"
 
 enum { ARENA_BUDGET_BYTES = 256 << 20 }; /* 10,000 tasks on 64 networks */

@@ -63,7 +63,7 @@ void plan_fini(struct plan *p);
 static inline bool plan_is_over(const struct plan *p) {
     return p->full || p->looked >= PLAN_LOOK_MAX;
 }
-/* Whether every scheduler's node reports support for the newest state version (proto/rules.h). */
+/* Whether every scheduler's node reports support for the newest state version (proto/model/state_version.h). */
 bool plan_knows_rules(const struct state *s);
 /* Proposes the newest state version. Call before planning apps. */
 void plan_rules(struct plan *p);

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/preemption.h"
-#include "scheduler/state/stay.h"
 
 enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };
 

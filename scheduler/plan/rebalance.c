@@ -4,9 +4,9 @@
 #include <errno.h>
 
 #include "place.h"
-#include "proto/join.h"
+#include "proto/model/shared_ns.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/stay.h"
 
 static bool is_joined(const struct service *svc) {
     const struct spec_service *now = state_def_in(svc->app->spec, svc);

@@ -4,7 +4,7 @@
  * slot empty ................. TaskCreate; many slots and gate open: TasksMake, which also assigns
  * PENDING, gate open ......... TaskAssign (assign.c); no capacity but a priority: TaskClaim (preempt.c)
  * node down .................. TaskCreate once another node has capacity, unless the task is pinned
- * outdated ................... rolling update (roll.c)
+ * outdated ................... rolling update (rollout.c)
  * draining ................... TaskStop once all nodes have acknowledged, or after 2 s
  * ended, lost or rejected .... TaskCreate after the back-off, unless the exit is final
  * surplus, removed, stopped .. TaskDrain, highest slot first; services in reverse depends_on order */
@@ -13,14 +13,14 @@
 #include "assign.h"
 #include "grow.h"
 #include "preempt.h"
-#include "roll.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/expect.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "rollout.h"
+#include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/prefetch.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_may.h"
-#include "scheduler/state/swaps.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
 
 static bool on_down_node(const struct task *t) {
@@ -69,7 +69,7 @@ static bool has_successor(const struct slot *x) {
 static void ended(struct work *w, const struct slot *x) {
     const struct task *t = x->newest;
     if (rule_over(t)) return;
-    if (has_successor(x) || (x->beside && !rule_lets_in(x->beside))) return; /* roll.c */
+    if (has_successor(x) || (x->beside && !rule_lets_in(x->beside))) return; /* rollout.c */
     int64_t at = t->ended_ms + rule_backoff_ms(t);
     if (w->p->now_ms < at)
         plan__wake(w->p, at);

@@ -6,7 +6,7 @@
 
 #include "kinds.h"
 #include "problems.pb-c.h"
-#include "runtime/base/disk.h"
+#include "proto/base/disk.h"
 #include "scheduler/state/state.h"
 
 enum {

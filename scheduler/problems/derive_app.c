@@ -3,12 +3,12 @@
 #include <errno.h>
 
 #include "derive.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/state/jobs.h"
-#include "scheduler/state/routes.h"
-#include "scheduler/state/routing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 

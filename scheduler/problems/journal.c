@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "proto/mend.h"
+#include "proto/codec/sanitize.h"
 
 enum { JOURNAL_BUDGET = 512 << 20 };
 

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <sys/random.h>
 
-#include "proto/rules.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "scheduler/session/agents.h"
 
 enum {

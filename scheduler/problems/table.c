@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
 
 const char *problem_key(const Orlop__Problem *m, char buf[static PROBLEM_KEY_MAX]) {
     snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s", m->code, m->app, m->service, m->node);

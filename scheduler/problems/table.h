@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 #include "problems.pb-c.h"
-#include "runtime/base/map.h"
+#include "proto/base/map.h"
 
 enum { PROBLEM_RESOLVE_MS = 5000, PROBLEM_KEY_MAX = 320 };
 

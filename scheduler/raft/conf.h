@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "libraft.h"
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Decodes the output of raft_configuration_encode(). The caller owns *ret. -EBADMSG, -ENOMEM. */
 must_use int conf_decode(const struct raft_buffer *from, struct raft_configuration *ret);

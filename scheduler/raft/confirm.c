@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 struct question {
     struct list link;

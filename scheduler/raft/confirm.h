@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/list.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
 
 enum { CONFIRM_VOTERS_MAX = 16 };
 

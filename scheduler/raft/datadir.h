@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Opens DIR, creating it with mode 0700, and returns an fd that the caller owns. If *ret_bootstrap is set, bootstrap
  * it and call datadir_ready. -EEXIST: it has files but no marker. */

@@ -3,7 +3,7 @@
 
 #include <stddef.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 #if LIBRAFT_MINOR < 22
 

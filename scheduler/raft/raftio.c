@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "conf.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/lane.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
 
 enum { ROOM_MS = 1000 };
 enum job { WRITE = 1, SAVE, READ, MAKE_ROOM };

@@ -7,8 +7,8 @@
 
 #include <uv.h>
 
+#include "proto/base/list.h"
 #include "raftlog.h"
-#include "runtime/base/list.h"
 
 struct lane;
 struct raftio_request;

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "raftlog_records.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 enum {
     RECORD_BYTES = 16 * RAFTLOG_MIB, /* from there on a new one begins */

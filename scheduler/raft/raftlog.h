@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* On-disk Raft log. The file `log` holds checksummed records (base/storelog.h): references to base snapshots, then
+/* On-disk Raft log. The file `log` holds checksummed records (linux/storelog.h): references to base snapshots, then
  * entries. Each batch is one atomic record with one fsync. An entry replaces all from its index on, which implements
  * truncation. A snapshot is a separate file, and takes effect when a compacted `log` references it.
  * Calls block in fsync and are not thread-safe (see raftio.h). Loading is limited to STORELOG_FILE_MAX for the log
@@ -10,10 +10,10 @@
 #include <stdbool.h>
 
 #include "libraft.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
-#include "runtime/base/storelog.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
+#include "runtime/linux/storelog.h"
 
 #ifndef RAFTLOG_MIB /* the simulator's is smaller */
 #define RAFTLOG_MIB (1 << 20)

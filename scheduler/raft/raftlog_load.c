@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "raftlog_records.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 struct load {
     struct raftlog *l;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "conf.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { WORD = 8, HEAD_BUDGET = 8 << 20, PAYLOAD_MIN = 4096 };
 

@@ -6,9 +6,9 @@
 #define ORLOP_SCHEDULER_RAFT_RPC_H
 
 #include "libraft.h"
-#include "proto/arena.h"
+#include "proto/base/err.h"
+#include "proto/codec/arena.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/err.h"
 
 enum {
     RPC_PREFIX = 4,

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 enum { MAGIC = 0x4f534e50, VERSION = 1 };
 

@@ -5,10 +5,10 @@
 #include <unistd.h>
 
 #include "conf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "store_internal.h"
 
 void store__fail(const char *why) {

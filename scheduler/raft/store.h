@@ -12,8 +12,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "runtime/base/disk.h"
-#include "runtime/base/err.h"
+#include "proto/base/disk.h"
+#include "proto/base/err.h"
 
 struct bus_conn;
 struct bus_stream;

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "conf.h"
-#include "old/carry.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/raft/legacy/convert.h"
 #include "store_internal.h"
 
 /* Who cannot store a term or a vote takes no part any more: what is held for a start is for this, too. */

@@ -7,11 +7,11 @@
 #include "confirm.h"
 #include "datadir.h"
 #include "libraft.h"
-#include "links.h"
+#include "proto/base/list.h"
 #include "raftio.h"
-#include "runtime/base/list.h"
 #include "store.h"
 #include "term.h"
+#include "transport.h"
 
 enum {
     STORE__BATCH_MAX = 256,

@@ -5,9 +5,9 @@
 #include <sys/random.h>
 
 #include "conf.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "store_internal.h"
 
 enum { SNAPSHOT_MS = 60000 };

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "store_internal.h"
 
 enum { FOLLOWER_RESERVE_BYTES = STORE_RESERVE_BYTES / 2 }; /* a leader refuses before that */

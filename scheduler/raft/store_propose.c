@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "snapshot_frame.h"
 #include "store_internal.h"
 

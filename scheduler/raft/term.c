@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { LONG = 48 << 10 }; /* then a file begins anew; so much room it has from the first */
 

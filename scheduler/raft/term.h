@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Persists Raft's current term and vote. Each change is appended (base/storelog.h) to both `term-1` and `term-2`
+/* Persists Raft's current term and vote. Each change is appended (linux/storelog.h) to both `term-1` and `term-2`
  * before any message is sent, so either file may be damaged. Writes and fsync run on the loop thread, independently
  * of log writes. */
 #ifndef ORLOP_SCHEDULER_TERM_H
@@ -7,9 +7,9 @@
 
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/storelog.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
+#include "runtime/linux/storelog.h"
 
 enum { TERM_FILES = 2 };
 

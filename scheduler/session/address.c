@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/host.h"
-#include "runtime/base/log.h"
-#include "runtime/base/str.h"
+#include "proto/base/host.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
 #include "scheduler/core/sched.h"
 
 static bool has_v6(const Orlop__Inventory *inv) {

@@ -6,10 +6,10 @@
 
 #include "dispatch.h"
 #include "hello.h"
-#include "rounds.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "push.h"
 #include "scheduler/core/events.h"
 #include "session.h"
 

@@ -5,7 +5,7 @@
 #ifndef ORLOP_SCHEDULER_SESSION_AGENTS_H
 #define ORLOP_SCHEDULER_SESSION_AGENTS_H
 
-#include "heard.h"
+#include "agent_state.h"
 
 /* Node data that is not replicated. */
 struct agents_info {
@@ -34,7 +34,7 @@ void agents_know_members(struct agents *a, agents_members_cb members, void *ctx)
 void agents_tell_members(struct agents *a);
 /* COLLECT is called, at a limited rate, for each node whose disk is nearly full. */
 void agents_on_disk_pressure(struct agents *a, agents_collect_cb collect);
-/* Sends changes to the nodes that are due (rounds.h). PLANS: more entries will follow soon. */
+/* Sends changes to the nodes that are due (push.h). PLANS: more entries will follow soon. */
 void agents_push(struct agents *a, bool plans);
 
 /* Every node that is not down has applied this; UINT64_MAX: no node is up. */

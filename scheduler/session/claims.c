@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/limits.h"
-#include "runtime/base/log.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
+#include "proto/model/limits.h"
 
 /* --- host name and size ---------------------------------------------------------------------- */
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dispatch.h"
 
-#include "beat.h"
+#include "heartbeat.h"
 #include "hello.h"
 #include "status.h"
 

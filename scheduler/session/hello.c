@@ -6,11 +6,11 @@
 
 #include "address.h"
 #include "claims.h"
-#include "proto/check.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
 #include "scheduler/core/roles.h"
 
 enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "serving.h"
 
-#include "proto/microvm.h"
+#include "proto/model/microvm.h"
 #include "scheduler/state/rules.h"
 
 struct serving serving_of(const struct service *svc, const struct node *n) {

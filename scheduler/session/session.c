@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "view.h"
 
 enum { UP_BUDGET_BYTES = 32 << 20 }; /* one decoded AgentUp */

@@ -6,8 +6,8 @@
 #ifndef ORLOP_SCHEDULER_SESSION_SESSION_H
 #define ORLOP_SCHEDULER_SESSION_SESSION_H
 
-#include "heard.h"
-#include "runtime/base/list.h"
+#include "agent_state.h"
+#include "proto/base/list.h"
 #include "view.h"
 
 enum { SESSION_BATCH_BYTES = 32 << 20 }; /* of statuses */
@@ -56,7 +56,7 @@ struct session {
     struct view_part *answer; /* to the newest heartbeat; sent before OUT */
     enum view_news news;      /* changes after checked_idx, as of news_idx */
     uint64_t news_idx;
-    unsigned n_ahead; /* updates since it caught up or sent a heartbeat: rounds.h */
+    unsigned n_ahead; /* updates since it caught up or sent a heartbeat: push.h */
     int64_t pushed_ms;
 
     struct session_batch pending;

@@ -5,10 +5,10 @@
 
 #include <errno.h>
 
-#include "proto/check.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
 #include "up.h"
 
 static void send_committed(struct session *s, Orlop__TaskStatus *const *tasks, size_t n) {

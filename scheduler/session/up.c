@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "up.h"
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 static void up_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;

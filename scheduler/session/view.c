@@ -4,17 +4,17 @@
 #include <errno.h>
 
 #include "claims.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/state/images.h"
-#include "scheduler/state/routing.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/view_routes.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
 #include "serving.h"
-#include "view_routes.h"
 
 enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096, LEFT_OVER_BYTES = 512 };
 enum { FEW_SLOTS = 2 }; /* with slot 0: one replica is not worth a log of its changes */

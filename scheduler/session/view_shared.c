@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/endpoints.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/endpoints.h"
 #include "scheduler/state/blocks.h"
 #include "serving.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Caches the parts of the view that all nodes share: each service's endpoint change log (proto/endpoints.h) and each
+/* Caches the parts of the view that all nodes share: each service's endpoint change log (proto/model/endpoints.h) and each
  * network's encoded IP routes. They are computed on demand, once per index, and valid until the state changes. A log
  * restarts at twice the size of its endpoints; lagging nodes then get the full list. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_VIEW_SHARED_H

@@ -4,10 +4,10 @@
 #include <errno.h>
 
 #include "bus.pb-c.h"
-#include "runtime/base/log.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/locality.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
 _Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,

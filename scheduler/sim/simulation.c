@@ -3,11 +3,11 @@
 
 #include <errno.h>
 
-#include "proto/rules.h"
-#include "runtime/base/str.h"
-#include "scheduler/plan/foresee.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/plan/predict.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 
 enum {
     FIRST_PAUSE_MS = 1000,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Runs the planner on a simulated cluster, for `orlop sim`. Ordinary log entries change a private state. Nodes act
- * instantly, and every container becomes ready (plan/foresee.h). No I/O or clock; not thread-safe. */
+ * instantly, and every container becomes ready (plan/predict.h). No I/O or clock; not thread-safe. */
 #ifndef ORLOP_SCHEDULER_SIM_SIMULATION_H
 #define ORLOP_SCHEDULER_SIM_SIMULATION_H
 
-#include "proto/simulator.h"
+#include "proto/ipc/simulator.h"
 #include "scheduler/state/state.h"
 
 struct simulation {

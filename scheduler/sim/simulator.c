@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Implements proto/simulator.h. */
+/* Implements proto/ipc/simulator.h. */
 #include "simulator.h"
 
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/cluster/cluster.h"
 #include "simulation.h"
 

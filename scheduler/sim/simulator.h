@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_SIM_SIMULATOR_H
 #define ORLOP_SCHEDULER_SIM_SIMULATOR_H
 
-#include "proto/simulator.h"
+#include "proto/ipc/simulator.h"
 
 extern const struct simulator scheduler_simulator;
 

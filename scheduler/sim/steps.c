@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/constraint.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/constraint.h"
 #include "scheduler/state/rules.h"
 #include "simulation.h"
 

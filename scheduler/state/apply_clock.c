@@ -3,11 +3,11 @@
 #include <stdio.h>
 
 #include "clock_set.h"
-#include "proto/rules.h"
-#include "routing.h"
-#include "snaps.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "tables.h"
-#include "tenants.h"
 
 static void clamp(const struct state *s, int64_t *ms) {
     if (*ms > s->now_ms) *ms = s->now_ms;

@@ -3,15 +3,15 @@
 #include <string.h>
 
 #include "identities.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "shares.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "state.h"
 #include "tables.h"
-#include "tenants.h"
 
 enum { ROW_BUDGET = 64 << 10 };
 static const int64_t day_ms = 24 * 3600 * 1000;

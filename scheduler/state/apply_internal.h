@@ -4,9 +4,9 @@
 #ifndef ORLOP_SCHEDULER_STATE_APPLY_INTERNAL_H
 #define ORLOP_SCHEDULER_STATE_APPLY_INTERNAL_H
 
-#include "quota_nodes.h"
+#include "proto/base/buf.h"
 #include "rules.h"
-#include "runtime/base/buf.h"
+#include "scheduler/features/tenants/state/quota_nodes.h"
 #include "state.h"
 #include "tables.h"
 

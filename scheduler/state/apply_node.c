@@ -7,12 +7,12 @@
 
 #include "apply_internal.h"
 #include "identities.h"
+#include "locality.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/role.h"
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "snaps.h"
-#include "stay.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "volname.h"
 
 static int by_id(const void *a, const void *b) {

@@ -6,14 +6,14 @@
 
 #include "apply_internal.h"
 #include "index.h"
-#include "proto/arena.h"
-#include "proto/defaults.h"
-#include "proto/rules.h"
-#include "routing.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
+#include "proto/model/defaults.h"
+#include "proto/model/state_version.h"
 #include "rules.h"
 #include "rules_place.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
 
 enum { PORT_FIRST = 32768, PORT_LAST = 60999 };
 

@@ -4,13 +4,13 @@
 #include <errno.h>
 
 #include "apply_internal.h"
-#include "proto/check.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "proto/value.h"
-#include "quota_bytes.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/tenants/state/quota_bytes.h"
 
 static struct task *container(const struct state *s, const struct app *a, const char *name) {
     char full[TENANT_FULL_MAX];

@@ -9,11 +9,11 @@
 #include "apply_internal.h"
 #include "identities.h"
 #include "members.h"
-#include "proto/rules.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "restore_running.h"
-#include "runtime/base/mem.h"
-#include "snapshot.h"
-#include "tenants.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "state_codec.h"
 
 /* Does it decode? The state is given up only for one that does. */
 static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {

@@ -6,17 +6,17 @@
 
 #include "apply.h"
 #include "apply_internal.h"
-#include "contents.h"
 #include "net.h"
-#include "proto/check.h"
-#include "proto/value.h"
-#include "quota.h"
-#include "quota_bytes.h"
-#include "quota_disk.h"
-#include "quota_nodes.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "tenants.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/features/tenants/state/quota_disk.h"
+#include "scheduler/features/tenants/state/quota_nodes.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "secret_store.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     char full[TENANT_FULL_MAX];

@@ -3,8 +3,8 @@
 #include <errno.h>
 
 #include "apply_internal.h"
-#include "proto/autoscale.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/autoscale.h"
 #include "scale.h"
 
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why) {

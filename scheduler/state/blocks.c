@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "changes.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* Blocks are given away one after the other, so they are kept side by side. */
 enum { PAGE_BLOCKS = 8, PAGE_ADDRESSES = PAGE_BLOCKS * BLOCK_SIZE };

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "shares.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/tenants/state/shares.h"
 
 void state__touch_service(struct state *s, struct service *svc) {
     list_del(&svc->changed);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Sets the cluster's time back after a wrong clock was corrected; scheduler/cluster/timekeeper.h decides when.
+/* Sets the cluster's time back after a wrong clock was corrected; scheduler/cluster/clock_sync.h decides when.
  * A timestamp left in the future would stall timeouts and back-offs, so it is clamped to the new time: a wait may
  * restart, but never ends early. Informational dates (of snapshots, secrets, networks) are unchanged. Event loop
  * only. */

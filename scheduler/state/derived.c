@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "proto/base/mem.h"
 #include "rules.h"
-#include "runtime/base/mem.h"
 
 enum { MATES_LEAST = 8, HEADS = UINT16_MAX + 1, HEADS_ASKED_BEFORE = 8 };
 

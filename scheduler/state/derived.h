@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/list.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
 
 struct fit;
 struct node;

@@ -9,10 +9,10 @@
 
 #include <stdbool.h>
 
-#include "proto/arena.h"
+#include "proto/base/map.h"
+#include "proto/codec/arena.h"
 #include "proto/identity/cert.h"
 #include "raft.pb-c.h"
-#include "runtime/base/map.h"
 
 enum {
     IDENTITIES_CAS_MAX = 2,

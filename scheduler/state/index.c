@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* Open addressing with linear probing; a deletion moves the followers up, so there are no
  * tombstones. */

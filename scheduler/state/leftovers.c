@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leftovers.h"
 
+#include "locality.h"
 #include "rules.h"
-#include "stay.h"
 
 /* If the only node is down, its agent is restarting and the containers still serve. */
 bool leftovers_include(const struct task *t) {

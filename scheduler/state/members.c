@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "tables.h"
 
 const struct member *state_member(const struct state *s, uint64_t id) {

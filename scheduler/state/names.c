@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "jobs.h"
-#include "proto/tenant.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
 #include "rules.h"
-#include "runtime/base/str.h"
+#include "scheduler/features/jobs/state/jobs.h"
 
 enum { ID_MIN = 12 }; /* as people see them; a shorter one may be a word */
 

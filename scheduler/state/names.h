@@ -6,7 +6,7 @@
 
 #include "state.h"
 
-/* Whether APP matches NAME. Both are full names (proto/tenant.h); "" and "<tenant>@" match all apps of that owner. */
+/* Whether APP matches NAME. Both are full names (proto/model/tenant.h); "" and "<tenant>@" match all apps of that owner. */
 bool names_app(const char *app, const char *name);
 /* Returns the newest task of the container NAME. Only containers of APP's tenant are visible. */
 struct task *names_task(const struct state *s, const char *app, const char *name);

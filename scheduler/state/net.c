@@ -6,11 +6,11 @@
 
 #include "blocks.h"
 #include "changes.h"
-#include "proto/check_bounds.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 
 /* --- lookups -------------------------------------------------------------------------------------
  */

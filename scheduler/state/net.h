@@ -5,7 +5,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_NET_H
 #define ORLOP_SCHEDULER_STATE_NET_H
 
-#include "proto/value.h"
+#include "proto/model/value.h"
 #include "state.h"
 
 #define NET_ID_BASE UINT32_C(0x4f520000)

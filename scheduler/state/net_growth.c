@@ -4,9 +4,9 @@
 #include <errno.h>
 
 #include "net.h"
-#include "net_standing.h"
-#include "proto/microvm.h"
-#include "proto/rules.h"
+#include "net_standalone.h"
+#include "proto/model/microvm.h"
+#include "proto/model/state_version.h"
 
 /* Nobody can give a guest another route. With one network that leads outside, its default route will do. */
 static bool keeps_its_routes(const struct task *t, const struct network *n) {

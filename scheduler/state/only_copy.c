@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "locality.h"
 #include "rules.h"
-#include "snaps.h"
-#include "stay.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "volname.h"
 
 enum { ITEM_MAX = 1024, SUMMARY_MAX = 120 };

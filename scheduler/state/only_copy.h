@@ -6,7 +6,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_ONLY_COPY_H
 #define ORLOP_SCHEDULER_STATE_ONLY_COPY_H
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "state.h"
 
 /* Fills RET, which starts empty, with one line for each item that only N has: "volume shop_data". -ENOMEM. */

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* A repeated field of messages. */
 struct repeated {

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "apply_internal.h"
-#include "placing.h"
-#include "proto/join.h"
-#include "runtime/base/mem.h"
+#include "place_policy.h"
+#include "proto/base/mem.h"
+#include "proto/model/shared_ns.h"
 #include "update.h"
 
 /* --- who for whom ---------------------------------------------------------------------------- */

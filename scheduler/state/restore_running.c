@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "blocks.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "snapshot.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "state_codec.h"
 #include "tables.h"
-#include "tenants.h"
 #include "update.h"
 
 /* Its number is 0 until it is in the restored app's history. */

@@ -5,14 +5,14 @@
 #include <stdio.h>
 
 #include "identities.h"
-#include "proto/autoscale.h"
-#include "proto/constraint.h"
-#include "proto/join.h"
-#include "proto/microvm.h"
-#include "proto/rules.h"
-#include "runtime/base/str.h"
+#include "locality.h"
+#include "proto/base/str.h"
+#include "proto/model/autoscale.h"
+#include "proto/model/constraint.h"
+#include "proto/model/microvm.h"
+#include "proto/model/shared_ns.h"
+#include "proto/model/state_version.h"
 #include "slots.h"
-#include "stay.h"
 
 const struct spec_service *rule_wanted(const struct service *svc) {
     if (svc->removed || svc->app->removing) return NULL;

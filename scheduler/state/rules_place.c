@@ -5,13 +5,13 @@
 #include <stdio.h>
 
 #include "net.h"
-#include "placing.h"
+#include "place_policy.h"
 #include "preemption.h"
-#include "proto/microvm.h"
-#include "proto/tenant.h"
-#include "runtime/base/host.h"
-#include "runtime/base/str.h"
-#include "swaps.h"
+#include "proto/base/host.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
+#include "scheduler/features/snapshots/state/swaps.h"
 #include "update.h"
 
 static int fits(uint64_t want, uint64_t reserved, uint64_t capacity) {

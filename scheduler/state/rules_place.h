@@ -4,8 +4,8 @@
 #ifndef ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 #define ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 
+#include "locality.h"
 #include "rules.h"
-#include "stay.h"
 
 /* Whether A and B conflict on the host. STRANGERS: they have different owners (tenants or administrators). */
 bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,

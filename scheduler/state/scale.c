@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "proto/autoscale.h"
-#include "quota.h"
+#include "proto/base/mem.h"
+#include "proto/model/autoscale.h"
 #include "rules.h"
-#include "runtime/base/mem.h"
+#include "scheduler/features/tenants/state/quota.h"
 #include "update.h"
 
 const Orlop__Service *scale_def(const struct service *svc) {

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/limits.h"
+#include "proto/model/limits.h"
 
 enum { SLOTS_MAX = 15000 }; /* a global service has one slot per node */
 _Static_assert(SLOTS_MAX >= (int) LIMIT_REPLICAS, "each replica has a slot");

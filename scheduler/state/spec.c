@@ -4,13 +4,13 @@
 #include <errno.h>
 #include <openssl/evp.h>
 
-#include "proto/check_bounds.h"
-#include "proto/docker_socket.h"
-#include "proto/join.h"
-#include "proto/template.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/siphash.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/siphash.h"
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/shared_ns.h"
+#include "proto/model/template.h"
 
 enum { VIEW_HEAD_BYTES = 64 }; /* ids, an address, what is known of it in short */
 

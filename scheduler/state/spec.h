@@ -9,9 +9,9 @@
 
 #include "index.h"
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/err.h"
-#include "runtime/base/map.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/codec/arena.h"
 
 /* The budget exceeds a decoded entry (APPLY_BUDGET_BYTES) merged with an older revision, so a copy always fits. */
 enum { SPEC_HASH_MAX = 33, SPEC_BUDGET_BYTES = 512 << 20 };

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "placing.h"
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/str.h"
+#include "place_policy.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 
 void state_init(struct state *s) {
     *s = (struct state){

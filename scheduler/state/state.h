@@ -11,18 +11,18 @@
 #include <string.h>
 
 #include "agent.pb-c.h"
+#include "credentials.h"
 #include "derived.h"
 #include "identities.h"
 #include "index.h"
-#include "logins.h"
-#include "proto/arena.h"
-#include "proto/limits.h"
-#include "proto/pools.h"
-#include "proto/tenant.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/codec/arena.h"
+#include "proto/model/limits.h"
+#include "proto/model/pools.h"
+#include "proto/model/tenant.h"
 #include "raft.pb-c.h"
-#include "runtime/base/err.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
 #include "slots.h"
 #include "spec.h"
 #include "task.h"
@@ -60,7 +60,7 @@ struct member {
 };
 
 struct app {
-    char *name; /* of a tenant: "<tenant>@<app>" (proto/tenant.h) */
+    char *name; /* of a tenant: "<tenant>@<app>" (proto/model/tenant.h) */
     struct state *state;
     char *origin;          /* the node where it was applied last; NULL: not known */
     char *files;           /* Compose file paths on that node, for display; may be NULL */
@@ -142,7 +142,7 @@ struct node {
     Orlop__NodeMode mode;
     bool up;
     bool has_moves; /* false: none of its tasks has `move` */
-    bool has_lost;  /* may have volumes that were lost with a former disk (stay.h) */
+    bool has_lost;  /* may have volumes that were lost with a former disk (locality.h) */
     bool leased;    /* stops `on_partition: stop` tasks when its lease expires */
     uint64_t mod;
     struct list tasks; /* struct task.node_link, oldest change first */
@@ -170,7 +170,7 @@ struct node {
 };
 
 struct network {
-    struct app *app; /* owner; NULL: net_standing.h */
+    struct app *app; /* owner; NULL: net_standalone.h */
     char *tenant, *key, *name;
     uint32_t id, subnet, prefix_len, gateway;
     bool internal;
@@ -292,13 +292,13 @@ struct change {
 
 typedef void (*state_observer)(void *ctx, const struct change *change);
 
-/* The placement policy: placing.h. */
+/* The placement policy: place_policy.h. */
 struct placing {
     bool pack;
     uint32_t cpu_percent, memory_percent;
 };
 
-/* The update budget of one service, cached across consecutive entries: rules_may.h. */
+/* The update budget of one service, cached across consecutive entries: rules_update.h. */
 struct leeway {
     const struct service *svc;
     uint64_t beside, away; /* lower bounds on further start-first creations, and on drains */
@@ -307,13 +307,13 @@ struct leeway {
 struct state {
     uint64_t inc, applied_idx;
     bool restored;  /* ever restored from a backup: nodes may know a higher INC */
-    uint32_t rules; /* the state version (proto/rules.h), from 0 */
+    uint32_t rules; /* the state version (proto/model/state_version.h), from 0 */
     int64_t now_ms;
     int64_t node_up_ms; /* when a node last came up; no progress was possible before */
     uint64_t term;      /* of the last LeaderStart applied by this process, or 0 */
     struct map apps, nodes, tasks, clients;
     struct map network_names; /* "<tenant>/<name>" -> struct network */
-    struct map homes;         /* volume -> name of its node: stay.h */
+    struct map homes;         /* volume -> name of its node: locality.h */
     struct node **numbered;   /* by node number; NULL for unused numbers */
     uint32_t n_numbered;
     uint32_t last_number;   /* the highest node number in use */
@@ -334,7 +334,7 @@ struct state {
     struct leeway leeway;     /* within its batch */
     struct list volumes_gone; /* struct tomb, TOMB_VOLUME */
     size_t n_volumes_gone;
-    struct map contents; /* contents.h */
+    struct map contents; /* secret_store.h */
     size_t contents_bytes;
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */
@@ -345,7 +345,7 @@ struct state {
     uint64_t next_member, members_idx; /* idx: of their last change */
     struct identities identities;
     struct placing placing;
-    struct routing *routing; /* routing.h; NULL: never configured */
+    struct routing *routing; /* ingress_config.h; NULL: never configured */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

@@ -5,18 +5,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "contents.h"
-#include "images.h"
 #include "net.h"
 #include "preemption.h"
-#include "routing.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "rules_place.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "snaps.h"
-#include "tenants.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/features/webhooks/state/webhooks.h"
+#include "secret_store.h"
 #include "update.h"
-#include "webhooks.h"
 
 static void free_task(struct task *t);
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static char empty_text[] = "";
 static const struct task_more no_more = {.orders = ORLOP__TASK_ORDERS__INIT,

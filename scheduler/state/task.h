@@ -8,10 +8,10 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/list.h"
+#include "proto/codec/arena.h"
 #include "proto/identity/container_id.h"
-#include "proto/limits.h"
-#include "runtime/base/list.h"
+#include "proto/model/limits.h"
 #include "spec.h"
 
 enum {
@@ -99,7 +99,7 @@ void task_tell_status(const struct task *t, Orlop__TaskStatus *ret);
 Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
 Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 
-/* For tables.c, apply*.c and restore.c. */
+/* For tables.c, apply*.c and state_decode.c. */
 
 /* ID must outlive T. */
 void task__init(struct task *t, char *id);

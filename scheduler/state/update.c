@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/defaults.h"
-#include "proto/join.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/shared_ns.h"
 #include "rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 #include "slots.h"
 
 /* --- how ------------------------------------------------------------------------------------- */

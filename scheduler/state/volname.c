@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/rules.h"
-#include "proto/tenant.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
 
 static const char *service_of(const Orlop__Service *def) {
     return def->oneoff ? def->oneoff->service : def->name;
@@ -105,7 +105,8 @@ static int add_known(const struct state *s, const struct app *a, const Orlop__Vo
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->homes, &i, &key, NULL);) {
         if (!tenant_same(v->name, key)) continue;
-        snprintf(name, sizeof name, "%.*s", (int) strcspn(key, "/"), key); /* of a copy: stay.h */
+        snprintf(name, sizeof name, "%.*s", (int) strcspn(key, "/"),
+                 key); /* of a copy: locality.h */
         if (is_of_template(a->spec, v, name)) r = strv_add(ret, name);
     }
     return r;

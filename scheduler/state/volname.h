@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Expands volume name templates: "data-{{.Task.Slot}}" is one volume per replica (proto/template.h). Nodes receive
+/* Expands volume name templates: "data-{{.Task.Slot}}" is one volume per replica (proto/model/template.h). Nodes receive
  * only expanded names. Read-only; any thread. */
 #ifndef ORLOP_SCHEDULER_STATE_VOLNAME_H
 #define ORLOP_SCHEDULER_STATE_VOLNAME_H
 
-#include "proto/template.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/template.h"
 #include "state.h"
 
 /* V's name for replica SLOT of DEF. A one-off uses the volumes of its service's first replica. */

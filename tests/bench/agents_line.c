@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 
 #include "bus.pb-c.h"
+#include "proto/base/mem.h"
 #include "proto/bus/frame.h"
-#include "runtime/base/mem.h"
 
 struct line {
     uv_poll_t poll;

@@ -10,7 +10,7 @@
 
 #include "agent.pb-c.h"
 #include "agent/dns/table.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/net/net.h"
 #include "tests/bench/netloop.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "cli/compose/compose.h"
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 /* In nanoseconds; below 0 when the file does not load. */
 static int64_t load(const char *path) {

@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 enum { MAX = 200, LINE = 100, LOOK_MS = 5, LOG_BYTES = 1 << 30 };
 

@@ -4,7 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 
 void netloop(struct net *net) {
     for (;;) {

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 static int64_t first_instruction(const char *task) {
     for (int n = 0; n < 2; n++) {

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "agent.pb-c.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/net/net.h"
 #include "tests/bench/netloop.h"
 

@@ -19,8 +19,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"

@@ -15,8 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/prepare.h"
 

@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
 #include "runtime/keeper/client.h"
 
 enum { RIG_TASK_MAX = 32, RIG_CGROUP_MAX = 48 };

@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/str.h"
 #include "runtime/snapshot/snapstore.h"
 
 enum { PAGE = 8192, LOG_BYTES = 16 << 20, TICKS_A_SECOND = 100 };

@@ -12,8 +12,8 @@ ban() {
 ban 'strcpy|strcat|sprintf|vsprintf|strtok|atoi|atol|gets|alloca|system|popen|sleep|usleep|rand|srand|localtime|gmtime|strerror|mktemp|tmpnam'
 # signal(2) only to ignore or to reset: a handler needs sigaction's guarantees.
 ban 'signal' 'signal\([^,]*, SIG_(IGN|DFL)\)'
-ban 'malloc|calloc|realloc|strdup|strndup' '^runtime/base/mem.c:|^deploy/examples/'
-ban 'mount|umount|umount2|pivot_root' '^runtime/base/sys.c:'
+ban 'malloc|calloc|realloc|strdup|strndup' '^proto/base/mem.c:|^deploy/examples/'
+ban 'mount|umount|umount2|pivot_root' '^proto/platform/sys.c:'
 # For a link that is missing the kernel runs modprobe: names_index.
 ban 'if_nametoindex'
 exit $bad

@@ -9,7 +9,7 @@ forbid() {
         bad=1
     fi
 }
-forbid runtime/base '(agent|cli|proto|scheduler|runtime/(container|keeper|image|net))/|[a-z]+\.pb-c'
+forbid proto/base '(agent|cli|runtime|scheduler)/|[a-z]+\.pb-c'
 forbid proto '(agent|cli|scheduler|runtime/(container|keeper|image|net))/'
 forbid runtime '(agent|cli|scheduler)/'
 forbid scheduler '(agent|cli|runtime/(container|keeper|image|net))/'

@@ -1,11 +1,11 @@
 #!/bin/bash
 # ShellCheck, pyflakes and Biome on every script, except those that are older than this check (lint_exempt).
-# page.sh runs Biome on cli/page and tests/page.
+# page.sh runs Biome on cli/dashboard and tests/page.
 set -u
 shell=() python=() javascript=() bad=0
 while read -r file; do
     case $file in
-    cli/page/* | tests/page/*js) ;;
+    cli/dashboard/* | tests/page/*js) ;;
     *.sh) shell+=("$file") ;;
     *.py) python+=("$file") ;;
     *.js | *.mjs | *.ts) javascript+=("$file") ;;

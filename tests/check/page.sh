@@ -10,20 +10,20 @@ wrong() { echo "FAILED: $*" && bad=1; }
 size=$(cat "$www"/*.gz "$www"/*.woff2 | wc -c)
 echo "compressed: $size bytes"
 [ "$size" -le 300000 ] || wrong "the page is larger than 300 kB"
-! grep -n '"resolved"' cli/page/package-lock.json tests/page/package-lock.json || wrong "a lock file names a registry"
+! grep -n '"resolved"' cli/dashboard/package-lock.json tests/page/package-lock.json || wrong "a lock file names a registry"
 for name in $(sed -n 's/^== //p' "$www/licenses.txt"); do
     grep -qF -- " $name" deploy/debian/copyright || wrong "deploy/debian/copyright lacks $name"
 done
-! grep -rnE 'innerHTML|InnerHTML|outerHTML|insertAdjacentHTML' cli/page/src || wrong "text must not become markup"
-for folder in cli/page tests/page; do
+! grep -rnE 'innerHTML|InnerHTML|outerHTML|insertAdjacentHTML' cli/dashboard/src || wrong "text must not become markup"
+for folder in cli/dashboard tests/page; do
     (cd $folder && "$tools/.bin/biome" check --error-on-warnings "$@") || wrong "biome in $folder"
 done
 
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
-cp -r cli/page/src cli/page/tsconfig.json tests/page/model.test.mjs "$copy" && cd "$copy" || exit 1
+cp -r cli/dashboard/src cli/dashboard/tsconfig.json tests/page/model.test.mjs "$copy" && cd "$copy" || exit 1
 ln -s "$www/../node_modules" .
-node "$tree/cli/page/tools/types.mjs" "$tree"/proto/{manifest,agent,api,http,metrics,problems}.proto >src/link/messages.d.ts || exit 1
+node "$tree/cli/dashboard/tools/types.mjs" "$tree"/proto/schema/{manifest,agent,api,http,metrics,problems}.proto >src/link/messages.d.ts || exit 1
 "$tools/.bin/tsc" || wrong "tsc"
 node_modules/.bin/esbuild model.test.mjs --bundle --platform=node --format=esm --log-level=error --outfile=test.mjs &&
     node test.mjs >said || wrong "tests/page/model.test.mjs: $(cat said)"

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "agent/store/tables.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/storelog.h"
+#include "proto/base/fd.h"
+#include "runtime/linux/storelog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

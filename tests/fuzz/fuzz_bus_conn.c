@@ -6,9 +6,9 @@
 #include <string.h>
 #include <uv.h>
 
+#include "proto/base/mem.h"
 #include "proto/bus/frame.h"
 #include "proto/bus/wire.h"
-#include "runtime/base/mem.h"
 
 enum { PARALLEL_MAX = 64, BACK = 1, HOLD = 2, ANSWER = 3, PUSH = 4 };
 

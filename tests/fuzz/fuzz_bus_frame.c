@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "bus.pb-c.h"
-#include "proto/arena.h"
 #include "proto/bus/frame.h"
+#include "proto/codec/arena.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 #include "agent/cdi/file.h"
-#include "runtime/base/str.h"
-#include "runtime/image/doc.h"
+#include "proto/base/str.h"
+#include "runtime/image/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/compose/schema.h"
-#include "proto/check.h"
+#include "proto/validate/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

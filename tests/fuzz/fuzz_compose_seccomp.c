@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cli/compose/manifest.h"
-#include "proto/check_service.h"
+#include "proto/validate/check_service.h"
 #include "runtime/container/prepare.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

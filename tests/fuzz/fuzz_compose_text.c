@@ -7,7 +7,7 @@
 
 #include "cli/compose/schema.h"
 #include "cli/compose/zone_file.h"
-#include "proto/schedule.h"
+#include "proto/model/schedule.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

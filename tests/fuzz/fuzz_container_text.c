@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/user.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/container/cgroup_tree.h"
-#include "runtime/container/limits.h"
-#include "runtime/criu/texts.h"
+#include "runtime/container/rlimits.h"
+#include "runtime/criu/parse.h"
+#include "runtime/linux/user.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

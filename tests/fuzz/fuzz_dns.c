@@ -6,7 +6,7 @@
 #include "agent/dns/message.h"
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

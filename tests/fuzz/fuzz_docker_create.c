@@ -6,10 +6,10 @@
 
 #include "cli/docker/create.h"
 #include "cli/docker/inspect.h"
-#include "cli/migrate/describe.h"
-#include "cli/migrate/plan.h"
-#include "proto/check.h"
-#include "runtime/base/mem.h"
+#include "cli/node/migrate/describe.h"
+#include "cli/node/migrate/plan.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

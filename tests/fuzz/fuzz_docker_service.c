@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 #include "cli/docker/service.h"
-#include "proto/check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,8 +7,8 @@
 
 #include "cli/build/dockerfile.h"
 #include "cli/build/ignore.h"
-#include "cli/cli.h"
-#include "runtime/base/mem.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

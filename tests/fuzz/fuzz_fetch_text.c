@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <stdint.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/fetch/auth.h"
 #include "runtime/fetch/certificate.h"
 #include "runtime/fetch/challenge.h"

@@ -3,9 +3,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/screen/go_template.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/output/go_template.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,10 +4,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/arena.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "proto/guest/frame.h"
 #include "proto/guest/session.h"
-#include "runtime/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

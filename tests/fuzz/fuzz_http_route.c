@@ -6,14 +6,14 @@
 #include <string.h>
 
 #include "cli/docker/build.h"
-#include "cli/docker/keys.h"
+#include "cli/docker/detach_keys.h"
 #include "cli/docker/ps.h"
-#include "cli/http/api/calls.h"
-#include "cli/http/api/frames.h"
-#include "cli/http/api/gate.h"
-#include "cli/http/api/message.h"
-#include "cli/http/route.h"
-#include "runtime/base/mem.h"
+#include "cli/gateway/api/calls.h"
+#include "cli/gateway/api/http_auth.h"
+#include "cli/gateway/api/message.h"
+#include "cli/gateway/api/ws_frame.h"
+#include "cli/gateway/server/endpoint.h"
+#include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proto/identity/age.h"
 #include "proto/identity/identity.h"
+#include "proto/identity/route_cert.h"
 #include "proto/identity/seal.h"
-#include "proto/identity/site.h"
 #include "proto/identity/token.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 #include "runtime/image/config.h"
 #include "runtime/image/manifest.h"
 

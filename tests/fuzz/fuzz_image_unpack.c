@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 #include "runtime/image/archive/unpack.h"
 
 static const char base[] = "/mnt";

@@ -12,10 +12,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/keeper_link.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "agent/core/keeper_client.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "runtime/keeper/client.h"
 #include "runtime/keeper/outq.h"
 

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/keeper/logfile.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/keeper/records.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

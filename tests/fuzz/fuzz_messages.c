@@ -9,12 +9,12 @@
 #include "agent.pb-c.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "cli/screen/render.h"
+#include "cli/output/render.h"
 #include "keeper.pb-c.h"
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "raft.pb-c.h"
-#include "runtime/base/mem.h"
 #include "store.pb-c.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/net/conntrack.h"
 #include "runtime/net/fastpath_attach.h"
 #include "runtime/net/firewall.h"

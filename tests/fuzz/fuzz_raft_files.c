@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "scheduler/raft/old/carry.h"
-#include "scheduler/raft/old/segment.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "scheduler/raft/legacy/convert.h"
+#include "scheduler/raft/legacy/segment.h"
 #include "scheduler/raft/raftlog.h"
 #include "scheduler/raft/snapshot_frame.h"
 

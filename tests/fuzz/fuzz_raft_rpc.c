@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/raft/rpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/images/registry_auth.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

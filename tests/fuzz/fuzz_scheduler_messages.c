@@ -7,8 +7,8 @@
 #include <stdint.h>
 
 #include "api.pb-c.h"
-#include "proto/check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
 #include "scheduler/state/apply.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

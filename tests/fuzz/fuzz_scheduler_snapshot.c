@@ -3,9 +3,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proto/arena.h"
-#include "proto/snapshot_file.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
+#include "proto/validate/snapshot_file.h"
 #include "runtime/fetch/bucket.h"
 #include "runtime/snapshot/listing.h"
 

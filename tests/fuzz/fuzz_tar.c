@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/tree/tar.h"
+#include "proto/base/mem.h"
+#include "runtime/fs/tar.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "proto/template.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/template.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
  * through is who its certificate says. */
 #include <string.h>
 
+#include "proto/base/mem.h"
 #include "proto/bus/tls.h"
-#include "runtime/base/mem.h"
 #include "tests/lib/authority.h"
 
 enum { FLIGHTS = 8, PAIR = 3, RX = 4096 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Kernels as they are found in /boot. */
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/vm/boot/kernel.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -3,8 +3,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/str.h"
 #include "runtime/vm/qmp.h"
 #include "runtime/vm/tail.h"
 

@@ -11,10 +11,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "cli/link/client.h"
-#include "cli/link/open.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { MANY = 1500, HUGE_BYTES = 6 << 20 };
 

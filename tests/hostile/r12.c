@@ -17,10 +17,10 @@
 #include <seccomp.h>
 
 #include "common.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/container/filter.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/container/prepare.h"
+#include "runtime/container/seccomp_eval.h"
 
 enum { NUMBERS = 512, X32_BIT = 0x40000000, PROGRAM_MAX = 4096 };
 

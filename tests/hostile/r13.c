@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static const char *const masked[] = {"/bin/attack",
                                      "read",

@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/cgroup_ops.h"
 

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { LEAKS = 40, HIGH = 1000, CWD_MAX = 1024, SPAWN_CWD_MAX = 128 };
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { RACE_STARTS = 40 };
 

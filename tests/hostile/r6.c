@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static char outside[192];
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { RACE_STARTS = 40 };
 

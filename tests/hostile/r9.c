@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "common.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* The image's own idea of who is who, made to be misread. */
 static const char passwd[] = "root:x:0:0::/root:/bin/sh\n"

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "tests/unit/image/archive.h"
 
 enum { TAR_MAX = 512 << 20, ZEROS = 400 << 20, LONG = 5000 };

@@ -11,14 +11,14 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "cli/link/client.h"
-#include "cli/link/context.h"
+#include "cli/client/client.h"
+#include "cli/client/context.h"
 #include "http.pb-c.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
 #include "problems.pb-c.h"
+#include "proto/base/mem.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/mem.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
 

@@ -176,7 +176,7 @@ for keys in 'privileged: true' 'cap_add: [SYS_ADMIN]' 'pid: host' 'network_mode:
 done
 
 why=$(wants 'volumes: ["vol:/v"]' "volumes: {vol: {labels: {a: $(printf '%020000d' 0)x}}}")
-row "up: a definition that takes long to hash" "proto/check_tenant.c" "must not have a definition of 19 KiB" echo "$why"
+row "up: a definition that takes long to hash" "proto/validate/check_tenant.c" "must not have a definition of 19 KiB" echo "$why"
 for content in '"Env":["PASSWORD=canary"]' ''; do # the name goes on to another image
     hidden=${digest-}
     layout_of "$test_dir/old.tar" "$test_dir/base.tar" "$content"
@@ -197,7 +197,7 @@ for name in vault-near-1 alice@vault-near-1 "$(alice ps -q near)"; do
         eval '{ status GET /containers/$name/json; status GET /containers/$name/export; status POST /containers/$name/kill; status DELETE "/containers/$name?force=1"; } | xargs'
 done
 for wish in '"Privileged":true' '"Binds":["/:/host"]' '"Binds":["/var/run/docker.sock/..:/host"]' '"PidMode":"host"'; do
-    row "docker.sock: $wish" "proto/check_service.c" "must not have" \
+    row "docker.sock: $wish" "proto/validate/check_service.c" "must not have" \
         eval 'docker POST /containers/create "{\"Image\":\"base\",\"HostConfig\":{$wish}}" | grep -o "must not have"'
 done
 row "docker.sock: images, builds, volumes of the node" "api/socket.c; no builder" "403 403 403" \
@@ -206,9 +206,9 @@ row "docker.sock: its folder on the node" "read-only" "" mallory exec -T socket 
 worker=$(pgrep -nf "^orlop-http --for $test_dir/2/")
 row "docker.sock: the node's memory, by its worker" "it is in his container's cgroup" yes \
     eval 'grep -q "/$(as 2 node_cgroup)/" /proc/$worker/cgroup && echo yes'
-row "up: the node's own docker.sock" "proto/check_service.c" "must not have a bind mount" \
+row "up: the node's own docker.sock" "proto/validate/check_service.c" "must not have a bind mount" \
     wants 'volumes: ["/run/docker.sock:/s"], x-orlop: {docker_api: node}'
-row "up: docker.sock in a micro-VM" "proto/microvm.c" "cannot be mounted in a guest" \
+row "up: docker.sock in a micro-VM" "proto/model/microvm.c" "cannot be mounted in a guest" \
     eval 'wants "volumes: [/run/docker.sock:/s], isolation: microvm" | grep -o "cannot be mounted in a guest"'
 
 # --- by his token: every method of the API, for all that has a name

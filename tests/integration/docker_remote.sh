@@ -62,7 +62,7 @@ expect_match "a viewer" '"PASSWORD="' "$(ask viewer /containers/ours-box-1/json)
 expect_match "a viewer changes nothing" " 403$" "$(ask viewer /containers/ours-box-1/pause -X POST)"
 expect_match "a tenant finds no other" " 404$" "$(ask acme /containers/ours-box-1/json)"
 expect "who gets the processor last" 19 "$(ps -o ni= -p "$(pgrep -nf "^orlop-http --for-tenant $test_dir/")" | xargs)"
-if ! grep -qa '__[at]san_init' "$ORLOP_BUILD/cli/http/orlop-http"; then # a sanitizer's shadow is larger than any limit
+if ! grep -qa '__[at]san_init' "$ORLOP_BUILD/cli/gateway/orlop-http"; then # a sanitizer's shadow is larger than any limit
     expect "the memory of a tenant's worker" $((256 << 20)) \
         "$(prlimit --data -o HARD --noheadings --raw -p "$(pgrep -nf "^orlop-http --for-tenant $test_dir/")")"
 fi

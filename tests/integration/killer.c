@@ -23,9 +23,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { ANCHOR, KEEPER, PROXY, SCHEDULER, AGENT, ROLES };
 enum { DEADLINE_S = 60, DECADES = 5, PAUSE_MIN_US = 20 };

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/link/client.h"
-#include "cli/link/open.h"
-#include "runtime/base/clock.h"
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "proto/base/clock.h"
 
 static int write_one(struct client *c, uint32_t method, const ProtobufCMessage *request, char sign,
                      const char *name) {

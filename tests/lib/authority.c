@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "authority.h"
 
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 void authority_init(struct authority *a) {
     ensure(cert_new_key(&a->key, NULL) == 0);

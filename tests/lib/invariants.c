@@ -4,19 +4,19 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/features/tenants/state/quota_nodes.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
-#include "scheduler/state/placing.h"
-#include "scheduler/state/quota_bytes.h"
-#include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/place_policy.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_may.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/update.h"
 
 /* An address has one holder, and it is a task's of that network. */

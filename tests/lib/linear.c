@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "linear.h"
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { TRIED_MAX = 1 << 16 };
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 void manifest_text_init(struct manifest_text *m) {
     *m = (struct manifest_text){.app = ORLOP__APP__INIT};

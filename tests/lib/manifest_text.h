@@ -17,7 +17,7 @@
 #define ORLOP_TEST_MANIFEST_TEXT_H
 
 #include "manifest.pb-c.h"
-#include "proto/arena.h"
+#include "proto/codec/arena.h"
 
 enum { TEXT_PARTS_MAX = 64 };
 

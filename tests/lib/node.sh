@@ -41,7 +41,7 @@ holder() {
     printf -v id ' %02x:%02x:%d ' $s
     awk -v id="$id" -v i=":${s##* } " '$2 == "OFDLCK" {next} index($0, id) {pid = $5; exit} !pid && index($0, i) {pid = $5} END {if (pid) print pid}' /proc/locks
 }
-# The directory of cgroups of this node: runtime/base/paths.c makes its name of RUN's.
+# The directory of cgroups of this node: proto/base/paths.c makes its name of RUN's.
 node_cgroup() {
     local i byte hash=$((0xcbf29ce484222325))
     for ((i = 0; i < ${#ORLOP_RUN_DIR}; i++)); do

@@ -13,7 +13,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { FILES = 256, SECTOR = 512, NAME = 128 };
 

@@ -10,9 +10,9 @@
 #include <uv.h>
 
 #include "bus.pb-c.h"
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/mem.h"
 #include "scheduler/raft/store.h"
 
 enum { BEAT_MS = 300 };

@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { STALL_BYTES = 64 << 10 };
 

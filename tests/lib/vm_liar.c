@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #include "guest.pb-c.h"
+#include "proto/base/fd.h"
 #include "proto/guest/frame.h"
 #include "proto/guest/session.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/platform/sys.h"
 
 static _Noreturn void off(const char *why) {
     puts(why);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The decisions of cli/page/src/model, without a browser. tests/check/page.sh bundles this beside `src`.
+// The decisions of cli/dashboard/src/model, without a browser. tests/check/page.sh bundles this beside `src`.
 import assert from "node:assert/strict";
 import test from "node:test";
 import { bytes, naturally, number } from "./src/model/format";

@@ -4,7 +4,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_executable(sim ${sources})
 target_link_libraries(sim PRIVATE orlop_options orlop_test_options orlop_test_state orlop_test_fit orlop_agent
   orlop_scheduler)
-# A part of runtime/base/fd.c, the rest of which is as it is.
+# A part of proto/base/fd.c, the rest of which is as it is.
 target_link_options(sim PRIVATE -Wl,--wrap=fd_replace_file)
 # Each check looks at the few kinds of entry or change that concern it.
 set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -Wno-switch-enum)

@@ -5,16 +5,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/actions.h"
-#include "agent/lease.h"
 #include "agent/network/view.h"
-#include "agent/parts.h"
+#include "agent/session/lease.h"
 #include "agent/session/session.h"
+#include "agent/task/actions.h"
+#include "agent/wiring.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "check.h"
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/mem.h"
 #include "sim.h"
 
 struct agent *sim_agents[SIM_MACHINES];

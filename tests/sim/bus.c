@@ -15,11 +15,11 @@
 
 #include "bus.pb-c.h"
 #include "check.h"
-#include "proto/arena.h"
-#include "proto/bus/desk.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/bus/http_worker.h"
+#include "proto/codec/arena.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/http_port.h"
+#include "scheduler/listeners/http_port.h"
 #include "sim.h"
 
 struct bus_conn { /* in the heap of its owner */

@@ -6,8 +6,8 @@
 
 #include "check.h"
 #include "check_data.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "sim.h"
 
 enum { SECOND = 1000000, REST_MAX_S = 1500, CREATIONS_MAX = 400, PERIOD_S = 20 };

@@ -11,9 +11,9 @@
 
 #include "agent.pb-c.h"
 #include "keeper_sim.h"
-#include "runtime/base/err.h"
-#include "runtime/base/map.h"
-#include "runtime/base/str.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
+#include "proto/base/str.h"
 #include "runtime/net/net.h"
 #include "scheduler/state/index.h"
 #include "sim.h"

@@ -3,15 +3,15 @@
 
 #include <stdio.h>
 
-#include "scheduler/state/jobs.h" /* before check.h */
+#include "scheduler/features/jobs/state/jobs.h" /* before check.h */
 
 #include "chaos.h"
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/state_codec.h"
 
 enum { SECOND = 1000000, TIMEOUT_S = 300, REPLICAS_MAX = 2 * SIM_MACHINES };
 

@@ -2,10 +2,10 @@
 /* Jobs and priorities. Moments are counted here by division, not by the product's schedules. */
 #include <errno.h>
 
-#include "scheduler/state/jobs.h" /* before check.h */
+#include "scheduler/features/jobs/state/jobs.h" /* before check.h */
 
 #include "check.h"
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 

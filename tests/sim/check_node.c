@@ -7,7 +7,7 @@
 #include "scheduler/state/rules.h" /* before check.h */
 
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "sim.h"
 
 static const struct task *committed(const char *id) {

@@ -7,14 +7,14 @@
 #include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/update.h"
 #include "sim.h"
 #include "tests/lib/invariants.h"

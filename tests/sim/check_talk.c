@@ -8,7 +8,7 @@
 #include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/state/rules.h"
 #include "sim.h"
 #include "tests/lib/invariants.h"

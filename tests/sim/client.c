@@ -9,10 +9,10 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "check.h"
-#include "proto/arena.h"
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
-#include "proto/unsure.h"
-#include "runtime/base/mem.h"
+#include "proto/codec/arena.h"
+#include "proto/model/write_outcome.h"
 #include "sim.h"
 #include "tests/lib/manifest_text.h"
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The agent's store files (runtime/base/storelog.h): a process that dies loses nothing, a power loss all
+/* The agent's store files (runtime/linux/storelog.h): a process that dies loses nothing, a power loss all
  * that was not synced, from some record on. Fewer bytes than a record never come back: that the
  * file format sees to (tests/unit/agent/test_store.c). */
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/storelog.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "runtime/linux/storelog.h"
 #include "sim.h"
 
 struct record {

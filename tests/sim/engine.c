@@ -5,7 +5,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "sim.h"
 
 struct sim sim;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/mem.h for processes that may be killed: each block is in the list of who asked for
+/* proto/base/mem.h for processes that may be killed: each block is in the list of who asked for
  * it, and goes with it. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "sim.h"
 
 struct block {

@@ -16,9 +16,9 @@
 
 #include "check.h"
 #include "keeper_sim.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/keeper/lease.h"
 #include "sim.h"
 

@@ -7,8 +7,8 @@
 
 #include "keeper_sim.h"
 #include "poll.h"
-#include "proto/arena.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "sim.h"
 
 enum { FIRST_FD = 1 << 28 }; /* closed by nobody: no descriptor of ours */

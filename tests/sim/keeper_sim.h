@@ -5,8 +5,8 @@
 #define ORLOP_TESTS_SIM_KEEPER_H
 
 #include "keeper.pb-c.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
 
 enum sandbox_state { SB_CLONED, SB_RECORDED, SB_RUNNING, SB_DEAD, SB_ENDED };
 

@@ -2,7 +2,7 @@
 /* runtime/keeper/lease.h: the page that agent, keeper and fuse share; the last two are keeper.c here. */
 #include "runtime/keeper/lease.h"
 
-#include "runtime/base/clock.h"
+#include "proto/base/clock.h"
 #include "sim.h"
 
 static struct lease pages[SIM_MACHINES];

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/base/log.h, and what the simulator itself says. */
-#include "runtime/base/log.h"
+/* proto/base/log.h, and what the simulator itself says. */
+#include "proto/base/log.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "sim.h"
 
 static const char *const names[] = {"world", "agent", "sched"};

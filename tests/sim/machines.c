@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* There are no micro-VMs here: to the reconciler they are containers. */
-#include "agent/machines.h"
+#include "agent/task/vm_startup.h"
 
 #include <errno.h>
 

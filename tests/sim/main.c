@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "chaos.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "script.h"
 #include "sim.h"
 

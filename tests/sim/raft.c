@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/raft/store.h"
 #include "sim.h"
 

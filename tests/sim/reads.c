@@ -3,8 +3,8 @@
  * acknowledged, before the question (I29). An answer is as old as the state of who makes it. */
 #include "bus.pb-c.h"
 #include "check.h"
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/mem.h"
 #include "sim.h"
 
 static struct bus_conn *conns[SIM_MACHINES];

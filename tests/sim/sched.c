@@ -3,7 +3,7 @@
 #include "scheduler/core/sched.h"
 
 #include "check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/loop.h"
 #include "scheduler/periodic.h"
 #include "sim.h"

@@ -7,8 +7,8 @@
 
 #include "chaos.h"
 #include "check.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "sim.h"
 
 enum { FILE_MAX = 1 << 20, WORDS_MAX = 4, MS = 1000 };

@@ -16,9 +16,9 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
-#include "runtime/base/list.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
 
 /* The machines have an agent, a keeper, disks and a kernel each; the first ones have a scheduler too.
  * What happens at one, and all that follows from it, happens with sim.machine set to it. */

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <uv.h>
 
-#include "agent/core/threads.h"
+#include "agent/core/work_queue.h"
 #include "poll.h"
-#include "runtime/base/lane.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
 #include "sim.h"
 
 /* --- timers ---------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
 # Who links this reads archives itself: its functions of reader.h are found before worker.c's.
-add_library(orlop_image_archive STATIC bundle.c docker.c erofs.c layer.c misplaced.c oci.c path.c read.c rootfs.c stream.c
+add_library(orlop_image_archive STATIC bundle.c docker.c erofs.c layer.c nested.c oci.c path.c read.c rootfs.c stream.c
   tar.c unpack.c unpack_node.c)
 target_link_libraries(orlop_image_archive PUBLIC orlop_image
   PRIVATE PkgConfig::jansson PkgConfig::libarchive)

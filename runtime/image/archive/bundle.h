@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
-#include "runtime/base/map.h"
+#include "proto/base/err.h"
+#include "proto/base/map.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/limits.h"
 

@@ -8,8 +8,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 #include "runtime/confine/confine.h"
 
 #define CAP(name) (UINT64_C(1) << CAP_##name)

@@ -4,7 +4,7 @@
 #ifndef ORLOP_IMAGE_ARCHIVE_CONFINE_H
 #define ORLOP_IMAGE_ARCHIVE_CONFINE_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { IMAGE_READER_MIB = 512 }; /* of memory */
 #if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__

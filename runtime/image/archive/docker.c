@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/image/archive/path.h"
 #include "runtime/image/archive/read.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 
 /* The digest in "HEX.json", "blobs/sha256/HEX" or "sha256:HEX"; NULL when the name says none. */
 static const char *digest_in(const char *name, char buf[static IMAGE_HEX_MAX]) {

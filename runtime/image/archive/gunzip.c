@@ -4,7 +4,7 @@
 #include <isa-l/igzip_lib.h>
 #include <stdbool.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { MAGIC = 0x1f, READ_MAX = 1 << 30 };
 

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 struct image_gunzip;
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 #include "runtime/image/archive/read.h"
 #include "runtime/image/archive/stream.h"
 #include "runtime/image/reader.h"

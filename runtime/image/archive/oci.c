@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/archive/read.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 #include "runtime/image/platform.h"
 
 static const char *blob_name(const char *hex, char buf[static 80]) {

@@ -3,7 +3,7 @@
 #ifndef ORLOP_IMAGE_PATH_H
 #define ORLOP_IMAGE_PATH_H
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 #include "runtime/image/limits.h"
 
 /* "./usr//bin/" and "/usr/bin" -> "usr/bin"; "./" and "/" -> "" (the root). A leading '/' means the

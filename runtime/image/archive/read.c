@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
-#include "runtime/image/archive/misplaced.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "runtime/image/archive/nested.h"
 #include "runtime/image/archive/stream.h"
 #include "runtime/image/archive/tar.h"
 #include "runtime/image/platform.h"

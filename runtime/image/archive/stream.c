@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/archive/gunzip.h"
 
 enum { BLOCK = 128 << 10, MAGIC_MAX = 4 };

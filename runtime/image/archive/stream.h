@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/limits.h"
 

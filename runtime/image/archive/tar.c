@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { BLOCK = 64 << 10 };
 

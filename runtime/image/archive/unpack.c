@@ -12,9 +12,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 #include "runtime/image/archive/path.h"
 #include "runtime/image/store.h"
 

@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 #include "runtime/image/archive/tar.h"
 #include "runtime/image/limits.h"
 

@@ -4,7 +4,7 @@
 #ifndef ORLOP_VM_BOOT_CPIO_H
 #define ORLOP_VM_BOOT_CPIO_H
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 void cpio_add_folder(struct buf *b, const char *name);
 void cpio_add_file(struct buf *b, const char *name, unsigned mode, const void *data, size_t n);

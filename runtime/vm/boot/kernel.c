@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lz4.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "unpack.h"
 
 enum {

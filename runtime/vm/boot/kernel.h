@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 enum { KERNEL_VERSION_MAX = 65 }; /* as uname(2) */
 

@@ -19,8 +19,8 @@
 #include "cpio.h"
 #include "kernel.h"
 #include "modules.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/digest.h"
 #include "unpack.h"
 

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* All are loaded before the guest says hello, so that a copy of its machine (template.h) has less to do. The last two
  * look for their devices at its start: a copy must not know the disks and links of the other one. */

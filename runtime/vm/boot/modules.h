@@ -7,7 +7,7 @@
 #ifndef ORLOP_VM_BOOT_MODULES_H
 #define ORLOP_VM_BOOT_MODULES_H
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 /* DEP and BUILTIN are the texts of modules.dep and modules.builtin. Paths as DEP has them are added to
  * RET. -ENOENT: the kernel lacks a driver, and ERR names it. */

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "proto/base/err.h"
 
 /* Returns the output length, at most SIZE, or -EBADMSG, -EFBIG or -ENOMEM. */
 must_use ptrdiff_t unpack(const void *in, size_t n, void *out, size_t size, struct err *err);

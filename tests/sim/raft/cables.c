@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/mem.h"
 #include "world.h"
 
 enum { WINDOW = 8192 };

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "world.h"
 
 enum { PEACE_US = 200 * SECOND, ROOMY = 1 << 30 };

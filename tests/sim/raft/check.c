@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/raft/store_internal.h"
 #include "world.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/torn.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "runtime/linux/torn.h"
 #include "world.h"
 
 enum { BLOCK = 4096, CHANGES_MAX = 64 };

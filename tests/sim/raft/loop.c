@@ -3,8 +3,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "runtime/base/lane.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
 #include "world.h"
 
 static struct loop {

@@ -12,9 +12,9 @@
 #include <sys/resource.h>
 #include <sys/time.h>
 
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/raft/libraft.h"
 #include "world.h"
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "world.h"
 
 enum { LARGE_BYTES = 70000 }; /* more than a log has room for ahead */

@@ -15,8 +15,8 @@ set_source_files_properties(test_routes.c PROPERTIES COMPILE_OPTIONS -Wno-write-
 orlop_unit_test(test_agent_criu SOURCES test_criu.c LIBS orlop_agent orlop_criu_texts)
 set_source_files_properties(test_criu.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_agent_silent SOURCES test_silent.c LIBS orlop_agent)
-orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health.c
-  ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
+orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health/health.c
+  ${PROJECT_SOURCE_DIR}/agent/health/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
 orlop_unit_test(test_agent_kernel_limits SOURCES test_kernel_limits.c LIBS orlop_agent)
 orlop_unit_test(test_agent_asker SOURCES test_asker.c LIBS orlop_agent)
 orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c world.c LIBS orlop_agent)

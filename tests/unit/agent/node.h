@@ -12,10 +12,10 @@
 #include <uv.h>
 
 #include "agent.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/map.h"
+#include "proto/base/paths.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/map.h"
-#include "runtime/base/paths.h"
+#include "proto/codec/arena.h"
 
 enum { NODE_NETWORK = 0x4f520001, NODE_DEADLINE_MS = 60000 };
 

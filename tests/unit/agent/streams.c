@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 enum { WAIT_MS = 30000 };
 

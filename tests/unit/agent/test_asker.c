@@ -6,9 +6,9 @@
 
 #include <cmocka.h>
 
-#include "agent/network/asker.h"
+#include "agent/network/dns_client.h"
 #include "agent/store/store.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
     (void) state;

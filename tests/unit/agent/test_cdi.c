@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "agent/cdi/cdi.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static char dir[64], low[80], high[80];
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/snapshot/conduit.h"
+#include "agent/snapshot/stream_pipe.h"
 
 enum { STALL_MS = CONDUIT_STALL_S * 1000, ROUNDS = 1000 };
 

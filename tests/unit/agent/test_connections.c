@@ -8,8 +8,8 @@
 #include <cmocka.h>
 #include <time.h>
 
-#include "agent/network/connections.h"
-#include "runtime/base/buf.h"
+#include "agent/network/conntrack.h"
+#include "proto/base/buf.h"
 
 static struct {
     struct core core;

@@ -11,14 +11,14 @@
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "agent/actions.h"
 #include "agent/prepare/prepared.h"
 #include "agent/requests.h"
+#include "agent/task/actions.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "streams.h"
 #include "world.h"
 

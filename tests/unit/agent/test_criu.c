@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "agent/prepare/criu.h"
-#include "runtime/base/fd.h"
-#include "runtime/criu/texts.h"
+#include "proto/base/fd.h"
+#include "runtime/criu/parse.h"
 
 static void expect_refusal(char *app, Orlop__Service *s, int code, const char *words) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;

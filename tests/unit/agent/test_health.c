@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/health.h"
-#include "agent/keeper_link.h"
+#include "agent/core/keeper_client.h"
+#include "agent/health/health.h"
 #include "agent/prepare/confine.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 enum { TASKS = 64 };
 

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "agent/usage/hour.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
+#include "agent/usage/ring.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
 
 enum { STEP_MS = 15000, FIRST = 1000000 };
 #define BY(what) ORLOP__USAGE_HISTORY_REQUEST__BY__##what

@@ -15,11 +15,11 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "agent/keeper_link.h"
-#include "proto/arena.h"
-#include "proto/limits.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "agent/core/keeper_client.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
+#include "proto/model/limits.h"
 
 static struct {
     char dir[64];

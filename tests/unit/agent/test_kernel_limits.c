@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/kernel_limits.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "agent/host/kernel_limits.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static void put(int dir, const char *name, const char *text) {
     assert_int_equal(fd_replace_file(dir, name, text, strlen(text), 0600), 0);

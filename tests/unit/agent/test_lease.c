@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "node.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 
 #define STATE(x) ORLOP__TASK_STATE__##x
 static struct node n;

@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 #include "agent/logs/forward.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
+#include "runtime/keeper/log_writer.h"
 #include "runtime/keeper/logfile.h"
-#include "runtime/keeper/sink.h"
 
 enum { DEADLINE_MS = 30000, LOOK_MS = 2 };
 #define TASK "1.2.3"

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "agent/logs/logwatch.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 enum { DIRS = 300, PER_DIR = 3 }; /* more than the 128 instances of a user */
 

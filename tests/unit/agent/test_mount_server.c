@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/mount_server.h"
+#include "agent/volumes/mount_server.h"
 
 static const char mounts[] =
     "21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw\n"

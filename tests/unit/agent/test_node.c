@@ -19,12 +19,12 @@
 
 #include "agent/store/store.h"
 #include "node.h"
-#include "proto/check.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/words.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/os_names.h"
+#include "proto/validate/check.h"
 #include "runtime/container/cgroup.h"
 #include "tests/lib/children.h"
 

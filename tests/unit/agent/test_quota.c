@@ -22,14 +22,14 @@
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/mounts.h"
+#include "agent/prepare/orphans.h"
 #include "agent/prepare/prepare_task.h"
 #include "agent/prepare/quota.h"
-#include "agent/prepare/remains.h"
-#include "agent/prepare/room.h"
-#include "agent/snapshot/fill.h"
-#include "agent/snapshot/folders.h"
-#include "proto/defaults.h"
-#include "runtime/base/fd.h"
+#include "agent/prepare/tmpfs_quota.h"
+#include "agent/snapshot/dirs.h"
+#include "agent/snapshot/restore.h"
+#include "proto/base/fd.h"
+#include "proto/model/defaults.h"
 
 enum { GROUPS = 4, EACH = 10000, ALL = GROUPS * EACH };
 

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 
 static void test_task_wanted_is_started(void **state) {
     (void) state;

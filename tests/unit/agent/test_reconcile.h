@@ -12,7 +12,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "world.h"
 
 #define ALWAYS ORLOP__RESTART_POLICY__CONDITION__ALWAYS

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "agent/routes/config.h"
-#include "agent/routes/steps.h"
-#include "runtime/base/mem.h"
+#include "agent/ingress/config.h"
+#include "agent/ingress/diff.h"
+#include "proto/base/mem.h"
 
 #define READY "0x1 ?ready yes\n"
 #define SERVER(backend, name, admin) "4 " backend " 1 " name " 10.80.0.2 2 " admin " 1 1\n"

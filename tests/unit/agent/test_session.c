@@ -16,14 +16,14 @@
 
 #include "agent/network/firewall.h"
 #include "agent/network/view.h"
-#include "agent/schedulers.h"
+#include "agent/session/schedulers.h"
 #include "agent/session/session.h"
 #include "bus.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/members.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 #include "tests/lib/authority.h"
 
 enum { SCHEDULERS = 3, LOUD = 600 };

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "agent/network/silent.h"
+#include "agent/network/listen_check.h"
 
 static void test_hear_takes_what_others_reach_from_the_silent_ports(void **state) {
     (void) state;

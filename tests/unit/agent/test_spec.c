@@ -12,12 +12,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/health.h"
+#include "agent/health/health.h"
 #include "agent/prepare/etc.h"
 #include "agent/prepare/resources.h"
 #include "agent/prepare/spec.h"
-#include "proto/defaults.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
 
 static char *text(const char *s) {
     return (char *) (uintptr_t) s;

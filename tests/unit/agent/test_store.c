@@ -15,9 +15,9 @@
 
 #include "agent/store/changes.h"
 #include "agent/store/store.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/storelog.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/storelog.h"
 
 static char dir[64];
 

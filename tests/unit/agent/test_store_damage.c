@@ -16,10 +16,10 @@
 #include <unistd.h>
 
 #include "agent/store/store.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/storelog.h"
-#include "runtime/base/torn.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/storelog.h"
+#include "runtime/linux/torn.h"
 #include "tests/lib/damage.h"
 
 enum { INC = 7, ATTEMPT = 4, BOOT = 1, LAST_WRITE = 5000 };

@@ -19,13 +19,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/network/kept_ports.h"
 #include "agent/network/ports.h"
+#include "agent/network/reserved_ports.h"
 #include "agent/network/view.h"
 #include "agent/store/changes.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/keeper/outq.h"
 #include "runtime/keeper/request.h"
 #include "runtime/net/net.h"

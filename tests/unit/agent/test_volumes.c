@@ -21,15 +21,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/network/portholder.h"
+#include "agent/network/port_owner.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/microvm_task.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
 #include "manifest.pb-c.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static char dir[64];
 

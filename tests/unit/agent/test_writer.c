@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "agent/core/writer.h"
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 
 enum { PATIENCE_MS = 120000 }; /* so that a failure ends */
 

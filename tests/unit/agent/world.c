@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arena.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "world.h"
 
 static const char *const action_names[] = {

@@ -11,7 +11,7 @@
 
 #include "agent/reconcile/reconcile.h"
 #include "agent/store/tables.h"
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 struct world {
     struct store_tables tables;

@@ -15,18 +15,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/err.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/list.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/nearest.h"
-#include "runtime/base/paths.h"
-#include "runtime/base/siphash.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/text.h"
+#include "proto/base/buf.h"
+#include "proto/base/err.h"
+#include "proto/base/fd.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/nearest.h"
+#include "proto/base/paths.h"
+#include "proto/base/siphash.h"
+#include "proto/base/str.h"
+#include "proto/base/text.h"
+#include "proto/platform/sys.h"
 
 static void test_err_wrap_keeps_outermost_text(void **state) {
     (void) state;

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "runtime/base/disk.h"
-#include "runtime/base/mem.h"
+#include "proto/base/disk.h"
+#include "proto/base/mem.h"
 
 #define MIB(n) (UINT64_C(n) << 20)
 

@@ -15,8 +15,8 @@
 #include <string.h>
 #include <uv.h>
 
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/mem.h"
 
 enum { DEADLINE_MS = 60000, RECS_MAX = 2048 };
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "bus.pb-c.h"
+#include "proto/base/fd.h"
 #include "proto/bus/frame.h"
-#include "runtime/base/fd.h"
 #include "tests/lib/heap.h"
 
 enum { PEERS = 500, IDLE_BYTES = 4096 };

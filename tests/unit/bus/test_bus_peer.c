@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "bus.pb-c.h"
-#include "proto/bus/desk.h"
+#include "proto/base/fd.h"
+#include "proto/bus/http_worker.h"
 #include "proto/bus/internal.h"
-#include "runtime/base/fd.h"
 
 static bool accepted(struct rig *r, void *arg) {
     (void) arg;

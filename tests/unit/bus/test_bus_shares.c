@@ -4,9 +4,9 @@
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "proto/bus/internal.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
 #include "tls_rig.h"
 
 /* Its bytes are not even waited for. */

@@ -5,9 +5,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "proto/bus/internal.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
 #include "tls_rig.h"
 
 static void test_each_side_knows_the_other(void **state) {

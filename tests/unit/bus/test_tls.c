@@ -13,9 +13,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "proto/bus/bus.h"
 #include "proto/bus/tls_pipe.h"
-#include "runtime/base/mem.h"
 #include "tests/lib/authority.h"
 
 enum { ROOM = 4096 };

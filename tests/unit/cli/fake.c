@@ -9,12 +9,12 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/bus/bus.h"
-#include "proto/unsure.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/tree/tar.h"
+#include "proto/codec/arena.h"
+#include "proto/model/write_outcome.h"
+#include "runtime/fs/tar.h"
 
 struct fake {
     uv_loop_t loop;

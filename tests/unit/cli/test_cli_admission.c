@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "cli/link/admission.h"
-#include "runtime/base/mem.h"
+#include "cli/client/enroll.h"
+#include "proto/base/mem.h"
 
 static void test_addresses_have_a_port_and_ipv6_has_brackets(void **state) {
     (void) state;

@@ -7,9 +7,9 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "cli/args.h"
-#include "cli/link/anchor.h"
-#include "runtime/base/mem.h"
+#include "cli/client/anchor.h"
+#include "cli/core/args.h"
+#include "proto/base/mem.h"
 
 struct got {
     struct cli cli;

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "cli/up/attached_rules.h"
-#include "cli/up/started.h"
-#include "runtime/base/mem.h"
+#include "cli/operations/up/attached_rules.h"
+#include "cli/operations/up/wait_started.h"
+#include "proto/base/mem.h"
 
 enum { TASKS = 2 };
 

@@ -15,17 +15,17 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/build/call.h"
+#include "cli/build/build_dir.h"
+#include "cli/build/build_net.h"
+#include "cli/build/buildah.h"
 #include "cli/build/files.h"
-#include "cli/build/filter.h"
-#include "cli/build/folder.h"
-#include "cli/build/gate.h"
-#include "cli/build/origin.h"
+#include "cli/build/mount_source.h"
 #include "cli/build/result.h"
+#include "cli/build/step_seccomp.h"
 #include "cli/build/view.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 
 /* ---- without a Compose file ---- */
 

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "cli/containers/commit_config.h"
-#include "runtime/base/mem.h"
+#include "cli/operations/containers/commit_config.h"
+#include "proto/base/mem.h"
 
 /* What LINE makes of an image with PATH; "refused". */
 static const char *config_after(const char *line) {

@@ -12,11 +12,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/args.h"
-#include "cli/verbs/complete.h"
-#include "cli/verbs/man.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "cli/commands/complete.h"
+#include "cli/commands/man.h"
+#include "cli/core/args.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { WORDS_MAX = 16, PAGE_MAX = 1 << 20 };
 

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
-#include "runtime/base/mem.h"
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
 
 struct said {
     int code;

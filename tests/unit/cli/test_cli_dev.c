@@ -10,8 +10,8 @@
 #include <sched.h>
 #include <sys/socket.h>
 
-#include "cli/dev/ports.h"
-#include "runtime/base/fd.h"
+#include "cli/node/dev/ports.h"
+#include "proto/base/fd.h"
 
 enum { MANY = 500 }; /* more than one part of an answer holds */
 

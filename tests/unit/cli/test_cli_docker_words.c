@@ -12,10 +12,10 @@
 #include "cli/docker/event.h"
 #include "cli/docker/image.h"
 #include "cli/docker/inspect.h"
-#include "cli/docker/listed.h"
+#include "cli/docker/list_entry.h"
 #include "cli/docker/ps.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* "Names.0", "Labels.tier": the value there as JSON, compared with WANT. */
 static void expect(const json_t *j, const char *path, const char *want) {

@@ -16,8 +16,8 @@
 #include "cli/build/dockerfile.h"
 #include "cli/build/files.h"
 #include "cli/build/ignore.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 /* ---- Dockerfiles ---- */
 

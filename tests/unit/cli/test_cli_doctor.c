@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/verbs/doctor.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
+#include "cli/node/doctor/doctor.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
 
 static const struct file {
     const char *path, *text;

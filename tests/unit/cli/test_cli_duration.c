@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "cli/duration.h"
-#include "runtime/base/mem.h"
+#include "cli/core/duration.h"
+#include "proto/base/mem.h"
 
 #define SEC INT64_C(1000000000)
 

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "cli/screen/page.h"
-#include "cli/verbs/help.h"
-#include "runtime/base/mem.h"
+#include "cli/commands/help.h"
+#include "cli/output/markdown.h"
+#include "proto/base/mem.h"
 
 static char *printed(const char *markdown, size_t width) {
     char *text;

@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "cli/images/image_filter.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 static const int64_t now_ms = 1000000L * HOUR_MS;

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "cli/containers/life_rules.h"
-#include "cli/link/wait.h"
-#include "runtime/base/mem.h"
+#include "cli/client/wait.h"
+#include "cli/operations/containers/lifecycle.h"
+#include "proto/base/mem.h"
 
 #define VERB(name) ORLOP__LIFE_VERB__LIFE_##name
 #define STATE(name) ORLOP__TASK_STATE__##name

@@ -12,11 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/migrate/describe.h"
-#include "cli/migrate/ours.h"
-#include "cli/migrate/plan.h"
-#include "cli/migrate/source.h"
-#include "runtime/base/fd.h"
+#include "cli/node/migrate/describe.h"
+#include "cli/node/migrate/orlop_side.h"
+#include "cli/node/migrate/plan.h"
+#include "cli/node/migrate/source.h"
+#include "proto/base/fd.h"
 
 static struct {
     json_t *found, *file, *ours;

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "cli/images/registry_auth.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static void parse(struct registry_file *f, const char *path, const char *text, size_t n) {
     registry_file_parse(f, mem_strdup(path), mem_strndup(text, n), n);

@@ -12,10 +12,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "cli/screen/progress.h"
-#include "cli/screen/render.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "cli/output/progress.h"
+#include "cli/output/render.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 
 static char web[] = "web", name[] = "shop-web-1", reason[] = "exec /x: No such file",
             ip[] = "127.0.0.1", ip6[] = "::1", waiting[] = "waits for db to be healthy";

@@ -14,9 +14,9 @@
 #include "cli/docker/image.h"
 #include "cli/docker/inspect.h"
 #include "cli/docker/row.h"
-#include "cli/screen/go_template.h"
-#include "proto/limits.h"
-#include "runtime/base/mem.h"
+#include "cli/output/go_template.h"
+#include "proto/base/mem.h"
+#include "proto/model/limits.h"
 
 static const char row_text[] =
     "{\"Name\": \"shop-web-1\", \"State\": \"running\", \"ExitCode\": 3, \"Health\": \"\","

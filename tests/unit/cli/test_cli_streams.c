@@ -14,8 +14,8 @@
 #include <uv.h>
 
 #include "fake.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "verbs_rig.h"
 
 static void test_backup_is_whole_and_leaves_pipes_and_devices(void **state) {

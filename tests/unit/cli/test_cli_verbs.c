@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "fake.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "verbs_rig.h"
 
 static void test_not_running_is_said(void **state) {

@@ -17,11 +17,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/watch/sync.h"
-#include "cli/watch/tree.h"
-#include "cli/watch/trigger.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "cli/operations/watch/sync.h"
+#include "cli/operations/watch/tree.h"
+#include "cli/operations/watch/trigger.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 static void write_file(const char *dir, const char *name, const char *text) {
     char path[256];

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "fake.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 enum { OUT_MAX = 16 << 20 };
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 
 struct rig {
     char dir[64], run[80];

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "cli/compose/compose.h"
-#include "proto/check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
 
 enum {
     NO_PATHS = 256,

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/compose/schema.h"
-#include "proto/check.h"
+#include "proto/validate/check.h"
 #include "rig.h"
 
 /* ---- a message as text ---- */

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "cli/compose/cf.h"
+#include "proto/base/fd.h"
 #include "rig.h"
-#include "runtime/base/fd.h"
 
 static char *model_of(const char *file, char *const *environ) {
     struct compose_options o = {.environ = environ};

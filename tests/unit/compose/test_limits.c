@@ -18,8 +18,8 @@
 #include <cmocka.h>
 
 #include "cli/compose/compose.h"
-#include "proto/docker_socket.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/docker_socket.h"
 
 enum { MEMORY = 64 << 20, SECONDS = 1, HUGE_BYTES = 100 << 20 };
 

@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "cli/compose/compose.h"
-#include "proto/arena.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 
 #define ROUTE(text) "x-orlop: {route: " text "}"
 #define LABELS(...) "labels: [" __VA_ARGS__ "]"

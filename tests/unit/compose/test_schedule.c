@@ -12,10 +12,10 @@
 #include <time.h>
 
 #include "cli/compose/zone_file.h"
-#include "proto/schedule.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/schedule.h"
 
 static struct arena arena;
 

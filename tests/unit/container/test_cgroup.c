@@ -18,9 +18,9 @@
 
 #include <cmocka.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/cgroup_ops.h"
 #include "runtime/container/cgroup_tree.h"

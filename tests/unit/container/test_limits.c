@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/container/limits.h"
+#include "runtime/container/rlimits.h"
 
 static void test_limits_read_equals_getrlimit(void **state) {
     (void) state;

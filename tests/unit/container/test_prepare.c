@@ -34,12 +34,12 @@
 #include <seccomp.h>
 
 #include "manifest.pb-c.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/sys.h"
-#include "runtime/base/words.h"
-#include "runtime/container/filter.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/os_names.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/prepare.h"
+#include "runtime/container/seccomp_eval.h"
 
 #define MS_PRIVATE_REC ((1u << 14) | (1u << 18))
 #define CAP(name) (UINT64_C(1) << CAP_##name)

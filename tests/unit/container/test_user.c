@@ -13,9 +13,9 @@
 
 #include <cmocka.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/user.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/user.h"
 
 static int root = -1;
 static char dir[] = "/tmp/orlop-user-XXXXXX";

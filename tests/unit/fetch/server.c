@@ -11,9 +11,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 enum { REQUEST_MAX = 64 << 10, ASKED_MAX = 1 << 20, SCRIPT_MAX = 32, TLS_HANDSHAKE = 22 };
 

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 struct reply {
     const char *to;      /* how the request begins: "GET /v2/" */

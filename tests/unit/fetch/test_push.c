@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "rig.h"
-#include "runtime/base/mem.h"
 #include "runtime/fetch/blob.h"
 #include "runtime/fetch/push.h"
 #include "runtime/image/digest.h"

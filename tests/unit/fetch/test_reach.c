@@ -11,9 +11,9 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "rig.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 #include "runtime/fetch/manifest.h"
 
 static void test_loopback_is_told_by_the_host(void **state) {

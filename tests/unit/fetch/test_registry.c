@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "rig.h"
-#include "runtime/base/mem.h"
 #include "runtime/fetch/blob.h"
 #include "runtime/fetch/manifest.h"
 #include "runtime/image/digest.h"

@@ -20,12 +20,12 @@
 
 #include <cmocka.h>
 
-#include "proto/arena.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "proto/guest/frame.h"
 #include "proto/guest/session.h"
 #include "rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 #include "runtime/guest/serve.h"
 
 static struct rig rig;

@@ -18,8 +18,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/http/worker.h"
-#include "runtime/base/mem.h"
+#include "cli/gateway/server/worker.h"
+#include "proto/base/mem.h"
 #include "runtime/confine/confine.h"
 
 enum { CONFINE_FAILED = 100 };

@@ -12,9 +12,9 @@
 
 #include "cli/docker/create.h"
 #include "cli/docker/inspect.h"
-#include "cli/docker/member.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/docker/tar_entry.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 struct made {
     struct arena arena;

@@ -8,9 +8,9 @@
 #include <errno.h>
 
 #include "cli/docker/dump.h"
-#include "cli/http/route.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "cli/gateway/server/endpoint.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static void test_path_version_is_optional_and_checked(void **state) {
     static const struct {

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "cli/docker/service.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 struct made {
     struct arena arena;

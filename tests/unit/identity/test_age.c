@@ -11,10 +11,10 @@
 #include <openssl/evp.h>
 #include <string.h>
 
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/age.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 
 enum { PART = 64 << 10 };
 

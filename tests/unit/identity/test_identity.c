@@ -13,13 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/identity/fresh.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
+#include "proto/identity/state_reset.h"
 #include "proto/identity/token.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 #include "tests/lib/authority.h"
 
 static char dir[64];

@@ -13,11 +13,11 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proto/bus/renewal.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/codec/arena.h"
 #include "tests/lib/authority.h"
 
 enum { DEADLINE_MS = 60000, DAY_S = 86400 };

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/store.h"
 

@@ -22,15 +22,15 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agent/images/blank.h"
 #include "agent/images/internal.h"
+#include "agent/images/redact.h"
 #include "api.pb-c.h"
 #include "archive.h"
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
-#include "proto/arena.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "runtime/image/store.h"
 #include "tests/lib/authority.h"
 #include "tests/unit/fetch/server.h"

@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "archive.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "tests/lib/damage.h"
 
 static struct test_store store;

@@ -10,12 +10,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/image_name.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
 #include "runtime/image/archive/path.h"
 #include "runtime/image/config.h"
-#include "runtime/image/doc.h"
+#include "runtime/image/json.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/manifest.h"
 

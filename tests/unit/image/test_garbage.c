@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "runtime/image/garbage.h"
+#include "runtime/image/eviction.h"
 #include "runtime/image/image.h"
 
 #define HOUR UINT64_C(3600000)

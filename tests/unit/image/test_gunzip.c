@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "archive.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/image/archive/gunzip.h"
 
 enum { TEXT = 300 << 10, HEADER = 10, TRAILER = 8 };

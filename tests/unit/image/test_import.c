@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #include "archive.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/limits.h"
 
 static const struct tar_entry some_files[] = {

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "archive.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/image/parts.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "runtime/image/partial.h"
 #include "runtime/image/pull.h"
 
 struct rig {

@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "archive.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/image/commit.h"
 #include "runtime/image/stage.h"
 

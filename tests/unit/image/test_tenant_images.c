@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What a tenant's images may take of a node, and for whom they count.
  * Seen to fail without share.c's room of a tenant and of its disk (I2). */
-#include "runtime/image/parts.h"
+#include "runtime/image/partial.h"
 #include "runtime/image/pull.h"
-#include "runtime/image/share.h"
+#include "runtime/image/quota.h"
 #include "tenant_rig.h"
 
 static bool is_here(struct rig *r, const struct registry *g) {

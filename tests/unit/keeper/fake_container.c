@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "node.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/container.h"
 #include "runtime/container/handover.h"
 #include "runtime/keeper/records.h"

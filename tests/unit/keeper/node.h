@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "runtime/base/paths.h"
+#include "proto/base/paths.h"
 #include "runtime/keeper/client.h"
 
 /* Whenever the keeper looks into a pipe of this size, all but one byte come a moment later. */

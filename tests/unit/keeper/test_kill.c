@@ -23,11 +23,11 @@
 #include <unistd.h>
 
 #include "node.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/base/sys.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
 #include "runtime/keeper/logfile.h"
 #include "runtime/keeper/reap.h"
 

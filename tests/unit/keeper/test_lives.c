@@ -20,10 +20,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
-#include "runtime/base/sys.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/keeper/reap.h"
 #include "tests/lib/children.h"

@@ -12,12 +12,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/log.h"
-#include "runtime/base/mem.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/keeper/log_writer.h"
 #include "runtime/keeper/logfile.h"
-#include "runtime/keeper/sink.h"
 #include "tests/lib/damage.h"
 
 #define MS INT64_C(1000000)

@@ -9,8 +9,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "runtime/keeper/loop.h"
 
 static int64_t now_ms, seen_ms;

@@ -25,10 +25,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/paths.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/paths.h"
 #include "runtime/keeper/client.h"
 
 enum { PUBLISHED = 8080, WAIT_MS = 20000, TARGETS_MAX = 32 };

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/limits.h"
 #include "runtime/keeper/request.h"
 
 static struct budget budget;

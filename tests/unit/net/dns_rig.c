@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "agent/dns/dns.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 #define NET_A 0x4f520001u
 #define NET_B 0x4f520002u

@@ -9,9 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 const uint32_t addresses[TASKS] = {
     [A1] = IP(10, 80, 0, 2),  [A2] = IP(10, 80, 0, 3),  [A3] = IP(10, 80, 0, 4),

@@ -7,9 +7,9 @@
 
 #include "agent/dns/dns.h"
 #include "dns_rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 /* Who comes while there is no memory waits; he and the next ones are answered. */
 static void test_a_lack_of_memory_ends_no_tcp(void **state) {

@@ -12,7 +12,7 @@
 #include "agent/dns/message.h"
 #include "agent/dns/upstream.h"
 #include "dns_wire.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static void test_query_is_lower_cased_and_the_question_kept(void **state) {
     (void) state;

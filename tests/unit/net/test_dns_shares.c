@@ -11,9 +11,9 @@
 #include "agent/dns/dns.h"
 #include "agent/dns/upstream.h"
 #include "dns_rig.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 /* Connections of one task that ask all the time. */
 static void test_one_task_leaves_others_room_by_tcp(void **state) {

@@ -13,10 +13,10 @@
 #include <string.h>
 
 #include "agent/dns/table.h"
-#include "proto/limits.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/limits.h"
 #include "view.h"
 #include "world.h"
 

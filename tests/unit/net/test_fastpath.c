@@ -16,9 +16,9 @@
 #include <bpf/libbpf.h>
 
 #include "far_rig.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/net/fastpath.h"
 
 static bool never(void) {

@@ -9,7 +9,7 @@
 #include <linux/netfilter.h>
 #include <string.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "runtime/net/firewall.h"
 
 #define IPT(verb, chain, match, what)                                                              \

@@ -19,10 +19,10 @@
 
 #include "agent/dns/upstream.h"
 #include "dns_wire.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/net/conntrack.h"
 #include "runtime/net/netlink.h"
 

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "far_rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/program.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
 
 static void look_again(int machine, unsigned down) {
     view_free(f.view[machine]);

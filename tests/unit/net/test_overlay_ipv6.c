@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 
 #include "far_rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
 /* From now on the machines of the bits SIX are reached by IPv6. */
 static void move(unsigned six) {

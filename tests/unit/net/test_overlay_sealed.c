@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "far_rig.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/net/netlink.h"
 #include "runtime/net/wireguard.h"
 

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/net/rules.h"
 #include "runtime/net/state.h"
 #include "view.h"

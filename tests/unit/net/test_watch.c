@@ -9,8 +9,8 @@
 #include <cmocka.h>
 #include <linux/rtnetlink.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/net/routes.h"
+#include "proto/base/mem.h"
+#include "runtime/net/iproute.h"
 #include "runtime/net/watch.h"
 
 enum { OWN = 4711, OTHER = 4712, POOL = 0x0a500000 };

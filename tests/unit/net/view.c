@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 static void *must(void *p) {
     ensure(p != NULL);

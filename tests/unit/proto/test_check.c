@@ -9,12 +9,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/arena.h"
-#include "proto/check.h"
-#include "proto/defaults.h"
-#include "proto/settings.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
+#include "proto/model/defaults.h"
+#include "proto/model/settings.h"
+#include "proto/validate/check.h"
 
 struct sound {
     Orlop__App app;

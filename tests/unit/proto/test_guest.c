@@ -12,11 +12,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "proto/arena.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
 #include "proto/guest/frame.h"
 #include "proto/guest/session.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 /* --- frames --- */
 

@@ -8,9 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/logging.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/logging.h"
 
 static void test_addresses(void **state) {
     (void) state;

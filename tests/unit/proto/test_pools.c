@@ -9,10 +9,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/pools.h"
-#include "proto/value.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/pools.h"
+#include "proto/model/value.h"
 
 static void reach(struct reaches *r, const char *const *cidrs) {
     *r = (struct reaches){0};

@@ -10,9 +10,9 @@
 #include <openssl/core_names.h>
 #include <openssl/param_build.h>
 
+#include "proto/base/mem.h"
 #include "proto/identity/openssl.h"
-#include "proto/identity/site.h"
-#include "runtime/base/mem.h"
+#include "proto/identity/route_cert.h"
 
 enum key_form { FORM_PKCS8, FORM_OLD, FORM_LOCKED };
 

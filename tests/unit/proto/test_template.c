@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/check.h"
-#include "proto/template.h"
-#include "proto/value.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/template.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 /* Every part of TEXT as one letter for its kind and what it says in brackets. */
 static int parts(const char *text, char *ret, size_t size, struct err *err) {

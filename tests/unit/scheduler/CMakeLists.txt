@@ -46,18 +46,18 @@ orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
 target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=images_next,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_end,--wrap=bus_fail,--wrap=bus_stream_accept,--wrap=bus_cancel")
 orlop_unit_test(test_needs SOURCES test_needs.c LIBS orlop_scheduler)
-orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/holders.c LIBS orlop_base)
+orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_base)
 # The bus is played by the test.
-orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/fetch.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c LIBS orlop_proto PkgConfig::libuv)
+orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_relay.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c LIBS orlop_proto PkgConfig::libuv)
 target_include_directories(test_fetch_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
-orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/spread.c
-  ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/holders.c LIBS orlop_proto PkgConfig::libuv)
+orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/distribute.c
+  ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_proto PkgConfig::libuv)
 target_include_directories(test_spread_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
-orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/held.c
+orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/watch_limit.c
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c LIBS orlop_scheduler_core PkgConfig::libuv)
-add_library(orlop_test_sessions OBJECT session_rig.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/beat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
-  ${PROJECT_SOURCE_DIR}/scheduler/session/hello.c ${PROJECT_SOURCE_DIR}/scheduler/session/claims.c ${PROJECT_SOURCE_DIR}/scheduler/session/rounds.c
-  ${PROJECT_SOURCE_DIR}/scheduler/session/agents.c ${PROJECT_SOURCE_DIR}/scheduler/session/heard.c ${PROJECT_SOURCE_DIR}/scheduler/session/dispatch.c ${PROJECT_SOURCE_DIR}/scheduler/session/status.c
+add_library(orlop_test_sessions OBJECT session_rig.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/heartbeat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
+  ${PROJECT_SOURCE_DIR}/scheduler/session/hello.c ${PROJECT_SOURCE_DIR}/scheduler/session/claims.c ${PROJECT_SOURCE_DIR}/scheduler/session/push.c
+  ${PROJECT_SOURCE_DIR}/scheduler/session/agents.c ${PROJECT_SOURCE_DIR}/scheduler/session/agent_state.c ${PROJECT_SOURCE_DIR}/scheduler/session/dispatch.c ${PROJECT_SOURCE_DIR}/scheduler/session/status.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/volumes.c ${PROJECT_SOURCE_DIR}/scheduler/session/address.c ${PROJECT_SOURCE_DIR}/scheduler/core/group.c ${PROJECT_SOURCE_DIR}/scheduler/core/roles.c)
 target_link_libraries(orlop_test_sessions PUBLIC orlop_options orlop_test_options orlop_scheduler_core orlop_identity PkgConfig::libuv PkgConfig::cmocka PRIVATE orlop_unit_options)
 foreach(name test_session test_rounds)

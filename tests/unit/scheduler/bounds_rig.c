@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/check_bounds.h"
+#include "proto/model/check_bounds.h"
 #include "scheduler/state/apply.h"
 
 static uint8_t client[16] = {1};

@@ -12,7 +12,7 @@
 #include "fake_node.h"
 #include "members.h"
 #include "metrics.pb-c.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 enum { BEAT_MS = 1000 };
 

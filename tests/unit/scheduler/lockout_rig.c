@@ -3,10 +3,10 @@
 
 #include <fcntl.h>
 
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/members.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 
 int use(struct members *w, const struct who *p, uint32_t method) {
     const ProtobufCMessageDescriptor *d =

@@ -21,10 +21,10 @@
 #include <unistd.h>
 
 #include "members.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/raft/snapshot_frame.h"
 
 enum { BACKUP_HEAD = 16 };

@@ -9,11 +9,11 @@
 
 #include <sys/types.h>
 
-#include "cli/link/client.h"
+#include "cli/client/client.h"
+#include "proto/base/buf.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/token.h"
 #include "raft.pb-c.h"
-#include "runtime/base/buf.h"
 
 enum { MEMBERS_PATIENCE_MS = 60000 };
 

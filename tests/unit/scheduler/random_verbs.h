@@ -7,7 +7,7 @@
 #ifndef ORLOP_TEST_RANDOM_VERBS_H
 #define ORLOP_TEST_RANDOM_VERBS_H
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 
 void random_seed(uint64_t seed);
 uint32_t random_below(uint32_t n);

@@ -13,9 +13,9 @@
 #include "agent.pb-c.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "proto/arena.h"
+#include "proto/base/map.h"
 #include "proto/bus/bus.h"
-#include "runtime/base/map.h"
+#include "proto/codec/arena.h"
 
 enum { RIG_DEADLINE_MS = 60000, RIG_BEAT_MS = 1000 };
 

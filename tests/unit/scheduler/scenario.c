@@ -6,18 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/api/app_state.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
-#include "scheduler/plan/foresee.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/plan/predict.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 #include "tests/lib/invariants.h"
 
 static const char *kind_name(enum change_kind k) {

@@ -38,7 +38,7 @@
  *   clone SNAPSHOT NEW-APP [NODE]    move APP SVC NODE
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
- *   rules N                         by which entries are applied from here on: proto/rules.h
+ *   rules N                         by which entries are applied from here on: proto/model/state_version.h
  *   secret NAME DATA    secret-rm NAME    snapshot-rm NAME    tenant-rm NAME
  *   asks                            from here on the leader admits each request first
  *   late COMMAND                    its entries are on their way: they are applied just before the next ones
@@ -51,7 +51,7 @@
 #ifndef ORLOP_TEST_SCENARIO_H
 #define ORLOP_TEST_SCENARIO_H
 
-#include "runtime/base/buf.h"
+#include "proto/base/buf.h"
 #include "scheduler/state/state.h"
 
 /* Run INPUT's commands; the whole trace, commands included, goes to OUT. */

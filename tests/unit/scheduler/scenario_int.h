@@ -5,7 +5,7 @@
 #define ORLOP_TEST_SCENARIO_INT_H
 
 #include "scenario.h"
-#include "scheduler/plan/figures.h"
+#include "scheduler/plan/samples.h"
 #include "scheduler/state/state.h"
 #include "tests/lib/manifest_text.h"
 

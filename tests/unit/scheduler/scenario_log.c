@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scenario_int.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/tenants.h"
+#include "scheduler/state/state_codec.h"
 #include "tests/lib/invariants.h"
 
 static void expect_same(const struct state *a, const struct state *b) {

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/endpoints.h"
-#include "proto/rules.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/endpoints.h"
+#include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/rebalance.h"

@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scenario_int.h"
-#include "scheduler/state/contents.h"
-#include "scheduler/state/snaps.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/secret_store.h"
 
 enum { ROUNDS_MAX = 30, SCRIPT_MAX = 1 << 16 };
 

@@ -2,12 +2,12 @@
 /* What happens because time passes: jobs, and services that scale by themselves. */
 #include <time.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scenario_int.h"
-#include "scheduler/api/jobs.h"
-#include "scheduler/plan/due.h"
-#include "scheduler/plan/scaling.h"
+#include "scheduler/features/jobs/jobs.h"
+#include "scheduler/features/jobs/state/cron.h"
+#include "scheduler/plan/autoscaler.h"
 #include "scheduler/state/rules.h"
 
 static void set_clock(struct scenario *sc, char **w) {

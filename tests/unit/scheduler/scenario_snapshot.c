@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Snapshots and swaps, as the leader writes them; nodes have done at once what they are asked. */
-#include "proto/microvm.h"
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "scenario_int.h"
-#include "scheduler/snapshot/choice.h"
-#include "scheduler/snapshot/clone.h"
-#include "scheduler/snapshot/info.h"
-#include "scheduler/snapshot/lists.h"
-#include "scheduler/snapshot/move.h"
-#include "scheduler/snapshot/rollback.h"
+#include "scheduler/features/snapshots/state/clone.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/move.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/rollback.h"
+#include "scheduler/features/snapshots/state/selection.h"
 
 static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/core/events.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "runtime/base/str.h"
+#include "proto/base/str.h"
 #include "tests/lib/manifest_text.h"
 
 int shop_setup(void **state) {

@@ -3,8 +3,8 @@
 #ifndef ORLOP_TEST_SHOP_H
 #define ORLOP_TEST_SHOP_H
 
+#include "proto/base/err.h"
 #include "rig.h"
-#include "runtime/base/err.h"
 
 int shop_setup(void **state); /* *state: struct rig, whose scheduler runs */
 int shop_teardown(void **state);

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
 
 int tenancy_setup(void **state) {

@@ -10,18 +10,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/defaults.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/defaults.h"
+#include "scheduler/features/snapshots/state/selection.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/snapshot/choice.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/changes.h"
-#include "scheduler/state/logins_apart.h"
+#include "scheduler/state/credentials_extract.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/snaps.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

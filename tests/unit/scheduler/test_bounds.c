@@ -6,16 +6,16 @@
 #include <string.h>
 
 #include "bounds_rig.h"
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/images/state/images.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/contents.h"
-#include "scheduler/state/images.h"
-#include "scheduler/state/logins_apart.h"
+#include "scheduler/state/credentials_extract.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
-#include "scheduler/state/net_standing.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/secret_store.h"
+#include "scheduler/state/state_codec.h"
 
 enum { MANY = 200000 };
 

@@ -21,15 +21,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/link/client.h"
+#include "cli/client/client.h"
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
 #include "proto/identity/seal.h"
-#include "runtime/base/buf.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 
 enum { SCHEDULERS = 3, PATIENCE_MS = 60000, PORT = 7670 };
 

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <time.h>
 
-#include "runtime/base/str.h"
-#include "scheduler/cluster/copies.h"
-#include "scheduler/state/images.h"
+#include "proto/base/str.h"
+#include "scheduler/features/images/image_copies.h"
+#include "scheduler/features/images/state/images.h"
 #include "scheduler/state/spec.h"
 
 enum { NODES = 6, REFUSALS = 32 };

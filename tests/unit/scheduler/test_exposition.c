@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "scheduler/api/exposition.h"
+#include "scheduler/features/metrics/exposition.h"
 
 static const struct exposed columns[] = {
     {"none", "gauge", "Nobody has it.", .at = 2},

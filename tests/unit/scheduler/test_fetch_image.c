@@ -11,12 +11,12 @@
 #include <stdio.h>
 
 #include "bus.pb-c.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
-#include "scheduler/cluster/find.h"
 #include "scheduler/cluster/internal.h"
-#include "scheduler/cluster/needs.h"
+#include "scheduler/features/images/image_authz.h"
+#include "scheduler/features/images/image_search.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "crafted_rig.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 
 /* One replica as S says serves. Then REPLICAS small ones fail. */
 static const struct service *fail_small(struct fixture *f, struct shop *s, uint32_t replicas) {

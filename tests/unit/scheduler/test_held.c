@@ -12,10 +12,10 @@
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
-#include "scheduler/api/routing.h"
-#include "scheduler/core/turns.h"
+#include "scheduler/core/fairness.h"
+#include "scheduler/features/ingress/route_status.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
 
 struct bus_stream {

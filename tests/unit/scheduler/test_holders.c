@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "scheduler/cluster/holders.h"
+#include "scheduler/features/images/image_sources.h"
 
 enum { NODES = 100 };
 

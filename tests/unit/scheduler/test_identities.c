@@ -10,18 +10,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/identity/token.h"
-#include "proto/rules.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/model/state_version.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/sign.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/tenants.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 

@@ -5,8 +5,8 @@
 #include <fcntl.h>
 
 #include "lockout_rig.h"
+#include "proto/base/mem.h"
 #include "proto/identity/token.h"
-#include "runtime/base/mem.h"
 
 /* The way to the leader is everybody's, and Raft's. With the leader gone, a refusal is the second one's own. */
 static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {

@@ -7,10 +7,10 @@
 #include <sys/wait.h>
 
 #include "lockout_rig.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/identity/token.h"
 #include "raft.pb-c.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
 
 /* By who has no token: JOIN is looked at no further. */
 static int join_without(struct members *w, char *request) {

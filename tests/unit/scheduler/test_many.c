@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/endpoints.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/endpoints.h"
 #include "scheduler/core/events.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/serving.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "scheduler/cluster/internal.h"
-#include "scheduler/cluster/needs.h"
+#include "scheduler/features/images/image_authz.h"
 #include "scheduler/state/spec.h"
 
 static char mine[] = "sha256:1", volume[] = "sha256:2", theirs[] = "sha256:3";

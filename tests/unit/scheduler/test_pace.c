@@ -11,10 +11,10 @@
 #include <stdio.h>
 
 #include "bus.pb-c.h"
+#include "scheduler/cluster/cert_limit.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/internal.h"
 #include "scheduler/cluster/join.h"
-#include "scheduler/cluster/pace.h"
 #include "scheduler/cluster/peers.h"
 
 static const int64_t second = 1000000000, begin = 100 * second;

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/state/rules.h"
 #include "tests/lib/made.h"

@@ -13,12 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "scheduler/plan/fit.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/placing.h"
+#include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 #include "tests/lib/made.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/plan/fit.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/preemption.h"

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/api/problem_list.h"
 

@@ -9,12 +9,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/check.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/quota.h"
-#include "scheduler/state/rules_may.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/rules_update.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

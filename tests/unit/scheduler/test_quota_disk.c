@@ -9,13 +9,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply_internal.h"
-#include "scheduler/state/quota.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

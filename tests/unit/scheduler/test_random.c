@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "random_verbs.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 #include "scenario.h"
 
 enum { SEEDS = 200, STEPS = 120, VERBS_SEEDS = 120, SCRIPT_MAX = 1 << 20 };

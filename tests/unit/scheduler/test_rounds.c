@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/session/rounds.h"
+#include "scheduler/session/push.h"
 #include "scheduler/session/session.h"
 #include "session_rig.h"
 

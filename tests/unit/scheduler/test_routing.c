@@ -8,10 +8,10 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "runtime/base/mem.h"
-#include "scheduler/state/routes.h"
-#include "scheduler/state/routing.h"
-#include "scheduler/state/snapshot.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/state/state_codec.h"
 #include "tenancy.h"
 
 #define NOW_MS INT64_C(1700000000000) /* of each entry */

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/plan/scaling.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/plan/autoscaler.h"
 #include "scheduler/state/rules.h"
 #include "tenancy.h"
 

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/check.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
 #include "scheduler/api/api.h"
 #include "shop.h"
 #include "tests/lib/manifest_text.h"

@@ -11,12 +11,12 @@
 #include <string.h>
 
 #include "http.pb-c.h"
+#include "proto/base/mem.h"
 #include "proto/bus/bytes.h"
 #include "proto/identity/token.h"
-#include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/gather.h"
-#include "scheduler/core/times.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/fanout/gather.h"
 #include "shop.h"
 
 /* The app shop, with one replica of WEB. */

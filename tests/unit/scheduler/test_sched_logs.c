@@ -9,8 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/api/api.h"
 #include "shop.h"
 #include "tests/lib/manifest_text.h"

@@ -13,8 +13,8 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
 #include "scheduler/session/agents.h"
 #include "shop.h"
 #include "tests/lib/manifest_text.h"

@@ -3,15 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/rules.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "scheduler/plan/place_node.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/hello.h"
 #include "scheduler/session/session.h"
 #include "scheduler/session/volumes.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/locality.h"
 #include "session_rig.h"
 
 static void make_ca(void) {

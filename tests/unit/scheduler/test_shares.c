@@ -10,19 +10,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/bus/bus.h"
-#include "proto/check.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/validate/check.h"
 #include "scheduler/core/events.h"
-#include "scheduler/plan/foresee.h"
+#include "scheduler/features/tenants/state/quota_counts.h"
+#include "scheduler/features/tenants/state/quota_nodes.h"
+#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
-#include "scheduler/state/quota_counts.h"
-#include "scheduler/state/quota_nodes.h"
-#include "scheduler/state/shares.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
 #include "tenancy.h"
 

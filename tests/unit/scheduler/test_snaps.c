@@ -8,19 +8,19 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "proto/check.h"
-#include "runtime/base/str.h"
-#include "scheduler/snapshot/choice.h"
-#include "scheduler/snapshot/file.h"
-#include "scheduler/snapshot/retention.h"
-#include "scheduler/snapshot/rollback.h"
-#include "scheduler/snapshot/sweeps.h"
-#include "scheduler/state/images.h"
-#include "scheduler/state/quota.h"
-#include "scheduler/state/snaps.h"
-#include "scheduler/state/stay.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/snapshots/file.h"
+#include "scheduler/features/snapshots/retention.h"
+#include "scheduler/features/snapshots/snap_gc.h"
+#include "scheduler/features/snapshots/state/rollback.h"
+#include "scheduler/features/snapshots/state/selection.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/tenants.h"
 #include "tenancy.h"
 
 enum { HOUR_MS = 3600000 };

@@ -12,12 +12,12 @@
 #include <string.h>
 
 #include "images.pb-c.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/cluster/internal.h"
-#include "scheduler/cluster/needs.h"
-#include "scheduler/cluster/spread.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/features/images/distribute.h"
+#include "scheduler/features/images/image_authz.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };

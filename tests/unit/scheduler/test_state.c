@@ -10,16 +10,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/check.h"
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/images/state/images.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/contents.h"
-#include "scheduler/state/images.h"
+#include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/index.h"
-#include "scheduler/state/logins_apart.h"
 #include "scheduler/state/order.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/secret_store.h"
+#include "scheduler/state/state_codec.h"
 
 static void test_index_set_and_delete_agree_with_a_plain_array(void **state) {
     (void) state;

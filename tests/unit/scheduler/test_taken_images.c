@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "two_nodes.h"
 
 static void test_taken_node_decides_nothing_and_hears_no_password(void **state) {

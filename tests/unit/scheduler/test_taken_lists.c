@@ -6,15 +6,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/core/cli.h"
 #include "metrics.pb-c.h"
-#include "proto/series.h"
-#include "runtime/base/clock.h"
-#include "runtime/base/mem.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/series.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/gather.h"
-#include "scheduler/api/route.h"
-#include "scheduler/state/shares.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/fanout/gather.h"
+#include "scheduler/features/tenants/state/shares.h"
 #include "two_nodes.h"
 
 static bool says_error(struct bus_stream *s, uint32_t method) {

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "two_nodes.h"
 
 #define SHARED_ADDRESS 0xc0000207u /* 192.0.2.7 */

@@ -6,19 +6,19 @@
 #include <string.h>
 
 #include "bus.pb-c.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/methods.h"
-#include "scheduler/api/requests.h"
 #include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
-#include "scheduler/core/turns.h"
+#include "scheduler/core/fairness.h"
+#include "scheduler/features/tenants/request_limit.h"
+#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/features/tenants/state/quota_counts.h"
+#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/quota_bytes.h"
-#include "scheduler/state/quota_counts.h"
-#include "scheduler/state/tenants.h"
 #include "turns_rig.h"
 
 static const int64_t HOUR_NS = INT64_C(3600) * 1000000000, HOUR_MS = 3600000;

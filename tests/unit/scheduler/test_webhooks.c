@@ -8,11 +8,11 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "proto/rules.h"
-#include "runtime/base/mem.h"
-#include "scheduler/state/snapshot.h"
-#include "scheduler/state/webhooks.h"
-#include "scheduler/webhook/courier.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/webhooks/delivery.h"
+#include "scheduler/features/webhooks/state/webhooks.h"
+#include "scheduler/state/state_codec.h"
 
 static Orlop__StoredWebhook webhook(char *name) {
     Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;

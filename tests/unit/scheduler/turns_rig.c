@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "bus.pb-c.h"
-#include "runtime/base/mem.h"
-#include "scheduler/api/route.h"
+#include "proto/base/mem.h"
+#include "scheduler/fanout/fanout.h"
 #include "scheduler/loop.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/snapshot.h"
+#include "scheduler/state/state_codec.h"
 
 uv_loop_t loop;
 struct sched sched;

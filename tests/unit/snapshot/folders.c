@@ -10,11 +10,11 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/buf.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/map.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/snapshot/digest.h"
 
 static uint64_t state = 1;

@@ -25,10 +25,10 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "runtime/snapshot/listing.h"
 #include "runtime/snapshot/pack.h"
 #include "tests/unit/snapshot/folders.h"

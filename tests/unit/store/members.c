@@ -13,9 +13,9 @@
 
 #include "bus.pb-c.h"
 #include "members.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
 
 /* --- the state ------------------------------------------------------------------------------- */
 

@@ -16,10 +16,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "scheduler/raft/old/carry.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/raft/legacy/convert.h"
 #include "scheduler/raft/store.h"
 #include "tests/lib/damage.h"
 #include "tests/lib/power.h"

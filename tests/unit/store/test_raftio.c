@@ -9,8 +9,8 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "scheduler/raft/raftio.h"
 #include "tests/lib/damage.h"
 

@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include "members.h"
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/raft/rpc.h"
 
 static void three(struct cluster *c) {

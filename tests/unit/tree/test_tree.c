@@ -15,12 +15,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/base/str.h"
-#include "runtime/tree/sieve.h"
-#include "runtime/tree/tar.h"
-#include "runtime/tree/tree.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "runtime/fs/filter.h"
+#include "runtime/fs/tar.h"
+#include "runtime/fs/tree.h"
 
 static char dir[32];
 

@@ -23,10 +23,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/arena.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
 #include "proto/guest/frame.h"
 #include "proto/guest/session.h"
-#include "runtime/base/str.h"
 
 static struct guest_channel channel;
 static struct arena arena;

@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/vm/boot/cpio.h"
 #include "runtime/vm/boot/kernel.h"
 #include "runtime/vm/boot/lz4.h"

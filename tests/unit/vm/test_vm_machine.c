@@ -23,13 +23,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "runtime/keeper/outq.h"
 #include "runtime/vm/client.h"
 #include "runtime/vm/machine.h"
 #include "runtime/vm/qmp.h"
-#include "runtime/vm/templates.h"
+#include "runtime/vm/template_cache.h"
 #include "runtime/vm/vm.h"
 
 static const char *mode, *copy_mode; /* of a copy; NULL: it boots */

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "runtime/base/mem.h"
+#include "proto/base/mem.h"
 #include "runtime/vm/vmm.h"
 
 /* All words of the command line, each followed by a space. */

@@ -14,11 +14,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
-#include "runtime/base/mem.h"
-#include "runtime/vm/saved.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/vm/checkpoint.h"
 #include "runtime/vm/template.h"
-#include "runtime/vm/templates.h"
+#include "runtime/vm/template_cache.h"
 
 enum { MIB = 1 << 20, SIZE = 4 * MIB, PAGE = 4096 };
 

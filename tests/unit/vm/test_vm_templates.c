@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "runtime/vm/templates.h"
+#include "runtime/vm/template_cache.h"
 
 static struct vm_templates all;
 static int fds[2];

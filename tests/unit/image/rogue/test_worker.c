@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/base/fd.h"
+#include "proto/base/fd.h"
 #include "runtime/image/store.h"
 
 enum { BLOCK = 4096 };

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/dns/handover.h"
+
+#include <errno.h>
+#include <poll.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/keeper/fdstore.h"
+#include "runtime/keeper/outq.h"
+
+enum { KEEPER_MS = 2000, KEEPER_AGAIN_MS = 5, PACKET_FDS = LIMIT_PACKET_FDS / 2 * 2 /* pairs */ };
+
+int dns_kept_open(struct dns_kept *k, const char *keeper) {
+    *k = (struct dns_kept){.keeper = mem_strdup(keeper), .connection = -1};
+    return k->keeper ? 0 : -ENOMEM;
+}
+
+void dns_kept_close(struct dns_kept *k) {
+    fd_close(&k->connection);
+    mem_free(k->keeper);
+}
+
+static int say(const struct dns_kept *k, enum hold_op op) {
+    struct hold_record r = {.magic = HOLD_MAGIC, .op = op};
+    auto_fd int fd = packet_connect(k->keeper);
+    int e = fd < 0 ? fd : packet_send(fd, &r, sizeof r, NULL, 0);
+    return e < 0 ? e : steal_fd(&fd);
+}
+
+static void take_all(int from, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
+    int fds[LIMIT_PACKET_FDS];
+    size_t n;
+    char byte;
+    while (packet_receive(from, &byte, sizeof byte, fds, &n) > 0) {
+        for (size_t i = 0; i + 1 < n; i += 2) each(arg, &fds[i], &fds[i + 1]);
+        for (size_t i = 0; i < n; i++) fd_close(&fds[i]);
+    }
+}
+
+static int take_over(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
+    struct hold_record r;
+    int fds[LIMIT_PACKET_FDS];
+    size_t n_fds;
+    auto_fd int fd = say(k, HOLD_ASK);
+    if (fd < 0) return fd;
+    struct pollfd answer = {.fd = fd, .events = POLLIN};
+    if (poll(&answer, 1, KEEPER_MS) != 1) return -ETIMEDOUT;
+    int n = packet_receive(fd, &r, sizeof r, fds, &n_fds);
+    if (n <= 0) return -ECONNRESET;
+    if (n_fds) take_all(fds[0], each, arg);
+    for (size_t i = 0; i < n_fds; i++) fd_close(&fds[i]);
+    k->connection = steal_fd(&fd);
+    k->empty = true;
+    return 0;
+}
+
+/* What is not taken over cannot be bound. A keeper that does not know this has no such socket. */
+bool dns_kept_take(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
+    int64_t end = clock_mono_ms() + KEEPER_MS;
+    int r;
+    while ((r = take_over(k, each, arg)) < 0 && r != -ENOENT && clock_mono_ms() < end)
+        (void) poll(NULL, 0, KEEPER_AGAIN_MS);
+    return r == 0;
+}
+
+static bool is_there(const struct dns_kept *k) {
+    char byte;
+    int fds[LIMIT_PACKET_FDS];
+    size_t n;
+    return k->connection >= 0 && packet_receive(k->connection, &byte, 1, fds, &n) == -EAGAIN;
+}
+
+static int send_all(const struct dns_kept *k, const int *fds, size_t n) {
+    int r = 0;
+    for (size_t i = 0, some; r == 0 && i < n; i += some) {
+        some = n - i < PACKET_FDS ? n - i : PACKET_FDS;
+        r = packet_send(k->connection, "", 1, fds + i, some);
+    }
+    return r;
+}
+
+void dns_kept_leave(struct dns_kept *k, const int *fds, size_t n) {
+    if (!k->empty) {
+        if (!k->changed && is_there(k)) return;
+        int fd = say(k, HOLD_HOLD);
+        fd_close(&k->connection);
+        k->connection = fd < 0 ? -1 : fd;
+    }
+    k->empty = false;
+    k->changed = k->connection < 0 || send_all(k, fds, n) < 0;
+}

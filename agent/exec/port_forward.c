@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/exec/port_forward.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sched.h>
+
+#include "agent/core/process.h"
+#include "agent/prepare/spec.h"
+#include "metrics.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/bus/tunnel.h"
+#include "proto/model/microvm.h"
+
+enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_LOOK_MAX_MS = 100 };
+
+struct port_forward {
+    struct share share;
+    struct core *core;
+    struct bus_stream *stream; /* NULL: over, or the tunnel's */
+    char name[SPEC_NAME_MAX];
+    int32_t pid;
+    uint64_t start_ticks;
+    uv_work_t work;
+    bool opening; /* the pool has NETNS */
+    int netns, fd;
+    uint16_t port;
+    uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0: ::1 */
+    size_t n, next;
+    uv_timer_t
+        timer; /* a connection within one kernel stands at once, unless its program is behind */
+    int64_t began_ms;
+};
+
+static void on_timer_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+/* Would a close leave bytes with the kernel that are still to be delivered? */
+static bool is_delivering(int fd) {
+    struct linger linger;
+    struct tcp_info info;
+    if (getsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, &(socklen_t){sizeof linger}) < 0 ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) < 0)
+        return false;
+    return !linger.l_onoff && (info.tcpi_state == TCP_CLOSING || info.tcpi_state == TCP_LAST_ACK);
+}
+
+/* What a tenant's program does not read would count for nobody, megabytes of each connection: it keeps the place. */
+static void end_when_delivered(uv_timer_t *timer) {
+    struct port_forward *f = timer->data;
+    if (f->fd >= 0 && f->core->stop == CORE_RUNS && is_delivering(f->fd)) {
+        uv_timer_start(timer, end_when_delivered, FORWARD_LOOK_MAX_MS, 0);
+        return;
+    }
+    share_give(&f->share);
+    fd_close(&f->netns);
+    fd_close(&f->fd);
+    uv_close((uv_handle_t *) timer, on_timer_closed);
+}
+
+static void end_forward(void *ctx, const struct err *err) {
+    (void) err;
+    end_when_delivered(&((struct port_forward *) ctx)->timer);
+}
+
+static int socket_within(int netns, int family) {
+    auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    if (own < 0 || setns(netns, CLONE_NEWNET) < 0) return -errno;
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) fd = -errno;
+    ensure(setns(own, CLONE_NEWNET) == 0); /* else all that follows would happen there */
+    return fd;
+}
+
+/* -EINPROGRESS as a rule. */
+static int connect_next(struct port_forward *f) {
+    uint32_t address = f->addresses[f->next++];
+    const struct sockaddr_in in = {
+        .sin_family = AF_INET, .sin_port = htons(f->port), .sin_addr.s_addr = htonl(address)};
+    const struct sockaddr_in6 in6 = {
+        .sin6_family = AF_INET6, .sin6_port = htons(f->port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    fd_close(&f->fd);
+    int r = socket_within(f->netns, address ? AF_INET : AF_INET6);
+    if (r >= 0) {
+        f->fd = r;
+        r = address ? connect(f->fd, (const struct sockaddr *) &in, sizeof in)
+                    : connect(f->fd, (const struct sockaddr *) &in6, sizeof in6);
+        if (r < 0) r = -errno;
+    }
+    return !address && r < 0 && r != -EINPROGRESS ? -ECONNREFUSED : r; /* it may have no IPv6 */
+}
+
+static int connect_result(int fd) {
+    int error = 0;
+    socklen_t len = sizeof error;
+    if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 0) <= 0) return -EINPROGRESS;
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
+}
+
+static int tell_container(struct bus_stream *s, char *name) {
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    m.container = name;
+    return bus_send_pb(s, &m.base);
+}
+
+static void connected(struct port_forward *f) {
+    int r = tell_container(f->stream, f->name);
+    fd_close(&f->netns);
+    bool keeps = tenant_len(f->share.app) > 0; /* for end_when_delivered */
+    auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
+    if (keeps && kept < 0) r = -errno;
+    if (r == 0 && !tunnel_new(f->timer.loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
+    if (r < 0) {
+        bus_fail(f->stream, r, "the node cannot forward the connection; retry");
+        return;
+    }
+    f->stream = NULL;
+    f->fd = steal_fd(&kept);
+}
+
+static void look_at_connect(uv_timer_t *timer) {
+    struct port_forward *f = timer->data;
+    int64_t waited_ms = clock_mono_ms() - f->began_ms;
+    int r = f->next ? connect_result(f->fd) : -ECONNREFUSED;
+    while (r == -ECONNREFUSED && f->next < f->n)
+        if ((r = connect_next(f)) == -EINPROGRESS) r = connect_result(f->fd);
+    if (r == 0)
+        connected(f);
+    else if (r == -ECONNREFUSED)
+        bus_fail(f->stream, r, "nothing listens on port %u in %s", f->port, f->name);
+    else if (r != -EINPROGRESS)
+        bus_fail(f->stream, r, "port %u of %s: %s", f->port, f->name, err_text(r));
+    else if (waited_ms >= FORWARD_CONNECT_MS)
+        bus_fail(f->stream, ETIMEDOUT, "timed out connecting to %s on port %u", f->name, f->port);
+    else
+        uv_timer_start(
+            timer, look_at_connect,
+            waited_ms < FORWARD_LOOK_MAX_MS ? (uint64_t) waited_ms + 1 : FORWARD_LOOK_MAX_MS, 0);
+}
+
+static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) body;
+    (void) len;
+    uv_timer_stop(&((struct port_forward *) ctx)->timer);
+    bus_fail(s, EPROTO, "received data before the connection was established");
+}
+
+static void on_early_end(void *ctx, struct bus_stream *s) {
+    on_early_data(ctx, s, NULL, 0);
+}
+
+static void on_early_close(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct port_forward *f = ctx;
+    (void) s;
+    f->stream = NULL;
+    if (!f->opening) end_forward(f, err);
+}
+
+static int check_forward(const struct task *t, const Orlop__PortForwardRequest *q,
+                         const struct list *places, struct err *why) {
+    char name[SPEC_NAME_MAX];
+    if (!t || !t->st) return err_say(why, -ENOENT, "task %s is not on this node", q->task);
+    const char *app = t->st->spec->app;
+    spec_known_name(t->st->spec, name);
+    if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
+    if (microvm_wanted(t->st->spec->spec))
+        return err_say(why, -ENOTSUP,
+                       "%s is a micro-VM, which does not support port forwarding: publish the "
+                       "port, or connect from another container",
+                       name);
+    if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
+        return err_say(why, -ESRCH, "%s is not running", name);
+    int all = tenant_len(app) ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
+    if (q->probe || share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
+    if (!tenant_len(app))
+        return err_say(why, -EAGAIN, "the node is already forwarding %d connections", all);
+    return err_say(why, -EAGAIN,
+                   "too many forwarded connections on the node: the limit is %d per tenant and %d "
+                   "for all tenants",
+                   FORWARDS_TENANT_MAX, all);
+}
+
+static void open_network(uv_work_t *w) {
+    struct port_forward *f = container_of(w, struct port_forward, work);
+    f->netns = process_open_link(f->pid, f->start_ticks, "ns/net", O_RDONLY);
+}
+
+static void begin_connect(struct port_forward *f) {
+    f->began_ms = clock_mono_ms();
+    if (!f->stream)
+        end_forward(f, NULL);
+    else if (f->netns < 0)
+        bus_fail(f->stream, -ESRCH, "%s is exiting", f->name);
+    else
+        look_at_connect(&f->timer);
+}
+
+static void network_opened(uv_work_t *w, int status) {
+    struct port_forward *f = container_of(w, struct port_forward, work);
+    (void) status;
+    f->core->jobs--;
+    f->opening = false;
+    begin_connect(f);
+}
+
+static int begin_forward(struct core *c, struct list *places, struct bus_stream *s,
+                         const struct task *t, uint16_t port, struct err *why) {
+    static const struct bus_stream_ops ops = {on_early_data, on_early_end, NULL, on_early_close};
+    const Orlop__TaskSpec *spec = t->st->spec;
+    struct port_forward *f = mem_zalloc(sizeof *f);
+    if (!f) return err_say(why, -ENOMEM, "out of memory");
+    *f = (struct port_forward){.core = c,
+                               .stream = s,
+                               .netns = -1,
+                               .fd = -1,
+                               .port = port,
+                               .addresses = {INADDR_LOOPBACK, 0},
+                               .n = 2};
+    spec_known_name(spec, f->name);
+    f->pid = t->run.pid;
+    f->start_ticks = t->run.start_ticks;
+    for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
+        f->addresses[f->n++] = spec->addresses[i]->address;
+    share_take(places, &f->share, spec->app);
+    uv_timer_init(c->loop, &f->timer);
+    f->timer.data = f;
+    bus_stream_accept(s, &ops, f);
+    f->opening = tenant_len(spec->app) > 0; /* it could keep the loop waiting */
+    if (f->opening) {
+        core_queue(c, CORE_LOOKS, spec->app, &f->work, open_network, network_opened);
+    } else {
+        open_network(&f->work);
+        begin_connect(f);
+    }
+    return 0;
+}
+
+static void answer_probe(struct bus_stream *s, const struct task *t) {
+    char name[SPEC_NAME_MAX];
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    spec_known_name(t->st->spec, name);
+    m.container = name;
+    bus_answer_pb(s, &m.base);
+}
+
+void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
+                       const uint8_t *body, size_t len) {
+    struct arena a;
+    struct err why = {.code = -EBADMSG, .text = "malformed request"};
+    arena_init(&a, FORWARD_REQUEST_BYTES);
+    const Orlop__PortForwardRequest *q =
+        arena_unpack(&a, &orlop__port_forward_request__descriptor, body, len);
+    const struct task *t = q ? rec_task(&c->rec, q->task) : NULL;
+    int r = q ? check_forward(t, q, places, &why) : why.code;
+    if (r == 0 && q->probe)
+        answer_probe(s, t);
+    else if (r == 0)
+        r = begin_forward(c, places, s, t, (uint16_t) q->port, &why);
+    if (r < 0) bus_fail(s, r, "%s", why.text);
+    arena_fini(&a);
+}

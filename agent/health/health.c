@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A timer starts each probe through the keeper. A probe that times out is killed and counts as failed. If the keeper
+ * is lost or busy, the probe does not count and is retried soon. */
+#include "agent/health/health.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "agent/core/keeper_client.h"
+#include "agent/health/hooks.h"
+#include "agent/health/tail.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/fair_share.h"
+#include "proto/model/tenant_index.h"
+
+enum { LATER_MS = 200 };
+
+struct health_watch {
+    struct task *task;
+    struct health *health;
+    struct health_state state;
+    struct share turn; /* in one of the lists of struct health while it probes */
+    bool probing, excused;
+    struct hooks_exec exec;
+    int64_t deadline_ms;
+    uv_timer_t timer;
+};
+
+struct health {
+    struct core *core;
+    struct klink *klink;
+    struct list firsts, others;     /* probes under way: the only one of its app; more of them */
+    int64_t paid_ms[TENANT_PLACES]; /* a tenant's changes have used up the time until then */
+};
+
+static void on_timer(uv_timer_t *t);
+
+static void schedule(struct health_watch *w) {
+    int64_t now = clock_mono_ms(), at = w->probing ? w->deadline_ms : w->state.next_ms;
+    uv_timer_start(&w->timer, on_timer, at > now ? (uint64_t) (at - now) : 0, 0);
+}
+
+static void post(struct health_watch *w, const char *text) {
+    core_event(w->health->core, &(struct rec_event){.kind = REC_EV_HEALTH,
+                                                    .task = w->task->id,
+                                                    .attempt = w->task->attempt,
+                                                    .health = w->state.health,
+                                                    .text = text});
+}
+
+static void probe_over(struct health_watch *w) {
+    w->probing = w->excused = false;
+    share_give(&w->turn);
+}
+
+/* Not the workload's fault. */
+static void no_verdict(struct health_watch *w) {
+    probe_over(w);
+    tail_free(steal_ptr(&w->exec.output));
+    w->state.next_ms = clock_mono_ms() + LATER_MS;
+    schedule(w);
+}
+
+/* Each is a status, of which a node may send only so many, and news for all nodes. */
+static void pay_for_change(struct health_watch *w) {
+    const char *app = w->task->st->spec->app;
+    if (!tenant_len(app)) return;
+    int64_t *paid = &w->health->paid_ms[tenant_place(app)];
+    int64_t saved = clock_mono_ms() - (int64_t) HEALTH_CHANGES_AT_ONCE * HEALTH_CHANGE_MS;
+    *paid = (*paid > saved ? *paid : saved) + HEALTH_CHANGE_MS;
+    if (w->state.next_ms < *paid) w->state.next_ms = *paid;
+}
+
+static void finish(struct health_watch *w, bool ok, const char *text) {
+    if (!ok && w->excused) {
+        no_verdict(w);
+        return;
+    }
+    struct tail *output = steal_ptr(&w->exec.output); /* TEXT may lie there */
+    probe_over(w);
+    bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
+    if (changed) pay_for_change(w);
+    schedule(w); /* first: the verdict may end the watch */
+    if (changed)
+        log_info("task.health", "task=%s attempt=%u health=%s output=\"%s\"", w->task->id,
+                 w->task->attempt, ok ? "healthy" : "unhealthy", ok ? "" : text);
+    if (changed || (!ok && !look)) post(w, ok ? "" : text);
+    tail_free(output);
+}
+
+static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
+    struct health_watch *w = container_of((struct hooks_exec *) ctx, struct health_watch, exec);
+    if (klink_exec_had_no_place(status)) {
+        no_verdict(w);
+        return;
+    }
+    bool ok = status == 0 && wait_status == 0;
+    finish(w, ok, status < 0 ? err->text : tail_say(w->exec.output, wait_status));
+}
+
+static const struct klink_exec_ops exec_ops = {.closed = on_closed};
+
+static int probe(struct health_watch *w) {
+    struct err err = {0};
+    Orlop__Hook command = ORLOP__HOOK__INIT;
+    command.command = w->state.spec->test;
+    command.n_command = w->state.spec->n_test;
+    int r = tail_new(w->health->core->loop, &w->exec.output);
+    if (r == 0) r = hooks_exec(w->health->klink, w->task, &command, &w->exec, &err);
+    if (r < 0) tail_free(steal_ptr(&w->exec.output));
+    return r;
+}
+
+/* Where W's probe counts while it is under way. NULL: it has to wait. */
+static struct list *turn_of(struct health *h, const char *app) {
+    struct share_count n = share_count(&h->firsts, app);
+    if (n.app == 0 && (!tenant_len(app) || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
+    bool is_free = share_is_free(&h->others, app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
+    return is_free ? &h->others : NULL;
+}
+
+static void begin(struct health_watch *w) {
+    struct list *turn = turn_of(w->health, w->task->st->spec->app);
+    int r = turn && !w->task->parts.stilled ? probe(w) : -EAGAIN;
+    if (r < 0) { /* no turn, or nothing to do it with: soon again, no verdict */
+        w->state.next_ms = clock_mono_ms() + LATER_MS;
+        schedule(w);
+        return;
+    }
+    w->probing = true;
+    share_take(turn, &w->turn, w->task->st->spec->app);
+    w->deadline_ms = health_state_begin(&w->state, clock_mono_ms());
+    schedule(w);
+}
+
+static void on_timer(uv_timer_t *t) {
+    struct health_watch *w = container_of(t, struct health_watch, timer);
+    if (!w->probing) {
+        begin(w);
+        return;
+    }
+    if (w->task->parts.stilled) { /* CRIU gives up when a process that it holds is killed */
+        uv_timer_start(t, on_timer, LATER_MS, 0);
+        return;
+    }
+    char text[HEALTH_OUTPUT_MAX];
+    klink_exec_abandon(w->health->klink, w->exec.id);
+    snprintf(text, sizeof text, "health check timed out after %llu ms",
+             (unsigned long long) w->state.spec->timeout_ms);
+    finish(w, false, text);
+}
+
+static void on_timer_closed(uv_handle_t *h) {
+    mem_free(container_of((uv_timer_t *) h, struct health_watch, timer));
+}
+
+void health_watch(struct health *h, struct task *t) {
+    const struct prepared *p = t->parts.prepared;
+    if (!p || !p->merged.health.enabled || t->parts.health) return;
+    struct health_watch *w = t->parts.health = core_must(mem_zalloc(sizeof *w));
+    *w = (struct health_watch){.task = t, .health = h, .exec.ops = &exec_ops};
+    Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
+                                     ? ORLOP__HEALTH__HEALTH_STARTING
+                                     : t->run.health;
+    health_state_init(&w->state, &p->merged.health, known_health, t->was_healthy, clock_mono_ms());
+    uv_timer_init(h->core->loop, &w->timer);
+    schedule(w);
+    if (known_health != t->run.health) post(w, "");
+}
+
+bool health_is_probing(const struct task *t) {
+    return t->parts.health && t->parts.health->probing;
+}
+
+void health_excuse(struct task *t) {
+    if (health_is_probing(t)) t->parts.health->excused = true;
+}
+
+void health_unwatch(struct task *t) {
+    struct health_watch *w = steal_ptr(&t->parts.health);
+    if (!w) return;
+    if (w->probing) {
+        klink_exec_abandon(w->health->klink, w->exec.id);
+        probe_over(w);
+    }
+    tail_free(w->exec.output);
+    uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+}
+
+int health_new(struct core *core, struct klink *k, struct health **ret) {
+    struct health *h = mem_zalloc(sizeof *h);
+    if (!h) return -ENOMEM;
+    h->core = core;
+    h->klink = k;
+    list_init(&h->firsts);
+    list_init(&h->others);
+    *ret = h;
+    return 0;
+}
+
+void health_free(struct health *h) {
+    mem_free(h);
+}

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/host/disk_rates.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/resources.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum {
+    LOOK_MS = 100,
+    LOOK_SHARE = 20, /* among very many containers, looks take a twentieth of the time at most */
+    LOOKS = 2,       /* in a row: most ends are over by then */
+    TEXT_MAX = 64 << 10,
+};
+
+enum rate_state { RATE_UNKNOWN, RATE_HOLDS, RATE_LIFTED };
+
+struct rated {
+    char cgroup[CGROUP_NAME_MAX];
+    uint64_t bytes;
+    enum rate_state state;
+    unsigned looks; /* at which somebody has waited, up to LOOKS */
+};
+
+struct disk_rates {
+    const struct paths *paths;
+    pthread_mutex_t mutex;
+    struct map rated; /* by sandbox */
+    atomic_bool halts;
+    pthread_t thread;
+    int end; /* an eventfd; -1: there is no thread */
+};
+
+/* Who may be waiting for the file system. */
+struct waiters {
+    bool any;
+    char group[CGROUP_NAME_MAX]; /* that all of them are in; "": there is no such one */
+};
+
+/* ---- who waits ---- */
+
+/* A page that a rate holds back counts as being written. */
+static bool pages_are_written(void) {
+    static const char key[] = "\nWriteback:";
+    auto_free char *text = NULL;
+    uint64_t kib;
+    if (fd_read_file(AT_FDCWD, "/proc/meminfo", TEXT_MAX, &text, NULL) < 0) return true;
+    const char *at = strstr(text, key);
+    return !at || sscanf(at + sizeof key - 1, "%" SCNu64, &kib) != 1 || kib > 0;
+}
+
+/* The kernel names the call of a thread that sleeps. A close does so with the last descriptor of a root. */
+static bool is_in_sync(int dir, const char *thread) {
+    char path[NAME_MAX + sizeof "/syscall"];
+    auto_free char *text = NULL;
+    uint32_t call;
+    snprintf(path, sizeof path, "%s/syscall", thread);
+    if (fd_read_file(dir, path, TEXT_MAX, &text, NULL) < 0) return false;
+    text[strcspn(text, " ")] = 0;
+    return str_to_u32(text, UINT32_MAX, &call) == 0 && (call == SYS_syncfs || call == SYS_close);
+}
+
+static bool we_wait(void) {
+    DIR *threads = opendir("/proc/self/task");
+    bool waits = false;
+    if (!threads) return false;
+    for (struct dirent *e; !waits && (e = readdir(threads));)
+        waits = *e->d_name != '.' && is_in_sync(dirfd(threads), e->d_name);
+    (void) closedir(threads);
+    return waits;
+}
+
+/* It has the root of a sandbox for a moment, and that may end sooner. */
+static bool keeper_waits(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    pid_t pid = fd_lock_holder(paths_run(p, "keeper.lock", path));
+    snprintf(path, sizeof path, "/proc/%d", pid);
+    return pid > 0 && is_in_sync(AT_FDCWD, path);
+}
+
+static void add_waiter(const char *group, void *arg) {
+    struct waiters *w = arg;
+    snprintf(w->group, sizeof w->group, "%s", !w->any || str_eq(w->group, group) ? group : "");
+    w->any = true;
+}
+
+static void find_waiters(const struct paths *p, struct waiters *ret) {
+    if (!pages_are_written()) return;
+    if (we_wait() || keeper_waits(p))
+        add_waiter("", ret);
+    else
+        cgroup_each_ending(p->cgroup, add_waiter, ret);
+}
+
+/* A tenant's containers wait for each other: else it would end one whenever it wants to write faster. */
+static bool holds_up(const struct rated *r, const struct waiters *w) {
+    return w->any && !(*w->group && str_ends(r->cgroup, w->group));
+}
+
+/* ---- the rates ---- */
+
+/* Lifted is no limit, not a high one: the kernel would credit what was left unused of that. */
+static void set(const struct disk_rates *d, struct rated *r, enum rate_state to) {
+    struct cgroup_rate rate = {.kind = CGROUP_WRITE_BPS, .rate = to == RATE_HOLDS ? r->bytes : 0};
+    struct err err = {0};
+    int e = resources_disk(d->paths->state, &rate.major, &rate.minor, &err);
+    if (e == 0) e = cgroup_set_rate(d->paths->cgroup, r->cgroup, &rate, &err);
+    if (e < 0) log_debug("disk.rate", "cgroup=%s err=\"%s\"", r->cgroup, err.text);
+    r->state = e < 0 ? RATE_UNKNOWN : to;
+}
+
+static void follow(struct disk_rates *d, const struct waiters *w) {
+    void *value;
+    pthread_mutex_lock(&d->mutex);
+    for (size_t i = 0; map_next(&d->rated, &i, NULL, &value);) {
+        struct rated *r = value;
+        r->looks = holds_up(r, w) ? r->looks + (r->looks < LOOKS) : 0;
+        if (r->looks == LOOKS)
+            set(d, r, RATE_LIFTED); /* each time: live_update.c may have set it meanwhile */
+        else if (r->state != RATE_HOLDS)
+            set(d, r, RATE_HOLDS);
+    }
+    pthread_mutex_unlock(&d->mutex);
+}
+
+static bool has_rated(struct disk_rates *d) {
+    pthread_mutex_lock(&d->mutex);
+    bool has = map_len(&d->rated) > 0;
+    pthread_mutex_unlock(&d->mutex);
+    return has;
+}
+
+static void *look(void *arg) {
+    struct disk_rates *d = arg;
+    struct pollfd end = {.fd = d->end, .events = POLLIN};
+    for (int64_t pause = 0; poll(&end, 1, pause > LOOK_MS ? (int) pause : LOOK_MS) != 1;) {
+        struct waiters w = {.any = d->halts};
+        int64_t before = clock__ns(CLOCK_THREAD_CPUTIME_ID);
+        if (!w.any && has_rated(d)) find_waiters(d->paths, &w);
+        follow(d, &w);
+        pause = (clock__ns(CLOCK_THREAD_CPUTIME_ID) - before) * LOOK_SHARE / 1000000;
+    }
+    follow(d, &(struct waiters){0});
+    return NULL;
+}
+
+/* ---- [loop] ---- */
+
+static int start_thread(struct disk_rates *d) {
+    sigset_t all, before; /* signals are for other threads */
+    if ((d->end = eventfd(0, EFD_CLOEXEC)) < 0) return -errno;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int r = -pthread_create(&d->thread, NULL, look, d);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (r < 0) fd_close(&d->end);
+    return r;
+}
+
+int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
+    if (!map_get(&d->rated, sandbox)) { /* only we change the map */
+        struct rated *r = mem_zalloc(sizeof *r);
+        if (!r) return -ENOMEM;
+        r->bytes = bytes;
+        snprintf(r->cgroup, sizeof r->cgroup, "%s", cgroup);
+        pthread_mutex_lock(&d->mutex);
+        int e = map_set(&d->rated, sandbox, r);
+        pthread_mutex_unlock(&d->mutex);
+        if (e < 0) {
+            mem_free(r);
+            return e;
+        }
+    }
+    return d->end < 0 ? start_thread(d) : 0;
+}
+
+/* A micro-VM that is killed leaves pages, and nobody could lift the rate of a cgroup that is removed. */
+void disk_rates_drop(struct disk_rates *d, const char *sandbox) {
+    pthread_mutex_lock(&d->mutex);
+    auto_free struct rated *r = map_del(&d->rated, sandbox);
+    pthread_mutex_unlock(&d->mutex);
+    if (r) set(d, r, RATE_LIFTED);
+}
+
+void disk_rates_halt(struct disk_rates *d) {
+    d->halts = true;
+}
+
+int disk_rates_new(const struct paths *paths, struct disk_rates **ret) {
+    struct disk_rates *d = mem_alloc(sizeof *d);
+    if (!d) return -ENOMEM;
+    *d = (struct disk_rates){.paths = paths, .mutex = PTHREAD_MUTEX_INITIALIZER, .end = -1};
+    *ret = d;
+    return 0;
+}
+
+void disk_rates_free(struct disk_rates *d) {
+    void *r;
+    if (d->end >= 0) {
+        ensure(eventfd_write(d->end, 1) == 0);
+        (void) pthread_join(d->thread, NULL);
+        fd_close(&d->end);
+    }
+    for (size_t i = 0; map_next(&d->rated, &i, NULL, &r);) mem_free(r);
+    map_fini(&d->rated);
+    mem_free(d);
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Lifts tenants' disk write rate limits while others wait for a file system sync.
+ * syncfs waits for all dirty pages, including throttled ones. Images, volumes and restores need it for durability,
+ * and the kernel syncs when an exiting container's root is unmounted. So a limit is lifted while the agent, the
+ * keeper or another owner's exiting container is blocked in a sync.
+ * Call on the event loop. The loop itself may be blocked, so a separate thread polls while any limit exists. A
+ * restarted agent restores lifted limits. */
+#ifndef ORLOP_AGENT_HOST_DISK_RATES_H
+#define ORLOP_AGENT_HOST_DISK_RATES_H
+
+#include <stdint.h>
+
+#include "proto/base/paths.h"
+
+struct disk_rates;
+
+must_use int disk_rates_new(const struct paths *paths, struct disk_rates **ret); /* borrows PATHS */
+void disk_rates_free(struct disk_rates *d); /* restores all limits */
+
+/* Registers SANDBOX, whose CGROUP is limited to BYTES per second. Idempotent. */
+must_use int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup,
+                            uint64_t bytes);
+/* Call when any sandbox exits, limited or not. */
+void disk_rates_drop(struct disk_rates *d, const char *sandbox);
+/* Lifts all limits for a node shutdown. */
+void disk_rates_halt(struct disk_rates *d);
+
+#endif

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/host/docker_sockets.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/dirs.h"
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "proto/base/mem.h"
+#include "proto/bus/http_worker.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/tenant.h"
+
+struct docker_socket {
+    struct docker_sockets *all;
+    char task[TASK_ID_MAX];
+    bool of_tenant;
+    char tenant[TENANT_NAME_MAX];
+    struct desk *desk; /* NULL: it is closed, and freed with the last of its streams */
+    size_t streams;
+};
+
+static void free_if_over(struct docker_socket *d) {
+    if (!d->streams && !d->desk) mem_free(d);
+}
+
+static void on_stream_freed(void *ctx) {
+    struct docker_socket *d = ctx;
+    d->all->streams[d->of_tenant]--;
+    d->streams--;
+    free_if_over(d);
+}
+
+static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+                       const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops nobody = {0};
+    struct docker_socket *d = ctx;
+    struct bus_conn *leader = d->all->leader(d->all->ctx);
+    struct bus_stream *out;
+    Orlop__ForTask m = ORLOP__FOR_TASK__INIT;
+    (void) c;
+    m.task = d->task;
+    m.method = method;
+    m.body = (ProtobufCBinaryData){len, (uint8_t *) (uintptr_t) body};
+    if (d->streams >= (d->of_tenant ? DOCKER_TENANT_STREAMS_MAX : DOCKER_STREAMS_MAX) ||
+        d->all->streams[d->of_tenant] >= DOCKER_NODE_STREAMS_MAX) {
+        bus_fail(s, -EAGAIN, "too many concurrent requests on docker.sock; retry");
+        return;
+    }
+    if (!leader ||
+        bus_request_pb(leader, ORLOP__METHOD__FOR_TASK, &m.base, &nobody, NULL, &out) < 0) {
+        bus_fail(s, -EAGAIN, "this node cannot reach the cluster's leader; retry");
+        return;
+    }
+    d->streams++;
+    d->all->streams[d->of_tenant]++;
+    bus_stream_on_free(out, on_stream_freed, d);
+    bus_stream_accept(s, &nobody, NULL);
+    bus_stream_count_for(s, d->tenant);
+    bus_relay(s, out);
+}
+
+/* A tenant's worker takes of what its container may have. */
+int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *err) {
+    static const struct bus_conn_ops ops = {.request = on_request};
+    char sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX], dir[PREPARE_PATH_MAX];
+    if (t->parts.docker || !docker_socket_wanted(t->st->spec->spec)) return 0;
+    auto_free struct docker_socket *d = core_must(mem_zalloc(sizeof *d));
+    *d = (struct docker_socket){.all = all, .of_tenant = tenant_len(t->st->spec->app) > 0};
+    snprintf(d->task, sizeof d->task, "%s", t->id);
+    if (d->of_tenant)
+        snprintf(d->tenant, sizeof d->tenant, "%.*s", (int) tenant_len(t->st->spec->app) - 1,
+                 t->st->spec->app);
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    const struct desk_config c = {
+        .loop = all->core->loop,
+        .bus = all->bus,
+        .dir = prepare_private_dir(&all->core->paths, sandbox, dir),
+        .socket = PREPARE_SOCKET_DIR "/" PREPARE_SOCKET,
+        .cgroup_parent = all->core->paths.cgroup,
+        .cgroup = d->of_tenant ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
+        .ops = &ops,
+        .ctx = d};
+    int r = desk_open(&c, &d->desk, err);
+    if (r == 0) t->parts.docker = steal_ptr(&d);
+    return r;
+}
+
+/* An agent that ends waits for no worker: it may be frozen with its container. */
+void docker_socket_close(struct task *t) {
+    struct docker_socket *d = steal_ptr(&t->parts.docker);
+    if (!d) return;
+    desk_close(steal_ptr(&d->desk), d->all->core->stop == CORE_LEAVES);
+    free_if_over(d);
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/host/kernel_limits.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+/* Of the machine's own neighbours; only its first network namespace has it. */
+#define ARP_TABLE "net/ipv4/neigh/default/gc_thresh3"
+
+enum { RECORD_MAX = 4096 };
+
+static const struct {
+    const char *name;
+    uint64_t value;
+    bool none; /* 0 is no limit */
+} limits[] = {
+    {.name = "fs/epoll/max_user_watches", .value = INT32_MAX},
+    {.name = "fs/inotify/max_user_instances", .value = 1 << 20},
+    {.name = "fs/inotify/max_user_watches", .value = 1 << 26},
+    {.name = "fs/aio-max-nr", .value = 1 << 30},
+    {.name = "fs/pipe-user-pages-soft", .value = 1 << 30, .none = true},
+    {.name = "fs/file-max", .value = INT64_MAX},  /* systemd does so, too */
+    {.name = "kernel/pty/max", .value = 1 << 20}, /* as many as there can be */
+    /* Each mount of a task that is prepared counts as one. Who has set 0 wants none. */
+    {.name = "user/max_mnt_namespaces", .value = 1 << 22, .none = true},
+    {.name = ARP_TABLE, .value = 1 << 16},
+    {.name = "net/ipv4/tcp_max_orphans", .value = 1 << 22}, /* beyond it connections are reset */
+    {.name = "net/ipv4/ipfrag_high_thresh", .value = 128 << 20}, /* see runtime/net/rules.c */
+    {.name = "net/ipv4/neigh/default/gc_thresh2", .value = 1 << 15},
+};
+
+/* One of them, as the record has it: a line "NAME FOUND RAISED". */
+struct raised {
+    uint64_t found, raised; /* RAISED 0: it was not */
+};
+
+static int read_limit(int proc_sys, size_t i, uint64_t *ret) {
+    auto_free char *text = NULL;
+    int r = fd_read_file(proc_sys, limits[i].name, 64, &text, NULL);
+    if (r < 0) return r;
+    text[strcspn(text, " \n")] = 0;
+    return str_to_u64(text, UINT64_MAX, ret) < 0 ? -EBADMSG : 0;
+}
+
+static int write_limit(int proc_sys, size_t i, uint64_t value) {
+    char text[32];
+    snprintf(text, sizeof text, "%llu", (unsigned long long) value);
+    return fd_write_file(proc_sys, limits[i].name, text);
+}
+
+static void said(size_t i, int r) {
+    if (r < 0 && r != -ENOENT)
+        log_warn("kernel.limit", "name=%s err=\"%s\"", limits[i].name, err_text(r));
+}
+
+static void read_record(const char *path, struct raised all[static array_len(limits)]) {
+    auto_free char *text = NULL;
+    char name[64];
+    unsigned long long found, raised;
+    if (fd_read_file(AT_FDCWD, path, RECORD_MAX, &text, NULL) < 0) return;
+    for (char *line = text, *next; *line; line = next) {
+        next = line + strcspn(line, "\n");
+        if (*next) *next++ = 0;
+        if (sscanf(line, "%63s %llu %llu", name, &found, &raised) != 3) continue;
+        for (size_t i = 0; i < array_len(limits); i++)
+            if (str_eq(limits[i].name, name)) all[i] = (struct raised){found, raised};
+    }
+}
+
+static int write_record(const char *path, const struct raised all[static array_len(limits)]) {
+    char text[RECORD_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < array_len(limits); i++)
+        if (all[i].raised)
+            n += (size_t) snprintf(text + n, sizeof text - n, "%s %llu %llu\n", limits[i].name,
+                                   (unsigned long long) all[i].found,
+                                   (unsigned long long) all[i].raised);
+    return fd_replace_file(AT_FDCWD, path, text, n, 0600);
+}
+
+/* What an earlier agent found is what the machine had, as long as nobody has written there since. */
+static bool is_to_raise(int proc_sys, size_t i, struct raised *v) {
+    uint64_t has;
+    int r = read_limit(proc_sys, i, &has);
+    said(i, r);
+    if (r < 0 || v->raised != has) *v = (struct raised){0};
+    if (r < 0 || has >= limits[i].value || (has == 0 && limits[i].none)) return false;
+    *v = (struct raised){v->raised ? v->found : has, limits[i].value};
+    return true;
+}
+
+void kernel_limits_raise(int proc_sys, const char *record) {
+    struct raised all[array_len(limits)] = {0};
+    bool due[array_len(limits)];
+    if (faccessat(proc_sys, ARP_TABLE, F_OK, 0) < 0) return;
+    read_record(record, all);
+    for (size_t i = 0; i < array_len(limits); i++) due[i] = is_to_raise(proc_sys, i, &all[i]);
+    int r = write_record(record, all); /* first: whoever is killed in between has changed nothing */
+    if (r < 0) log_warn("kernel.limits", "err=\"%s\" next=\"the limits stay raised\"", err_text(r));
+    for (size_t i = 0; i < array_len(limits); i++)
+        if (due[i]) said(i, write_limit(proc_sys, i, limits[i].value));
+}
+
+void kernel_limits_give_back(int proc_sys, const char *record) {
+    struct raised all[array_len(limits)] = {0};
+    uint64_t has;
+    read_record(record, all);
+    for (size_t i = 0; i < array_len(limits); i++)
+        if (all[i].raised && read_limit(proc_sys, i, &has) == 0 && has == all[i].raised)
+            said(i, write_limit(proc_sys, i, all[i].found));
+    (void) unlink(record);
+}

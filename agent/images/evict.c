@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Image eviction: a tenant releases images beyond its quota, and other owners' images that it no longer uses. Those
+ * no longer charged to any tenant are removed.
+ * Measuring is slow, so use is checked again on the loop before removal. Each tenant has one eviction running and
+ * one queued, so that continuous pulls cannot postpone removal. */
+#include "agent/images/internal.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+struct shed {
+    struct list link; /* in its owner's sheds */
+    bool again;
+    uint64_t again_bytes;
+    uv_work_t work;
+    struct threads_job job;
+    struct agent_images *owner;
+    struct images_share share;
+    uint64_t takes; /* at the second look */
+    struct strv started, excess;
+    struct image_removed removed;
+    struct err err;
+};
+
+void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+                              uint64_t bytes) {
+    *s = (struct images_share){.of = {.bytes = bytes, .in_use = &s->in_use}};
+    if (!tenant_len(app)) return;
+    (void) snprintf(s->tenant, sizeof s->tenant, "%.*s", (int) tenant_len(app), app);
+    s->of.tenant = s->tenant;
+    if (a->in_use) a->in_use(a->ctx, s->tenant, &s->in_use);
+}
+
+static void on_over(uv_work_t *w, int status) {
+    struct shed *h = container_of(w, struct shed, work);
+    (void) status;
+    if (h->err.code) log_warn("image.shed", "tenant=%s err=\"%s\"", h->share.tenant, h->err.text);
+    for (size_t i = 0; i < h->removed.deleted.n; i++)
+        log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
+    list_del(&h->link);
+    h->share.of.bytes = h->again_bytes;
+    if (h->again) agent_images__shed(h->owner, &h->share.of);
+    image_removed_fini(&h->removed);
+    strv_fini(&h->excess);
+    strv_fini(&h->started);
+    strv_fini(&h->share.in_use);
+    agent_images__unref(h->owner);
+    mem_free(h);
+}
+
+static void remove_excess(uv_work_t *w) {
+    struct shed *h = container_of(w, struct shed, work);
+    struct image_store *s = h->owner->store;
+    struct strv left = {0};
+    const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
+    int r = image_share_give_up(s, &h->share.of, h->takes, &h->excess, &h->started, &left);
+    if (r < 0) (void) err_set(&h->err, r, "release the tenant's images");
+    if (r == 0 && left.n) (void) !image_prune(s, &p, &h->removed, &h->err);
+    strv_fini(&left);
+}
+
+static void on_measured(uv_work_t *w, int status) {
+    struct shed *h = container_of(w, struct shed, work);
+    struct agent_images *a = h->owner;
+    if (!a->in_use) { /* the agent ends: nobody knows what is in use */
+        on_over(w, status);
+        return;
+    }
+    strv_fini(&h->share.in_use);
+    a->in_use(a->ctx, h->share.tenant, &h->share.in_use);
+    a->in_use(a->ctx, AGENT_IMAGES_STARTED, &h->started);
+    h->takes = image_takes(a->store);
+    threads_queue(&a->threads, &h->job, h->share.tenant, w, remove_excess, on_over);
+}
+
+static void measure(uv_work_t *w) {
+    struct shed *h = container_of(w, struct shed, work);
+    int r = image_share_excess(h->owner->store, &h->share.of, &h->excess);
+    if (r < 0) (void) err_set(&h->err, r, "measure the tenant's images");
+}
+
+void agent_images__shed(struct agent_images *a, const struct image_share *share) {
+    if (!share->tenant) return;
+    list_each (it, &a->sheds) {
+        struct shed *before = list_entry(it, struct shed, link);
+        if (!str_eq(before->share.tenant, share->tenant)) continue;
+        before->again = true;
+        before->again_bytes = share->bytes;
+        return;
+    }
+    struct shed *h = mem_zalloc(sizeof *h);
+    if (!h) return; /* without memory: with the tenant's next image */
+    list_add_tail(&a->sheds, &h->link);
+    h->owner = a;
+    a->refs++;
+    agent_images__share_init(&h->share, a, share->tenant, share->bytes);
+    threads_queue(&a->threads, &h->job, h->share.tenant, &h->work, measure, on_measured);
+}
+
+void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {
+    char tenant[TENANT_NAME_MAX + 2];
+    if (!a || !tenant_len(app) || !image_bytes) return;
+    (void) snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(app), app);
+    agent_images__shed(a, &(struct image_share){.tenant = tenant, .bytes = image_bytes});
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+/* IMAGE_TAG, IMAGE_NAME, IMAGE_PRUNE, IMAGE_USAGE, and periodic garbage collection. */
+#include <errno.h>
+
+#include "agent/images/internal.h"
+#include "agent/images/state_usage.h"
+#include "bus.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/build_cache.h"
+
+enum {
+    REQUEST_MAX = 16 << 20,   /* the digests of all revisions */
+    COLLECT_MS = 3600 * 1000, /* not more often */
+};
+
+struct care {
+    struct images_call call;
+    uint32_t method;
+    struct arena arena; /* of the request */
+    const void *request;
+
+    struct image_removed removed;
+    struct image_usage *usage;
+    size_t n;
+    uint64_t bytes;
+    Orlop__StateUsage *state; /* in ARENA */
+    char digest[IMAGE_DIGEST_MAX];
+};
+
+static void care_free(struct images_call *call) {
+    struct care *c = container_of(call, struct care, call);
+    image_removed_fini(&c->removed);
+    if (c->usage) image_usage_free(c->usage, c->n);
+    arena_fini(&c->arena);
+    mem_free(c);
+}
+
+/* ---- work ---- */
+
+void agent_images_set_paths(struct agent_images *a, const struct paths *p) {
+    a->paths = p;
+}
+
+static void collect_build_cache(const struct paths *p) {
+    struct err err = {0};
+    uint64_t freed;
+    int r = build_cache_remove(p, &freed, &err);
+    if (r < 0 && r != -EBUSY) log_warn("build.collect", "err=\"%s\"", err.text);
+    if (freed) log_info("build.collect", "freed_bytes=%llu", (unsigned long long) freed);
+}
+
+static int measure(struct care *c) {
+    const Orlop__ImageUsageRequest *q = c->request;
+    const struct agent_images *a = c->call.owner;
+    int r = image_usage(a->store, &c->usage, &c->n, &c->bytes, &c->call.err);
+    if (r < 0 || !q->state || !a->paths) return r;
+    return state_usage_measure(a->paths->state, &c->arena, &c->state, &c->call.err);
+}
+
+static int prune(struct care *c) {
+    const Orlop__ImagePruneRequest *q = c->request;
+    const struct agent_images *a = c->call.owner;
+    if (q->until_roomy && a->paths && image_disk_is_low(a->store)) collect_build_cache(a->paths);
+    const struct strv only = {.v = q->only, .n = q->n_only};
+    const struct image_prune p = {.in_use = &c->call.in_use,
+                                  .takes = c->call.takes,
+                                  .keep = q->keep,
+                                  .n_keep = q->n_keep,
+                                  .only = q->filtered ? &only : NULL,
+                                  .all = q->all,
+                                  .while_low = q->until_roomy,
+                                  .unused_ms = q->unused_ms,
+                                  .excess_bytes = q->until_roomy ? image_disk_excess(a->store) : 0};
+    return image_prune(a->store, &p, &c->removed, &c->call.err);
+}
+
+static int tag(struct care *c) {
+    const Orlop__ImageTagRequest *q = c->request;
+    struct image_store *s = c->call.owner->store;
+    int r = image_tag(s, q->name, q->to, false, &c->call.err);
+    return r < 0 ? r : image_resolve(s, q->to, c->digest, &c->call.err);
+}
+
+/* It had the name on a machine that is away. */
+static int name(struct care *c) {
+    const Orlop__ImageName *q = c->request;
+    bool pulled = q->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
+    return image_tag(c->call.owner->store, q->digest, q->name, pulled, &c->call.err);
+}
+
+static int run(struct images_call *call) {
+    struct care *c = container_of(call, struct care, call);
+    if (c->method == ORLOP__METHOD__IMAGE_TAG) return tag(c);
+    if (c->method == ORLOP__METHOD__IMAGE_NAME) return name(c);
+    if (c->method == ORLOP__METHOD__IMAGE_PRUNE) return prune(c);
+    return measure(c);
+}
+
+/* ---- answers ---- */
+
+static void answer_usage(struct care *c) {
+    Orlop__ImageUsageAnswer m = ORLOP__IMAGE_USAGE_ANSWER__INIT;
+    auto_free Orlop__ImageUsage *infos = mem_array(c->n + 1, sizeof *infos);
+    auto_free Orlop__ImageUsage **each = mem_array(c->n + 1, sizeof(Orlop__ImageUsage *));
+    if (!infos || !each) {
+        bus_fail(c->call.stream, ENOMEM, "out of memory");
+        return;
+    }
+    agent_images__note_use(&c->call, c->call.owner);
+    strv_sort(&c->call.in_use);
+    for (size_t i = 0; i < c->n; i++) {
+        struct image_usage *u = &c->usage[i];
+        orlop__image_usage__init(&infos[i]);
+        infos[i].digest = u->digest;
+        infos[i].names = u->names.v;
+        infos[i].n_names = u->names.n;
+        infos[i].shared_bytes = u->shared_bytes;
+        infos[i].own_bytes = u->own_bytes;
+        infos[i].in_use = agent_images__is_among(&c->call.in_use, u->digest);
+        each[i] = &infos[i];
+    }
+    m.images = each;
+    m.n_images = c->n;
+    m.bytes = c->bytes;
+    m.nodes = &c->state;
+    m.n_nodes = c->state ? 1 : 0;
+    bus_answer_pb(c->call.stream, &m.base);
+}
+
+static void answer(struct images_call *call) {
+    struct care *c = container_of(call, struct care, call);
+    Orlop__ImageTagAnswer tagged = ORLOP__IMAGE_TAG_ANSWER__INIT;
+    tagged.digest = c->digest;
+    if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
+        bus_answer_pb(call->stream, &tagged.base);
+    else if (c->method == ORLOP__METHOD__IMAGE_PRUNE)
+        agent_images__answer_removed(call->stream, &c->removed);
+    else
+        answer_usage(c);
+}
+
+static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
+    switch (method) {
+    case ORLOP__METHOD__IMAGE_TAG:
+        return &orlop__image_tag_request__descriptor;
+    case ORLOP__METHOD__IMAGE_NAME:
+        return &orlop__image_name__descriptor;
+    case ORLOP__METHOD__IMAGE_PRUNE:
+        return &orlop__image_prune_request__descriptor;
+    case ORLOP__METHOD__IMAGE_USAGE:
+        return &orlop__image_usage_request__descriptor;
+    case ORLOP__METHOD__IMAGE_SAVE:
+        return &orlop__image_save_request__descriptor;
+    default:
+        return NULL;
+    }
+}
+
+bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
+                        const uint8_t *body, size_t len) {
+    static const struct images_call_ops ops = {run, answer, care_free};
+    const ProtobufCMessageDescriptor *desc = request_of(method);
+    if (!desc) return false;
+    struct care *c = mem_zalloc(sizeof *c);
+    if (!c) {
+        bus_fail(s, ENOMEM, "out of memory");
+        return true;
+    }
+    c->method = method;
+    arena_init(&c->arena, REQUEST_MAX);
+    c->request = arena_unpack(&c->arena, desc, body, len);
+    const Orlop__ImageSaveRequest *save = c->request;
+    if (c->request && method == ORLOP__METHOD__IMAGE_USAGE) {
+        agent_images__look(&c->call, &ops, a, s, &a->walks, "");
+        return true;
+    }
+    if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {
+        if (method == ORLOP__METHOD__IMAGE_PRUNE) agent_images__note_use(&c->call, a);
+        agent_images__call(&c->call, &ops, a, s);
+        return true;
+    }
+    if (c->request)
+        agent_images__save(a, s, save->names, save->n_names);
+    else
+        bus_fail(s, EBADMSG, "the request is malformed");
+    care_free(&c->call);
+    return true;
+}
+
+/* ---- garbage ---- */
+
+/* Only the scheduler knows which images a revision may want again, so it is asked to prune. Images bring
+ * garbage, so there is no timer. The leader prunes a nearly full disk by itself (scheduler/features/images/node_gc.h). */
+void agent_images__collect(struct agent_images *a, struct bus_conn *c) {
+    static const struct bus_stream_ops nobody = {0};
+    Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
+    struct bus_stream *s;
+    int64_t now = clock_mono_ms();
+    if (a->collected_ms && now - a->collected_ms < COLLECT_MS) return;
+    a->collected_ms = now;
+    q.unused_ms = image_garbage_ms(image_disk_excess(a->store));
+    q.until_roomy = true;
+    if (bus_request_pb(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &nobody, NULL, &s) == 0) bus_end(s);
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Cached per-tenant image usage for `orlop tenant ls`. One pool job refreshes it on request if the store changed. */
+#include "agent/images/internal.h"
+#include "proto/base/mem.h"
+
+struct images_use {
+    uv_work_t work;
+    struct threads_job job;
+    struct agent_images *owner;
+    bool measuring; /* MEASURED and RESULT are the pool's */
+    struct image_taken measured;
+    int result;
+    uint64_t changes; /* of the store, when the last measuring began */
+    struct arena arena;
+    Orlop__ImageUse *told; /* in ARENA; NULL: nothing is measured yet */
+    uint64_t serial;       /* of TOLD */
+};
+
+static Orlop__ImageUse *describe(const struct map *tenants, struct arena *a) {
+    Orlop__ImageUse *m = arena_alloc(a, sizeof *m);
+    const char *tenant;
+    void *bytes;
+    if (!m) return NULL;
+    orlop__image_use__init(m);
+    if (!(m->tenants = arena_alloc(a, (map_len(tenants) + 1) * sizeof(void *)))) return NULL;
+    for (size_t i = 0; map_next(tenants, &i, &tenant, &bytes);) {
+        Orlop__ImageUse__Of *of = m->tenants[m->n_tenants++] = arena_alloc(a, sizeof *of);
+        if (!of) return NULL;
+        orlop__image_use__of__init(of);
+        of->bytes = *(const uint64_t *) bytes;
+        if (!(of->tenant = arena_strdup(a, tenant))) return NULL;
+        of->tenant[strcspn(tenant, "@")] = 0;
+    }
+    return m;
+}
+
+static void measure(uv_work_t *w) {
+    struct images_use *u = container_of(w, struct images_use, work);
+    u->result = image_taken_measure(u->owner->store, &u->measured);
+}
+
+static void on_measured(uv_work_t *w, int status) {
+    struct images_use *u = container_of(w, struct images_use, work);
+    u->measuring = false;
+    u->told = NULL; /* without memory: again with the next question */
+    arena_fini(&u->arena);
+    arena_init(&u->arena, AGENT_IMAGES_ANSWER_MAX);
+    if (status == 0 && u->result == 0) u->told = describe(&u->measured.tenants, &u->arena);
+    u->serial++;
+    agent_images__unref(u->owner);
+}
+
+Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) {
+    if (!a->use && (a->use = mem_zalloc(sizeof *a->use))) arena_init(&a->use->arena, 0);
+    struct images_use *u = a->use;
+    if (!u) return NULL;
+    uint64_t changes = image_taken_changes(a->store);
+    if (!u->measuring && (!u->told || u->changes != changes)) {
+        u->owner = a;
+        u->changes = changes;
+        u->measuring = true;
+        a->refs++;
+        threads_queue(&a->walks, &u->job, "", &u->work, measure, on_measured);
+    }
+    *ret_serial = u->serial;
+    return u->told;
+}
+
+void agent_images__forget_use(struct agent_images *a) {
+    if (!a->use) return;
+    image_taken_fini(&a->use->measured);
+    arena_fini(&a->use->arena);
+    mem_free(a->use);
+}

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/ingress/diff.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/identity/route_cert.h"
+
+enum { STEPS_BYTES = 128 << 20, STEPS_WORDS = 7, SERVER_KEY_MAX = 64, VALUE_MAX = 16 };
+
+const char *const steps_questions[STEPS_QUESTIONS] = {
+    "show map routes", "show servers state", "show ssl cert", "show ssl crt-list certificates"};
+
+/* What the proxy has. Values of the maps point into its answers. */
+struct planner {
+    const struct route_table *t;
+    struct steps *out;
+    struct map entries; /* key -> value */
+    struct map
+        servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
+    struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
+    bool busy[STEPS_BACKENDS], wanted[STEPS_BACKENDS];
+    bool full; /* a route has found no backend */
+    size_t next_free;
+    int error;
+};
+
+/* --- answers --------------------------------------------------------------------------------- */
+
+/* The first words of the next line that is no comment: how many. -1: there is none. */
+static int next_words(char **text, char *ret[static STEPS_WORDS]) {
+    char *line;
+    int n = 0;
+    do line = strsep(text, "\n");
+    while (line && *line == '#');
+    if (!line) return -1;
+    while (line && *line && n < STEPS_WORDS) ret[n++] = strsep(&line, " ");
+    return n;
+}
+
+/* Of "b7", "b7:tls", "b7/<server>"; STEPS_BACKENDS: none. */
+static uint32_t backend_of(const char *text) {
+    char digits[VALUE_MAX];
+    uint32_t n = STEPS_BACKENDS;
+    if (!text || *text != 'b') return n;
+    snprintf(digits, sizeof digits, "%.*s", (int) strcspn(text + 1, ":/"), text + 1);
+    return str_to_u32(digits, STEPS_BACKENDS - 1, &n) == 0 ? n : STEPS_BACKENDS;
+}
+
+static void note_busy(struct planner *p, const char *backend) {
+    uint32_t n = backend_of(backend);
+    if (n < STEPS_BACKENDS) p->busy[n] = true;
+}
+
+static void keep_word(struct planner *p, struct map *m, const char *key, char *value) {
+    if (map_set(m, key, value) < 0) p->error = -ENOMEM;
+}
+
+static void read_answers(struct planner *p, char *const answers[static STEPS_QUESTIONS]) {
+    char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[STEPS_MAP];
+    for (int n; (n = next_words(&at, w)) >= 0;) {
+        if (n != 3) continue;
+        keep_word(p, &p->entries, w[1], w[2]);
+        if (*w[1] != '?') note_busy(p, w[2]);
+    }
+    at = answers[STEPS_SERVERS];
+    for (int n; (n = next_words(&at, w)) >= 0;) {
+        if (n < STEPS_WORDS) continue;
+        snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
+        keep_word(p, &p->servers, key, w[6]);
+        note_busy(p, w[1]);
+    }
+    at = answers[STEPS_STORED];
+    for (int n; (n = next_words(&at, w)) >= 0;)
+        if (n == 1) keep_word(p, &p->stored, w[0], w[0]);
+    at = answers[STEPS_LISTED];
+    for (int n; (n = next_words(&at, w)) >= 0;)
+        if (n >= 2) keep_word(p, &p->listed, w[0], w[n - 1]);
+}
+
+/* --- commands -------------------------------------------------------------------------------- */
+
+#define TIDY(p, ...)                                                                               \
+    (buf_printf(&(p)->out->commands, __VA_ARGS__), buf_putc(&(p)->out->commands, 0))
+#define NEED(p, ...) ((p)->out->needed++, TIDY(p, __VA_ARGS__))
+
+static void put_entry(struct planner *p, const char *key, const char *value) {
+    const char *now = map_get(&p->entries, key);
+    if (!now || !str_eq(now, value))
+        NEED(p, "%s map routes %s %s", now ? "set" : "add", key, value);
+}
+
+/* Without pool-max-conn HAProxy 2.6 keeps no connection to a server that was added. */
+static void put_server(struct planner *p, uint32_t backend, const struct table_server *v) {
+    char key[SERVER_KEY_MAX], ip[STR_IPV4_MAX];
+    snprintf(key, sizeof key, "b%u/%s", backend, v->name);
+    const char *state = map_del(&p->servers, key);
+    if (!state)
+        NEED(p, "add server %s %s:%u pool-max-conn 10000 pool-purge-delay 1s%s", key,
+             str_from_ipv4(v->address, ip), v->port, v->h2c ? " proto h2" : "");
+    if (!state || !str_eq(state, "0")) NEED(p, "enable server %s", key);
+}
+
+static void put_route(struct planner *p, const char *key, const struct table_route *r) {
+    char value[VALUE_MAX];
+    uint32_t backend = backend_of(map_get(&p->entries, key));
+    while (backend == STEPS_BACKENDS && p->next_free < STEPS_BACKENDS)
+        if (!p->busy[p->next_free++]) backend = (uint32_t) p->next_free - 1;
+    if (backend == STEPS_BACKENDS) {
+        p->full = true;
+        (void) err_say(&p->out->fault, -ENOSPC,
+                       "no free backend for %.100s: removed routes still have open connections",
+                       key);
+        return;
+    }
+    p->wanted[backend] = true;
+    for (size_t i = 0; i < r->n; i++) put_server(p, backend, &r->servers[i]);
+    snprintf(value, sizeof value, "b%u:%s", backend, r->plain ? "plain" : "tls");
+    put_entry(p, key, value);
+}
+
+/* Its text is OpenSSL's own: an empty line in what people gave would end it, and begin commands. */
+static void put_certificate(struct planner *p, const char *host,
+                            const struct table_certificate *c) {
+    struct site_times times;
+    struct err why = {0};
+    struct buf pem;
+    if (map_get(&p->listed, c->name)) return;
+    buf_init(&pem, ROUTE_PEM_MAX + (ROUTE_PEM_MAX >> 3));
+    int r = site_read(c->pem.data, c->pem.len, host, &times, &pem, &why);
+    if (r < 0) {
+        (void) err_say(&p->out->fault, r, "the certificate of %.100s: %s", host, why.text);
+    } else {
+        if (!map_get(&p->stored, c->name)) NEED(p, "new ssl cert %s", c->name);
+        NEED(p, "set ssl cert %s <<\n%s", c->name, pem.data);
+        NEED(p, "commit ssl cert %s", c->name);
+        NEED(p, "add ssl crt-list certificates <<\n%s %s\n", c->name, host);
+    }
+    if (pem.data) explicit_bzero(pem.data, pem.len);
+    buf_fini(&pem);
+}
+
+/* --- what is to go --------------------------------------------------------------------------- */
+
+static void drop_entries(struct planner *p) {
+    const char *key;
+    for (size_t i = 0; map_next(&p->entries, &i, &key, NULL);) {
+        bool own = str_eq(key, STEPS_READY) || (str_eq(key, STEPS_THUMBPRINT) && *p->t->thumbprint);
+        if (!own && !map_get(&p->t->routes, key)) NEED(p, "del map routes %s", key);
+    }
+}
+
+/* KEY: "b7/10.80.0.2-8080-h1". */
+static bool is_on_lost_node(const struct route_table *t, const char *key) {
+    char ip[STR_IPV4_MAX];
+    uint32_t address;
+    const char *name = key + strcspn(key, "/");
+    if (*name) name++;
+    snprintf(ip, sizeof ip, "%.*s", (int) strcspn(name, "-"), name);
+    for (size_t i = 0; i < t->n_lost && str_to_ipv4(ip, &address) == 0; i++) {
+        uint32_t len = t->lost[i]->prefix_len;
+        if (len && len <= 32 && (address ^ t->lost[i]->address) >> (32 - len) == 0) return true;
+    }
+    return false;
+}
+
+/* Else one tenant, who changes its routes and keeps a connection to each, would have all backends. */
+static bool is_in_the_way(const struct planner *p, const char *key) {
+    uint32_t backend = backend_of(key);
+    return p->full && backend < STEPS_BACKENDS && !p->wanted[backend];
+}
+
+/* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour.
+ * A tenant can keep tens of thousands, and views wait for a turn: so each turn tries a part of them. */
+static void drop_servers(struct planner *p) {
+    size_t parts = (map_len(&p->servers) + STEPS_DELETIONS - 1) / STEPS_DELETIONS;
+    const char *key;
+    void *state;
+    for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
+        bool cut = is_on_lost_node(p->t, key) || is_in_the_way(p, key);
+        bool due = n % parts == p->t->turn % parts;
+        if (str_eq(state, "0")) NEED(p, "disable server %s", key);
+        if (cut) TIDY(p, "shutdown sessions server %s", key);
+        /* Not at once: another thread of the proxy may just have chosen it. */
+        if (!str_eq(state, "0") && (cut || due)) TIDY(p, "del server %s", key);
+    }
+}
+
+/* An older one serves until its successor is seen in the list. */
+static void drop_certificates(struct planner *p) {
+    char host[TABLE_CERTIFICATE_MAX];
+    const char *name;
+    for (size_t i = 0; map_next(&p->stored, &i, &name, NULL);) {
+        snprintf(host, sizeof host, "%.*s", (int) strcspn(name, "_"), name);
+        const struct table_certificate *c = map_get(&p->t->certificates, host);
+        if (*name == '*' || (c && (str_eq(c->name, name) || !map_get(&p->listed, c->name))))
+            continue;
+        if (map_get(&p->listed, name)) NEED(p, "del ssl crt-list certificates %s", name);
+        TIDY(p, "del ssl cert %s", name);
+    }
+}
+
+/* --- all of it ------------------------------------------------------------------------------- */
+
+static void plan_all(struct planner *p) {
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(&p->stored, &i, &key, NULL);)
+        if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1); /* there is one change at a time */
+    if (*p->t->thumbprint) put_entry(p, STEPS_THUMBPRINT, p->t->thumbprint);
+    for (size_t i = 0; map_next(&p->t->routes, &i, &key, &value);) put_route(p, key, value);
+    drop_entries(p);
+    drop_servers(p);
+    for (size_t i = 0; map_next(&p->t->certificates, &i, &key, &value);)
+        put_certificate(p, key, value);
+    drop_certificates(p);
+    put_entry(p, STEPS_READY, "yes");
+}
+
+int steps_plan(const struct route_table *t, char *const answers[static STEPS_QUESTIONS],
+               struct steps *ret) {
+    struct planner p = {.t = t, .out = ret};
+    *ret = (struct steps){0};
+    buf_init(&ret->commands, STEPS_BYTES);
+    read_answers(&p, answers);
+    if (!p.error) plan_all(&p);
+    map_fini(&p.entries);
+    map_fini(&p.servers);
+    map_fini(&p.stored);
+    map_fini(&p.listed);
+    return p.error ? p.error : buf_error(&ret->commands);
+}
+
+void steps_fini(struct steps *s) {
+    if (s->commands.data) explicit_bzero(s->commands.data, s->commands.len);
+    buf_fini(&s->commands);
+}

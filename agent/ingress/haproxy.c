@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/ingress/haproxy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/ingress/config.h"
+#include "agent/network/port_owner.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+
+enum {
+    HAPROXY_ANSWER_S = 5,
+    HAPROXY_START_MS = 20000,
+    HAPROXY_LOOK_MS = 10,
+    HAPROXY_END_MS = 2000
+};
+enum { HAPROXY_BACKLOG = 4096, HAPROXY_FILE_MAX = 1 << 20 };
+
+void haproxy_init(struct haproxy *h, const struct paths *paths) {
+    *h = (struct haproxy){.pidfd = -1, .leaving = -1};
+    paths_run(paths, "routes", h->dir);
+}
+
+void haproxy_fini(struct haproxy *h) {
+    fd_close(&h->pidfd);
+    fd_close(&h->leaving);
+}
+
+bool haproxy_may_be_there(const struct haproxy *h) {
+    return access(h->dir, F_OK) == 0;
+}
+
+static bool ends_within(int pidfd, int ms) {
+    return poll(&(struct pollfd){.fd = pidfd, .events = POLLIN}, 1, ms) > 0;
+}
+
+bool haproxy_lives(const struct haproxy *h) {
+    return h->pidfd >= 0 && !ends_within(h->pidfd, 0);
+}
+
+/* One that an earlier agent started is another's to reap. */
+static void end_process(int *pidfd) {
+    siginfo_t info;
+    if (*pidfd < 0) return;
+    (void) !sys_pidfd_send_signal(*pidfd, SIGKILL);
+    (void) ends_within(*pidfd, HAPROXY_END_MS);
+    (void) waitid(P_PIDFD, (id_t) *pidfd, &info, WEXITED | WNOHANG);
+    fd_close(pidfd);
+}
+
+/* --- commands -------------------------------------------------------------------------------- */
+
+static int open_dir(const struct haproxy *h) {
+    int fd = open(h->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static int dial_proxy(const struct haproxy *h) {
+    const struct timeval patience = {.tv_sec = HAPROXY_ANSWER_S};
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    if (snprintf(a.sun_path, sizeof a.sun_path, "%s/" CONFIG_SOCKET, h->dir) >=
+        (int) sizeof a.sun_path)
+        return -ENAMETOOLONG;
+    auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) < 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) < 0 ||
+        connect(fd, (const struct sockaddr *) &a, sizeof a) < 0)
+        return -errno;
+    return steal_fd(&fd);
+}
+
+int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer, struct err *err) {
+    char piece[8192];
+    auto_fd int fd = dial_proxy(h);
+    int r = fd < 0 ? fd : fd_write_all(fd, command, strlen(command));
+    if (!r) r = fd_write_all(fd, "\n", 1);
+    buf_reset(answer);
+    for (ssize_t n = 1; !r && n;) {
+        n = read(fd, piece, sizeof piece);
+        r = n >= 0 ? buf_add(answer, piece, (size_t) n) : errno == EINTR ? 0 : -errno;
+    }
+    return r < 0 ? err_set(err, r == -EAGAIN ? -ETIMEDOUT : r, "HAProxy is not responding") : 0;
+}
+
+/* --- one that is there ----------------------------------------------------------------------- */
+
+/* The kernel says who listens, not the proxy: it may have been taken over, and we send signals. */
+static void adopt_proxy(struct haproxy *h) {
+    struct ucred who;
+    socklen_t len = sizeof who;
+    auto_free char *text = NULL;
+    if (haproxy_lives(h)) return;
+    if (h->pidfd >= 0) log_warn("routes.ended", "what=\"HAProxy exited\"");
+    end_process(&h->pidfd);
+    auto_fd int dir = open_dir(h), fd = dial_proxy(h);
+    if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) < 0) return;
+    int pidfd = sys_pidfd_open(who.pid, 0);
+    h->pidfd = pidfd < 0 ? -1 : pidfd;
+    h->http_port = h->https_port = 0;
+    if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) == 0)
+        config_ports(text, &h->http_port, &h->https_port);
+}
+
+void haproxy_retire(struct haproxy *h) {
+    adopt_proxy(h);
+    if (h->leaving >= 0 && (h->pidfd >= 0 || ends_within(h->leaving, 0))) end_process(&h->leaving);
+    if (h->pidfd >= 0) {
+        log_info("routes.retire", "http=%u https=%u", h->http_port, h->https_port);
+        (void) !sys_pidfd_send_signal(h->pidfd, SIGUSR1);
+        h->leaving = steal_fd(&h->pidfd);
+    }
+    (void) !fd_remove_tree(AT_FDCWD, h->dir);
+}
+
+void haproxy_kill(struct haproxy *h) {
+    adopt_proxy(h);
+    end_process(&h->pidfd);
+    end_process(&h->leaving);
+    (void) !fd_remove_tree(AT_FDCWD, h->dir);
+}
+
+/* --- a new one ------------------------------------------------------------------------------- */
+
+static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
+    if (program_in_path("haproxy", path) == 0) return 0;
+    snprintf(path, PROGRAM_PATH_MAX, "/usr/sbin/haproxy");
+    if (access(path, X_OK) == 0) return 0;
+    return err_say(err, -ENOENT, "HAProxy is not installed on the node: run `apt install haproxy`");
+}
+
+static int say_taken(uint32_t port, struct err *err) {
+    char holder[PORTS_HOLDER_MAX] = "", at[PORTS_AT_MAX];
+    struct portholders all = {0};
+    (void) portholder_find(&all, IPPROTO_TCP, "", port, holder, at);
+    portholders_fini(&all);
+    if (str_starts(holder, "orlop-")) snprintf(holder, sizeof holder, "an app that publishes it");
+    return err_say(err, -EADDRINUSE,
+                   "port %u is taken by %s: stop it, or choose other ports with `orlop route set`",
+                   port, *holder ? holder : "another program");
+}
+
+/* Not by HAProxy, which would share the port with another of its kind. *RET stays -1 on a machine without IPv6. */
+static int listen_on(int family, uint32_t port, int *ret, struct err *err) {
+    const int yes = 1;
+    const struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons((uint16_t) port)};
+    const struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = v4.sin_port};
+    bool six = family == AF_INET6;
+    int fd = *ret = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 && six && errno == EAFNOSUPPORT) return 0;
+    if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        (!six || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof yes) == 0) &&
+        bind(fd, six ? (const void *) &v6 : (const void *) &v4, six ? sizeof v6 : sizeof v4) == 0 &&
+        listen(fd, HAPROXY_BACKLOG) == 0)
+        return 0;
+    return errno == EADDRINUSE ? say_taken(port, err)
+                               : err_set(err, -errno, "listen on port %u", port);
+}
+
+static int write_files(const struct haproxy *h, const struct config *c, struct err *err) {
+    struct buf text;
+    buf_init(&text, HAPROXY_FILE_MAX);
+    config_write(c, &text);
+    int r = buf_error(&text);
+    if (!r) r = fd_remove_tree(AT_FDCWD, h->dir);
+    if (!r) r = fd_mkdirs(AT_FDCWD, h->dir, 0700);
+    auto_fd int dir = r < 0 ? r : open_dir(h);
+    r = dir < 0 ? dir : fd_mkdirs(dir, "root", 0555);
+    if (!r) r = fd_replace_file(dir, "routes", "", 0, 0600);
+    if (!r) r = fd_replace_file(dir, "certificates", "", 0, 0600);
+    if (!r) r = fd_replace_file(dir, CONFIG_FILE, text.data, text.len, 0600);
+    buf_fini(&text);
+    return r < 0 ? err_set(err, r, "write %s", h->dir) : 0;
+}
+
+static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, struct err *err) {
+    static char foreground[] = "-db", in[] = "-C", from[] = "-f", file[] = CONFIG_FILE;
+    char *argv[] = {path, foreground, in, h->dir, from, file, NULL};
+    auto_fd int dir = open_dir(h), null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    auto_fd int log = openat(dir, "log", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (null < 0 || log < 0) return err_set(err, -errno, "write %s/log", h->dir);
+    struct program_fd fds[3 + CONFIG_LISTENERS] = {{null, 0}, {log, 1}, {log, 2}};
+    size_t n = 3;
+    pid_t pid;
+    for (size_t i = 0; i < CONFIG_LISTENERS; i++)
+        if (c->fds[i] >= 0) fds[n++] = (struct program_fd){c->fds[i], c->fds[i]};
+    int r = program_spawn(path, argv, fds, n, true, &pid);
+    if (r < 0) return err_set(err, r, "start %s", path);
+    if ((r = sys_pidfd_open(pid, 0)) >= 0) {
+        h->pidfd = r;
+        return 0;
+    }
+    (void) kill(pid, SIGKILL);
+    (void) program_wait(pid);
+    return err_set(err, r, "watch %s", path);
+}
+
+static int say_start_failed(const struct haproxy *h, struct err *err) {
+    auto_fd int dir = open_dir(h);
+    auto_free char *text = NULL;
+    const char *alert = fd_read_file(dir, "log", HAPROXY_FILE_MAX, &text, NULL) == 0
+                            ? strstr(text, "[ALERT]")
+                            : NULL;
+    if (alert && strstr(alert, ") : ")) alert = strstr(alert, ") : ") + strlen(") : ");
+    if (!alert) alert = "no error was logged";
+    return err_say(err, -ECHILD, "HAProxy (2.6 or newer) failed to start: %.*s",
+                   (int) strcspn(alert, "\n"), alert);
+}
+
+static int await_proxy(struct haproxy *h, struct err *err) {
+    struct buf answer;
+    bool answers = false;
+    buf_init(&answer, HAPROXY_FILE_MAX);
+    for (int64_t until = clock_mono_ms() + HAPROXY_START_MS;
+         !answers && clock_mono_ms() < until && !ends_within(h->pidfd, HAPROXY_LOOK_MS);)
+        answers = haproxy_ask(h, "show version", &answer, NULL) == 0 && answer.len;
+    buf_fini(&answer);
+    if (answers) return 0;
+    end_process(&h->pidfd);
+    return say_start_failed(h, err);
+}
+
+static int start_proxy(struct haproxy *h, struct err *err) {
+    char path[PROGRAM_PATH_MAX];
+    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX};
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < c.files)
+        c.files = (uint32_t) files.rlim_max;
+    int r = find_haproxy(path, err);
+    for (size_t i = 0; !r && i < CONFIG_LISTENERS; i++)
+        r = listen_on(i % 2 ? AF_INET6 : AF_INET, i < 2 ? c.http_port : c.https_port, &c.fds[i],
+                      err);
+    if (!r) r = write_files(h, &c, err);
+    if (!r) r = spawn_proxy(h, path, &c, err);
+    for (size_t i = 0; i < CONFIG_LISTENERS; i++) fd_close(&c.fds[i]);
+    if (!r) r = await_proxy(h, err);
+    if (!r) log_info("routes.start", "http=%u https=%u", c.http_port, c.https_port);
+    return r;
+}
+
+int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port, struct err *err) {
+    if (h->leaving >= 0 && ends_within(h->leaving, 0)) end_process(&h->leaving);
+    adopt_proxy(h);
+    if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port) return 0;
+    if (h->pidfd >= 0) {
+        haproxy_retire(h);
+        (void) ends_within(h->leaving, 10 * HAPROXY_LOOK_MS); /* it lets go of its ports */
+    }
+    h->http_port = http_port;
+    h->https_port = https_port;
+    return start_proxy(h, err);
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Starts, adopts, commands and stops the node's HAProxy, which outlives the agent. It reads its configuration once
+ * as root, then runs as `nobody` in an empty chroot.
+ * RUN/routes holds the configuration, admin socket and startup log. No locking; all calls except haproxy_lives can
+ * block for seconds. */
+#ifndef ORLOP_AGENT_INGRESS_HAPROXY_H
+#define ORLOP_AGENT_INGRESS_HAPROXY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/paths.h"
+
+struct haproxy {
+    char dir[PATHS_FULL_MAX];
+    int pidfd;   /* -1: none is known */
+    int leaving; /* pidfd of the previous, draining process, or -1 */
+    uint32_t http_port, https_port;
+};
+
+void haproxy_init(struct haproxy *h, const struct paths *paths);
+void haproxy_fini(struct haproxy *h); /* leaves HAProxy running */
+/* True if an earlier agent may have left an HAProxy running. */
+bool haproxy_may_be_there(const struct haproxy *h);
+bool haproxy_lives(const struct haproxy *h);
+
+/* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
+must_use int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port,
+                         struct err *err);
+/* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
+void haproxy_retire(struct haproxy *h);
+/* Kills all HAProxy processes and removes RUN/routes. */
+void haproxy_kill(struct haproxy *h);
+
+/* Sends COMMAND and replaces ANSWER with the response. */
+must_use int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer,
+                         struct err *err);
+
+#endif

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/ingress/routes.h"
+
+#include <errno.h>
+
+#include "agent/ingress/diff.h"
+#include "agent/ingress/haproxy.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
+
+enum {
+    ROUTES_LOOK_MS = 250,
+    ROUTES_AGAIN_MS = 1000,
+    ROUTES_PASSES = 4,
+    ROUTES_ANSWER_MAX = 64 << 20
+};
+
+/* The store's messages, which stay as they are while they are held. */
+struct routes_wish {
+    struct astore_proxy proxy;
+    struct astore_object **held; /* the services, then networks */
+    Orlop__ViewService **services;
+    Orlop__ViewRoute **lost;
+    size_t n_held, n_services, n_lost;
+};
+
+struct aroutes {
+    struct core *core;
+    const struct aroutes_ops *ops;
+    void *ctx;
+    uv_timer_t timer;
+    struct lane *lane; /* NULL: this node has never run one */
+    uint64_t view_idx;
+    bool behind; /* a view has come while the lane was busy */
+    bool owed;   /* the lane has a view that is not told as applied yet */
+    Orlop__ProxyStatus status;
+    struct err fault;
+    int64_t again_ms; /* 0: nothing is left to do */
+    bool busy, halted;
+
+    /* The lane's, while it is busy. */
+    struct haproxy haproxy;
+    struct routes_wish wish;
+    uint64_t wish_idx;
+    size_t turns;
+    struct err outcome;
+    bool serves, untidy;
+};
+
+/* ---- [lane] ---- */
+
+/* REFUSAL: the first words of the proxy that are no "done". */
+static int take_steps(struct aroutes *r, const struct steps *s, struct buf *answer,
+                      struct err *refusal) {
+    int e = 0;
+    for (size_t at = 0; !e && at < s->commands.len; at += strlen(s->commands.data + at) + 1) {
+        const char *command = s->commands.data + at;
+        e = haproxy_ask(&r->haproxy, command, answer, &r->outcome);
+        const char *said = buf_str(answer);
+        bool fine = strlen(said) < 2 || strstr(said, "Success") || str_starts(said, "New ") ||
+                    str_starts(said, "Transaction ") || str_starts(command, "del ");
+        if (!e && !fine && !refusal->code)
+            (void) err_say(refusal, -EPROTO, "HAProxy rejected `%.*s`: %s",
+                           (int) strcspn(command, "<\n"), command, said);
+    }
+    return e;
+}
+
+static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf *answer,
+                      struct steps *ret) {
+    char *answers[STEPS_QUESTIONS] = {0};
+    int e = 0;
+    *ret = (struct steps){0};
+    for (size_t i = 0; !e && i < STEPS_QUESTIONS; i++) {
+        e = haproxy_ask(&r->haproxy, steps_questions[i], answer, &r->outcome);
+        if (!e) answers[i] = core_must(mem_strdup(buf_str(answer)));
+    }
+    if (!e && (e = steps_plan(t, answers, ret)) < 0) (void) err_set(&r->outcome, e, "routes");
+    for (size_t i = 0; i < STEPS_QUESTIONS; i++) mem_free(answers[i]);
+    return e;
+}
+
+/* Its answers are not believed, but what it has afterwards. What is only to be tidied up waits for a later turn. */
+static void serve_table(struct aroutes *r, const struct route_table *t) {
+    struct err refusal = {0};
+    struct buf answer;
+    bool done = false;
+    int e = 0;
+    buf_init(&answer, ROUTES_ANSWER_MAX);
+    for (int pass = 0; !e && !done && pass < ROUTES_PASSES; pass++) {
+        struct steps s;
+        e = plan_steps(r, t, &answer, &s);
+        done = !s.needed;
+        r->untidy = s.commands.len > 0;
+        if (!e && (!pass || !done)) e = take_steps(r, &s, &answer, &refusal);
+        if (!e) r->outcome = s.fault;
+        steps_fini(&s);
+    }
+    buf_fini(&answer);
+    r->serves = !e;
+    if (!e && !done)
+        (void) err_say(&r->outcome, -EPROTO, "%s",
+                       refusal.code ? refusal.text : "HAProxy did not apply the routes");
+}
+
+static void tend_proxy(void *ctx) {
+    struct aroutes *r = ctx;
+    const struct routes_wish *w = &r->wish;
+    struct route_table t;
+    r->outcome = (struct err){0};
+    r->serves = r->untidy = false;
+    if (!w->proxy.http_port) {
+        haproxy_retire(&r->haproxy);
+        r->untidy = r->haproxy.leaving >= 0;
+        return;
+    }
+    if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port, &r->outcome) < 0) return;
+    if (table_make(&t, w->services, w->n_services, w->proxy.thumbprint) < 0)
+        core_fatal("cannot build the route table", -ENOMEM);
+    t.lost = w->lost;
+    t.n_lost = w->n_lost;
+    t.turn = r->turns++;
+    serve_table(r, &t);
+    r->untidy |= r->haproxy.leaving >= 0;
+    table_fini(&t);
+}
+
+/* ---- [loop] ---- */
+
+static void wish_fini(struct routes_wish *w) {
+    for (size_t i = 0; i < w->n_held; i++) astore_release(w->held[i]);
+    mem_free(w->held);
+    mem_free(w->services);
+    mem_free(w->lost);
+    *w = (struct routes_wish){0};
+}
+
+static void wish_lost(struct routes_wish *w, const struct astore *s, struct astore_object *o) {
+    const Orlop__ViewNetwork *n = o->message;
+    size_t before = w->n_lost;
+    for (size_t i = 0; i < n->n_routes; i++) {
+        const struct astore_object *peer = map_get(astore_peers(s), n->routes[i]->node);
+        if (peer && !((const Orlop__ViewPeer *) peer->message)->down) continue;
+        if (w->n_lost == before)
+            w->lost = core_must(mem_resize(w->lost, before + n->n_routes, sizeof *w->lost));
+        w->lost[w->n_lost++] = n->routes[i];
+    }
+    if (w->n_lost > before) astore_hold(w->held[w->n_held++] = o);
+}
+
+static struct routes_wish wish_now(const struct astore *s) {
+    struct routes_wish w = {.proxy = astore_info(s)->proxy};
+    size_t most = map_len(astore_services(s)) + 1;
+    void *value;
+    if (!w.proxy.http_port) return w;
+    w.services = core_must(mem_array(most, sizeof *w.services));
+    w.held = core_must(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
+    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
+        struct astore_object *o = value;
+        if (!((const Orlop__ViewService *) o->message)->n_routes) continue;
+        astore_hold(w.held[w.n_held++] = o);
+        w.services[w.n_services++] = o->message;
+    }
+    for (size_t i = 0; w.n_services && map_next(astore_networks(s), &i, NULL, &value);)
+        wish_lost(&w, s, value);
+    return w;
+}
+
+static bool wish_same(const struct routes_wish *a, const struct routes_wish *b) {
+    if (a->proxy.http_port != b->proxy.http_port || a->proxy.https_port != b->proxy.https_port ||
+        !str_eq(a->proxy.thumbprint, b->proxy.thumbprint) || a->n_held != b->n_held ||
+        a->n_lost != b->n_lost)
+        return false;
+    return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
+}
+
+static void tell_applied(struct aroutes *r, uint64_t idx) {
+    r->owed = false;
+    r->ops->applied(r->ctx, idx);
+}
+
+/* Views do not wait for a proxy that is not there. One that serves, and lacks only a certificate, has everybody's requests. */
+static bool is_out_of_order(const struct aroutes *r) {
+    return r->fault.code && !r->status.idx;
+}
+
+static void go_tend(struct aroutes *r) {
+    r->busy = true;
+    r->core->jobs++;
+    r->wish_idx = r->view_idx;
+    lane_go(r->lane);
+}
+
+/* The store may be ahead of the kernel, as the proxy then is: who connects too early tries again. */
+static void follow_view(struct aroutes *r) {
+    struct routes_wish w = wish_now(r->core->store);
+    bool same = wish_same(&w, &r->wish);
+    wish_fini(&r->wish);
+    r->wish = w;
+    r->behind = false;
+    r->owed = true;
+    if (!same) go_tend(r);
+    if (same && r->status.idx) r->status.idx = r->view_idx;
+    if (same || is_out_of_order(r)) tell_applied(r, r->view_idx);
+}
+
+static void proxy_tended(void *ctx) {
+    struct aroutes *r = ctx;
+    bool news = !str_eq(r->fault.text, r->outcome.text) || !r->status.idx == r->serves;
+    r->busy = false;
+    r->core->jobs--;
+    if (news && r->outcome.code)
+        log_warn("routes.fault", "err=\"%s\" next=\"retry every second\"", r->outcome.text);
+    r->fault = r->outcome;
+    r->status.idx = r->serves ? r->wish_idx : 0;
+    r->again_ms = r->fault.code || r->untidy ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
+    if (news) r->ops->news(r->ctx);
+    if (r->owed) tell_applied(r, r->wish_idx);
+    if (r->behind) follow_view(r);
+    if (!r->wish.proxy.http_port && !r->again_ms && !r->busy) uv_timer_stop(&r->timer);
+}
+
+static void on_routes_look(uv_timer_t *t) {
+    struct aroutes *r = t->data;
+    if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
+    if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
+        (r->status.idx && !haproxy_lives(&r->haproxy)))
+        go_tend(r);
+}
+
+void aroutes_view(struct aroutes *r, uint64_t idx) {
+    bool first = !r->view_idx && !r->lane, wanted = astore_info(r->core->store)->proxy.http_port;
+    bool left = first && !wanted && haproxy_may_be_there(&r->haproxy);
+    r->view_idx = idx;
+    if (r->halted || (!r->lane && !wanted && !left)) {
+        tell_applied(r, idx);
+        return;
+    }
+    if (!r->lane && lane_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
+        core_fatal("cannot start the ingress thread", -ENOMEM);
+    if ((wanted || left) && !uv_is_active((uv_handle_t *) &r->timer))
+        uv_timer_start(&r->timer, on_routes_look, ROUTES_LOOK_MS, ROUTES_LOOK_MS);
+    if (left) go_tend(r);
+    r->behind = true;
+    if (!r->busy)
+        follow_view(r);
+    else if (is_out_of_order(r))
+        tell_applied(r, idx);
+}
+
+Orlop__ProxyStatus *aroutes_status(struct aroutes *r) {
+    r->status.fault = r->fault.text;
+    return astore_info(r->core->store)->proxy.http_port ? &r->status : NULL;
+}
+
+int aroutes_new(struct core *core, const struct aroutes_ops *ops, void *ctx, struct aroutes **ret) {
+    struct aroutes *r = mem_zalloc(sizeof *r);
+    if (!r) return -ENOMEM;
+    *r =
+        (struct aroutes){.core = core, .ops = ops, .ctx = ctx, .status = ORLOP__PROXY_STATUS__INIT};
+    haproxy_init(&r->haproxy, &core->paths);
+    uv_timer_init(core->loop, &r->timer);
+    r->timer.data = r;
+    *ret = r;
+    return 0;
+}
+
+void aroutes_halt(struct aroutes *r) {
+    ensure(!r->busy);
+    r->halted = true;
+    haproxy_kill(&r->haproxy);
+}
+
+static void on_routes_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+void aroutes_close(struct aroutes *r) {
+    ensure(!r->busy);
+    lane_close(r->lane);
+    wish_fini(&r->wish);
+    haproxy_fini(&r->haproxy);
+    uv_close((uv_handle_t *) &r->timer, on_routes_closed);
+}

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/network/desired.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/store/changes.h"
+#include "proto/base/mem.h"
+
+static void *hold(struct wanted *w, struct astore_object *o) {
+    astore_hold(o);
+    w->held[w->n_held++] = o;
+    return o->message;
+}
+
+static size_t hold_all(struct wanted *w, const struct map *m, void **v) {
+    const char *key;
+    void *value;
+    size_t n = 0;
+    for (size_t i = 0; map_next(m, &i, &key, &value);) v[n++] = hold(w, value);
+    return n;
+}
+
+const Orlop__ViewNetwork *wanted_network(const struct astore *s, uint32_t id) {
+    char key[16];
+    snprintf(key, sizeof key, "%" PRIu32, id);
+    const struct astore_object *o = map_get(astore_networks(s), key);
+    return o ? o->message : NULL;
+}
+
+/* ---- local tasks ---- */
+
+static size_t count_addresses(const struct map *tasks) {
+    size_t n = 0;
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(tasks, &i, &key, &value);)
+        n += ((const struct astore_task *) value)->spec->n_addresses;
+    return n;
+}
+
+static void add_local(struct wanted *w, const struct astore *s, const struct astore_task *t) {
+    if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return;
+    size_t first = w->n_local, asks = SIZE_MAX; /* by the default route: prepare_task_links */
+    for (size_t i = 0; i < t->spec->n_addresses; i++) {
+        const Orlop__ViewNetwork *n = wanted_network(s, t->spec->addresses[i]->network);
+        if (!n) continue; /* its network is gone from the view, and so is it soon */
+        if (!n->internal && asks == SIZE_MAX) asks = w->n_local;
+        char *id = w->ids[w->n_local];
+        snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
+        w->local[w->n_local++] =
+            (struct net_local){id, t->spec->addresses[i]->address, n->id, n->gateway, false};
+    }
+    if (w->n_local > first) w->local[asks == SIZE_MAX ? first : asks].asks = true;
+}
+
+/* ---- published ports ---- */
+
+static int by_place(const void *a, const void *b) {
+    const Orlop__Port *const *x = a, *const *y = b;
+    return ((uintptr_t) *x > (uintptr_t) *y) - ((uintptr_t) *x < (uintptr_t) *y);
+}
+
+static int note_forwarded(struct wanted *w, const struct ports *p) {
+    size_t n = 0;
+    for (size_t i = 0; i < w->n_services; i++) n += w->services[i]->n_ports;
+    if (!n) return 0;
+    w->forwarded = mem_array(n, sizeof *w->forwarded);
+    if (!w->forwarded) return -ENOMEM;
+    for (size_t i = 0; i < w->n_services; i++)
+        for (size_t k = 0; k < w->services[i]->n_ports; k++)
+            if (ports_forwards(p, w->services[i]->ports[k]))
+                w->forwarded[w->n_forwarded++] = w->services[i]->ports[k];
+    if (w->n_forwarded) qsort(w->forwarded, w->n_forwarded, sizeof *w->forwarded, by_place);
+    return 0;
+}
+
+bool wanted_forwards(const struct wanted *w, const Orlop__Port *port) {
+    return w->n_forwarded &&
+           bsearch(&port, w->forwarded, w->n_forwarded, sizeof port, by_place) != NULL;
+}
+
+/* ---- */
+
+static struct wanted begin(const struct astore *s, bool whole) {
+    const struct astore_info *i = astore_info(s);
+    return (struct wanted){
+        .idx = i->idx, .whole = whole, .pools = i->pools, .own = {i->number, i->address}};
+}
+
+int wanted_all(struct wanted *ret, const struct astore *s, const struct ports *p) {
+    const struct map *networks = astore_networks(s), *services = astore_services(s);
+    const struct map *peers = astore_peers(s);
+    size_t addresses = count_addresses(astore_tasks(s));
+    const char *key;
+    void *value;
+    *ret = begin(s, true);
+    ret->ports = true;
+    ret->networks = mem_array(map_len(networks), sizeof *ret->networks);
+    ret->services = mem_array(map_len(services), sizeof *ret->services);
+    ret->peers = mem_array(map_len(peers), sizeof *ret->peers);
+    ret->local = mem_array(addresses, sizeof *ret->local);
+    ret->ids = mem_array(addresses, sizeof *ret->ids);
+    ret->held =
+        mem_array(map_len(networks) + map_len(services) + map_len(peers), sizeof *ret->held);
+    if (!ret->networks || !ret->services || !ret->peers || !ret->local || !ret->ids || !ret->held)
+        return -ENOMEM;
+    ret->n_networks = hold_all(ret, networks, (void **) ret->networks);
+    ret->n_services = hold_all(ret, services, (void **) ret->services);
+    ret->n_peers = hold_all(ret, peers, (void **) ret->peers);
+    for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);) add_local(ret, s, value);
+    return note_forwarded(ret, p);
+}
+
+/* Those that are there, and the ids of the others. */
+static void add_services(struct wanted *w, const struct astore *s, const struct store_changes *c) {
+    for (size_t i = 0; i < c->n_services; i++) {
+        char key[24];
+        snprintf(key, sizeof key, "%" PRIu64, c->services[i]);
+        struct astore_object *o = map_get(astore_services(s), key);
+        if (o)
+            w->services[w->n_services++] = hold(w, o);
+        else
+            w->services_gone[w->n_services_gone++] = c->services[i];
+    }
+}
+
+int wanted_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
+                   const struct store_changes *c) {
+    *ret = begin(s, false);
+    ret->ports = c->ports;
+    ret->services = mem_array(c->n_services, sizeof *ret->services);
+    ret->services_gone = mem_array(c->n_services, sizeof *ret->services_gone);
+    ret->held = mem_array(c->n_services, sizeof *ret->held);
+    ret->addresses = mem_dup(c->addresses, c->n_addresses * sizeof *c->addresses);
+    ret->n_addresses = c->n_addresses;
+    ret->local = mem_array(c->n_addresses, sizeof *ret->local);
+    ret->ids = mem_array(c->n_addresses, sizeof *ret->ids);
+    if (!ret->services || !ret->services_gone || !ret->held || !ret->addresses || !ret->local ||
+        !ret->ids)
+        return -ENOMEM;
+    add_services(ret, s, c);
+    for (size_t i = 0; i < c->tasks.n; i++) {
+        const struct astore_task *t = astore_task(s, c->tasks.v[i]);
+        if (t) add_local(ret, s, t);
+    }
+    return note_forwarded(ret, p);
+}
+
+void wanted_fini(struct wanted *w) {
+    for (size_t i = 0; i < w->n_held; i++) astore_release(w->held[i]);
+    mem_free(w->networks);
+    mem_free(w->services);
+    mem_free(w->peers);
+    mem_free(w->local);
+    mem_free(w->ids);
+    mem_free(w->services_gone);
+    mem_free(w->addresses);
+    mem_free(w->forwarded);
+    mem_free(w->held);
+    *w = (struct wanted){0};
+}

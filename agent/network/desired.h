@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The desired network state, or a delta of it, extracted from the store for the network thread.
+ * Create and free it on the event loop; any thread may read it. It holds references to immutable store objects. */
+#ifndef ORLOP_AGENT_NETWORK_DESIRED_H
+#define ORLOP_AGENT_NETWORK_DESIRED_H
+
+#include "agent/network/ports.h"
+#include "agent/store/store.h"
+#include "runtime/net/net.h"
+
+struct wanted {
+    uint64_t idx; /* version of the assignment */
+    bool whole;   /* false: a delta, without networks and peers */
+    bool ports;   /* published ports may have changed */
+    struct pools pools;
+    struct net_own own;
+
+    Orlop__ViewNetwork **networks;
+    Orlop__ViewService **services;
+    Orlop__ViewPeer **peers;
+    struct net_local *local;
+    uint64_t *services_gone;
+    uint32_t *addresses; /* of local tasks that came or went */
+    size_t n_networks, n_services, n_peers, n_local, n_services_gone, n_addresses;
+
+    const Orlop__Port **forwarded; /* ports of SERVICES, sorted by pointer */
+    size_t n_forwarded;
+    struct astore_object **held;
+    size_t n_held;
+    char (*ids)[TASK_ID_MAX]; /* of LOCAL */
+};
+
+/* Call wanted_fini on RET even after -ENOMEM. */
+must_use int wanted_all(struct wanted *ret, const struct astore *s, const struct ports *p);
+must_use int wanted_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
+                            const struct store_changes *c);
+void wanted_fini(struct wanted *w);
+/* True if this node forwards PORT to tasks. */
+bool wanted_forwards(const struct wanted *w, const Orlop__Port *port);
+
+const Orlop__ViewNetwork *wanted_network(const struct astore *s, uint32_t id);
+
+#endif

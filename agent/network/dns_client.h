@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Maps a DNS client's address to its task and upstream servers. Queries are forwarded from the host, so a tenant's
+ * `dns:` servers are dropped if its container could not reach them. Any thread; no I/O. */
+#ifndef ORLOP_AGENT_NETWORK_DNS_CLIENT_H
+#define ORLOP_AGENT_NETWORK_DNS_CLIENT_H
+
+#include "agent.pb-c.h"
+#include "proto/base/map.h"
+#include "proto/model/pools.h"
+#include "proto/validate/check.h"
+
+/* Returns the task in TASKS (struct astore_task) with ADDRESS, or NULL. PLACES is a zero-initialized cache; free it
+ * with map_fini. */
+const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, uint32_t address);
+
+/* Returns the number of servers, or 0 to use the host's. NETWORKS holds struct astore_object. *RET borrows from
+ * TASK. */
+size_t asker_servers(const Orlop__TaskSpec *task, const struct map *networks,
+                     const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]);
+
+#endif

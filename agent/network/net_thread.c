@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/network/net_thread.h"
+
+#include <errno.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "runtime/linux/work_thread.h"
+
+struct akernel {
+    struct core *core;
+    struct net *net;
+    struct lane *lane;
+    struct list waiting;
+    struct akernel_job *running; /* the thread has it, and all of the next three lines */
+    unsigned news;
+    int wait_ms; /* until the network library wants its turn; -1: never */
+    struct akernel_job dispatch;
+    bool dispatching, closing;
+    void (*heard)(void *ctx, unsigned news);
+    void *ctx;
+    uv_timer_t step;
+    uv_poll_t polls[NET_FDS_MAX];
+    int n_polls, open_handles;
+};
+
+static void run(void *ctx) {
+    struct akernel *k = ctx;
+    k->running->run(k->running, k->net);
+    k->wait_ms = net_timeout_ms(k->net, clock_mono_ms());
+}
+
+static void go_on(struct akernel *k) {
+    if (k->running || list_empty(&k->waiting)) return;
+    k->running = list_entry(k->waiting.next, struct akernel_job, node);
+    list_del(&k->running->node);
+    lane_go(k->lane);
+}
+
+/* ---- the network library's own events ---- */
+
+static void dispatch(struct akernel_job *j, struct net *n) {
+    (void) j;
+    net_dispatch(n);
+}
+
+static void begin_dispatch(struct akernel *k) {
+    if (k->dispatching || k->closing) return;
+    k->dispatching = true;
+    for (int i = 0; i < k->n_polls; i++)
+        uv_poll_stop(&k->polls[i]); /* they stay readable until then */
+    akernel_do(k, &k->dispatch);
+}
+
+static void on_readable(uv_poll_t *h, int status, int events) {
+    (void) status;
+    (void) events;
+    begin_dispatch(h->data);
+}
+
+static void listen_again(struct akernel *k) {
+    for (int i = 0; i < k->n_polls; i++) uv_poll_start(&k->polls[i], UV_READABLE, on_readable);
+}
+
+static void dispatched(struct akernel_job *j) {
+    struct akernel *k = container_of(j, struct akernel, dispatch);
+    k->dispatching = false;
+    if (!k->closing) listen_again(k);
+}
+
+static void on_step(uv_timer_t *t) {
+    begin_dispatch(container_of(t, struct akernel, step));
+}
+
+static void arm_step(struct akernel *k) {
+    if (k->wait_ms < 0)
+        uv_timer_stop(&k->step);
+    else
+        uv_timer_start(&k->step, on_step, (uint64_t) k->wait_ms, 0);
+}
+
+/* ---- */
+
+static void after(void *ctx) {
+    struct akernel *k = ctx;
+    struct akernel_job *j = k->running;
+    unsigned news = k->news;
+    k->running = NULL;
+    k->news = 0;
+    k->core->jobs--;
+    if (!k->closing) arm_step(k);
+    go_on(k);
+    j->after(j);
+    if (news && k->heard) k->heard(k->ctx, news);
+}
+
+void akernel_do(struct akernel *k, struct akernel_job *j) {
+    k->core->jobs++;
+    list_add_tail(&k->waiting, &j->node);
+    go_on(k);
+}
+
+void akernel_tell(struct akernel *k, enum akernel_news what) {
+    k->news |= what;
+}
+
+int akernel_new(struct core *core, struct net *net, void (*heard)(void *ctx, unsigned news),
+                void *ctx, struct akernel **ret) {
+    struct akernel *k = mem_zalloc(sizeof *k);
+    if (!k) return -ENOMEM;
+    *k = (struct akernel){.core = core,
+                          .net = net,
+                          .wait_ms = -1,
+                          .dispatch = {.run = dispatch, .after = dispatched},
+                          .heard = heard,
+                          .ctx = ctx};
+    list_init(&k->waiting);
+    int r = lane_new(core->loop, run, after, k, &k->lane);
+    if (r < 0) {
+        mem_free(k);
+        return r;
+    }
+    uv_timer_init(core->loop, &k->step);
+    int fds[NET_FDS_MAX], n = net_fds(net, fds);
+    for (int i = 0; i < n; i++) {
+        r = uv_poll_init(core->loop, &k->polls[i], fds[i]);
+        if (r < 0) return r; /* the process ends */
+        k->polls[i].data = k;
+        k->n_polls++;
+    }
+    listen_again(k);
+    *ret = k;
+    return 0;
+}
+
+static void on_closed(uv_handle_t *h) {
+    struct akernel *k = h->data;
+    if (--k->open_handles == 0) mem_free(k);
+}
+
+void akernel_close(struct akernel *k) {
+    if (!k || k->closing) return;
+    ensure(!k->running);
+    k->closing = true;
+    lane_close(k->lane);
+    k->open_handles = k->n_polls + 1;
+    k->step.data = k;
+    for (int i = 0; i < k->n_polls; i++) uv_close((uv_handle_t *) &k->polls[i], on_closed);
+    uv_close((uv_handle_t *) &k->step, on_closed);
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/orphans.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/prepare/microvm.h"
+#include "agent/prepare/quota.h"
+#include "agent/prepare/volumes.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
+
+#define ROOM "room"
+
+enum { NOTE_MAX = TENANT_FULL_MAX + VOLUMES_PATH_MAX };
+
+/* Once its note is dropped a project may be another's: nobody still works by what that note said. */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static bool has_quota(const Orlop__TaskSpec *task) {
+    return tenant_len(task->app) && task->disk_bytes;
+}
+
+/* --- notes --- */
+
+static const char *read_note(int dir, const char *name, char buf[static NOTE_MAX]) {
+    ssize_t n = readlinkat(dir, name, buf, NOTE_MAX - 1);
+    buf[n < 0 ? 0 : n] = 0;
+    return buf;
+}
+
+static int write_note(const struct paths *p, uint32_t project, const char *text) {
+    char all[PATHS_FULL_MAX], path[PATHS_FULL_MAX], had[NOTE_MAX];
+    if (str_eq(read_note(AT_FDCWD, quota_note_path(p, project, path), had), text)) return 0;
+    int r = fd_mkdirs(AT_FDCWD, paths_state(p, QUOTA_NOTES, all), 0700);
+    if (r < 0) return r;
+    (void) unlink(path); /* a root goes on with another task */
+    return symlink(text, path) < 0 ? -errno : 0;
+}
+
+int remains_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
+                 struct err *err) {
+    char text[NOTE_MAX];
+    uint32_t project = 0;
+    int r = has_quota(task) ? quota_project_at(dir, &project) : 0;
+    snprintf(text, sizeof text, "%.*s%s", (int) tenant_len(task->app), task->app,
+             dir + strlen(p->state) + 1);
+    if (r == 0 && project) {
+        pthread_mutex_lock(&mutex);
+        r = write_note(p, project, text);
+        pthread_mutex_unlock(&mutex);
+    }
+    return r < 0 ? err_set(err, r, "record the tenant of %s", dir) : 0;
+}
+
+int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+    const Orlop__Service *s = task->spec;
+    char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ROOM], text[NOTE_MAX];
+    uint64_t root = s->resources ? s->resources->root_bytes : 0;
+    if (!has_quota(task) || !root || !prepare_has_anonymous(p, task->task)) return 0;
+    snprintf(path, sizeof path, "%s/" ROOM, prepare_task_dir(p, task->task, dir));
+    snprintf(text, sizeof text, "%.*s%ju", (int) tenant_len(task->app), task->app,
+             (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
+    if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
+    return err_set(err, -errno, "create %s", path);
+}
+
+/* --- counting --- */
+
+struct orphan { /* a project whose directory is gone */
+    int home;   /* on its file system */
+    uint32_t project;
+    struct quota_use has;
+};
+
+struct count {
+    const struct paths *paths;
+    const char *app;
+    int tasks, volumes; /* the folders */
+    uint64_t bytes, files;
+    struct orphan *orphans;
+    size_t n;
+};
+
+static int add_orphan(struct count *c, const struct orphan *o) {
+    struct orphan *more = mem_resize(c->orphans, c->n + 1, sizeof *more);
+    if (!more) return -ENOMEM;
+    c->orphans = more;
+    c->orphans[c->n++] = *o;
+    c->bytes += o->has.bytes;
+    c->files += o->has.files;
+    return 0;
+}
+
+/* A volume may have more than its limit: it counts with the largest that it ever had. */
+static int count_note(struct count *c, int notes, const char *name) {
+    char text[NOTE_MAX], dir[PATHS_MAX + NOTE_MAX];
+    const char *place = tenant_bare(read_note(notes, name, text));
+    bool is_root = str_starts(place, "tasks/");
+    struct orphan o = {.home = is_root ? c->tasks : c->volumes};
+    if (str_to_u32(name, UINT32_MAX, &o.project) < 0) return 0;
+    int r = quota_read(o.home, o.project, &o.has);
+    if (r == 0 && !o.has.files) (void) unlinkat(notes, name, 0); /* or the next time */
+    if (!tenant_same(text, c->app)) return 0;
+    if (r < 0 || !o.has.files) return r;
+    uint32_t there = 0;
+    snprintf(dir, sizeof dir, "%s/%s", c->paths->state, place);
+    r = quota_project_at(dir, &there);
+    if (r < 0 && r != -ENOENT) return r;
+    if (there != o.project) return add_orphan(c, &o);
+    if (is_root && o.has.bytes > o.has.most_bytes) c->bytes += o.has.bytes - o.has.most_bytes;
+    return 0;
+}
+
+static int count_notes(struct count *c) {
+    char path[PATHS_FULL_MAX];
+    DIR *d = opendir(paths_state(c->paths, QUOTA_NOTES, path));
+    if (!d) return errno == ENOENT ? 0 : -errno;
+    int r = 0;
+    for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
+        r = count_note(c, dirfd(d), e->d_name);
+    closedir(d);
+    return r;
+}
+
+/* What a swap has brought beside the disks of a micro-VM: containers' volumes, or whatever an imported file had. */
+static struct quota_use measure_outside_projects(const char *anonymous) {
+    char path[PREPARE_PATH_MAX + NAME_MAX + 32];
+    struct quota_use all = {0};
+    DIR *d = opendir(anonymous);
+    for (struct dirent *e; d && (e = readdir(d)) != NULL;) {
+        uint64_t bytes = 0, files = 0, of_disk = 0;
+        struct stat st;
+        snprintf(path, sizeof path, "%s/%s", anonymous, e->d_name);
+        if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || quota_is_limited(path)) continue;
+        auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (dir < 0) continue;
+        (void) !quota_measure(dir, &bytes, &files); /* as far as it gets */
+        if (fstatat(dir, "disk", &st, AT_SYMLINK_NOFOLLOW) == 0)
+            of_disk = (uint64_t) st.st_blocks * 512;
+        all.bytes += bytes > of_disk ? bytes - of_disk : 0;
+        all.files += files + 1;
+    }
+    if (d) closedir(d);
+    return all;
+}
+
+static void count_disks_of(struct count *c, const char *task) {
+    char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16], text[NOTE_MAX];
+    uint64_t room;
+    snprintf(path, sizeof path, "%s/" ROOM, prepare_task_dir(c->paths, task, dir));
+    if (!tenant_same(read_note(AT_FDCWD, path, text), c->app) ||
+        str_to_u64(tenant_bare(text), UINT64_MAX, &room) < 0)
+        return;
+    snprintf(path, sizeof path, "%s/" PREPARE_ANONYMOUS, dir);
+    struct microvm_disks has = microvm_measure_anonymous(path);
+    struct quota_use beside = measure_outside_projects(path);
+    if (beside.files > quota_files(room)) c->files += beside.files - quota_files(room);
+    has.taken += beside.bytes;
+    if (has.taken <= room) return;
+    c->bytes += has.taken - room;
+    c->files += has.n;
+}
+
+static int count_disks(struct count *c) {
+    char path[PATHS_FULL_MAX];
+    DIR *d = opendir(paths_state(c->paths, "tasks", path));
+    if (!d) return errno == ENOENT ? 0 : -errno;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) count_disks_of(c, e->d_name);
+    closedir(d);
+    return 0;
+}
+
+/* Each may grow by its part of what is left: an anonymous volume on its way to the next root may still be written to. */
+static int limit_orphans(const struct count *c, uint64_t bytes, uint64_t files) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < c->n; i++) {
+        const struct orphan *o = &c->orphans[i];
+        uint64_t most = o->has.bytes + (bytes > c->bytes ? (bytes - c->bytes) / c->n : 0);
+        r = quota_set(o->home, o->project, most ? most : 1,
+                      o->has.files + (files > c->files ? (files - c->files) / c->n : 0));
+    }
+    return r;
+}
+
+static int open_home(const struct paths *p, const char *name) {
+    char path[PATHS_FULL_MAX];
+    int fd = open(paths_state(p, name, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 ? fd : open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+int remains_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+    if (!has_quota(task)) return 0;
+    const uint64_t bytes = task->disk_bytes, files = quota_files(bytes);
+    auto_fd int tasks = open_home(p, "tasks"), volumes = open_home(p, "volumes");
+    struct count c = {.paths = p, .app = task->app, .tasks = tasks, .volumes = volumes};
+    int r = count_disks(&c);
+    pthread_mutex_lock(&mutex);
+    if (r == 0) r = count_notes(&c);
+    if (r == 0) r = limit_orphans(&c, bytes, files);
+    pthread_mutex_unlock(&mutex);
+    mem_free(c.orphans);
+    if (r < 0) return err_set(err, r, "measure the tenant's leftover files");
+    if (c.bytes <= bytes && c.files <= files) return 0;
+    return err_say(err, -EDQUOT,
+                   "the tenant's removed containers and volumes still take %llu MiB in %llu files "
+                   "on this node, more than its quota: stop the containers that keep them open, or "
+                   "drop old anonymous volumes with `up -V`",
+                   (unsigned long long) (c.bytes >> 20), (unsigned long long) c.files);
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/tmpfs_quota.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "agent/prepare/dirs.h"
+#include "proto/base/fd.h"
+#include "proto/model/tenant.h"
+
+/* A link in a container's folder whose text is "<tenant>@". */
+#define OWNER "tenant"
+
+/* An empty file takes the kernel's memory, too. */
+static uint64_t blocks_of(const struct room *room, uint64_t bytes) {
+    return bytes ? (bytes + room->block - 1) / room->block : 1;
+}
+
+static bool is_of_tenant(int all, const char *folder, const char *app) {
+    char path[NAME_MAX + sizeof "/" OWNER], owner[TENANT_FULL_MAX] = "";
+    snprintf(path, sizeof path, "%s/" OWNER, folder);
+    return readlinkat(all, path, owner, sizeof owner - 1) > 0 && tenant_same(owner, app);
+}
+
+/* What is removed meanwhile takes no room. */
+static int count_folder(struct room *room, const char *all, const char *folder) {
+    char path[PREPARE_PATH_MAX + NAME_MAX + 8];
+    snprintf(path, sizeof path, "%s/%s", all, folder);
+    DIR *d = opendir(path);
+    if (!d) return errno == ENOENT ? 0 : -errno;
+    struct stat st;
+    for (struct dirent *e; (e = readdir(d)) != NULL;)
+        if (e->d_type == DT_REG && fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+            room->used += blocks_of(room, (uint64_t) st.st_size);
+    closedir(d);
+    return 0;
+}
+
+static int count_tenant(struct room *room, const char *dir) {
+    char all[PREPARE_PATH_MAX + sizeof "/.."];
+    snprintf(all, sizeof all, "%s/..", dir);
+    DIR *d = opendir(all);
+    if (!d) return -errno;
+    int r = 0;
+    for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
+        if (*e->d_name != '.' && is_of_tenant(dirfd(d), e->d_name, room->app))
+            r = count_folder(room, all, e->d_name);
+    closedir(d);
+    return r;
+}
+
+int room_open(struct room *room, const char *dir, const char *app, struct err *err) {
+    *room = (struct room){0};
+    if (!tenant_len(app)) return 0;
+    char path[PREPARE_PATH_MAX + sizeof "/" OWNER], owner[TENANT_FULL_MAX];
+    struct statfs fs;
+    snprintf(path, sizeof path, "%s/" OWNER, dir);
+    if (symlink(tenant_beside(app, "", owner), path) < 0)
+        return err_set(err, -errno, "create %s", path);
+    if (statfs(dir, &fs) < 0) return err_set(err, -errno, "stat %s", dir);
+    uint64_t kept = fs.f_blocks / 4;
+    *room = (struct room){.app = app,
+                          .block = (uint64_t) fs.f_bsize,
+                          .share = fs.f_blocks / 8,
+                          .spare = fs.f_bavail > kept ? fs.f_bavail - kept : 0};
+    int r = count_tenant(room, dir);
+    return r < 0 ? err_set(err, r, "measure the tenant's tmpfs usage for %s", dir) : 0;
+}
+
+int room_take(struct room *room, size_t bytes, struct err *err) {
+    if (!room->app) return 0;
+    uint64_t blocks = blocks_of(room, bytes);
+    if (room->used + blocks > room->share)
+        return err_say(err, -ENOSPC,
+                       "tenant %.*s has used its %llu MiB for the secrets, configs and /etc files "
+                       "of containers on this node",
+                       (int) tenant_len(room->app) - 1, room->app,
+                       (unsigned long long) (room->share * room->block >> 20));
+    if (blocks > room->spare)
+        return err_say(err, -ENOSPC,
+                       "this node has no space left for tenants' secrets, configs and /etc files");
+    room->used += blocks;
+    room->spare -= blocks;
+    return 0;
+}
+
+void room_give_back(int at, const char *dir) {
+    auto_fd int folder = openat(at, dir, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat st;
+    if (folder < 0 || fstatat(folder, OWNER, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
+    DIR *d = fd_entries(folder);
+    if (!d) return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (e->d_type != DT_REG) continue;
+        int fd = openat(folder, e->d_name, O_WRONLY | O_TRUNC | O_NONBLOCK | O_CLOEXEC);
+        fd_close(&fd);
+    }
+    closedir(d);
+}

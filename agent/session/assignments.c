@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Stores task assignments (Wanted), one write at a time; those that arrive meanwhile are batched. A multi-part
+ * assignment is atomic. Stale or foreign ones are dropped, and a gap in the deltas triggers a full resync. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "agent/network/view.h"
+#include "agent/session/internal.h"
+#include "proto/base/log.h"
+
+enum { TOGETHER_BYTES = 1 << 20 }; /* larger ones are stored one by one */
+
+static void next_set(struct asession *s);
+
+void sets_drop(struct asession *s) {
+    while (!list_empty(&s->sets.waiting)) {
+        struct down *x = list_entry(s->sets.waiting.next, struct down, node);
+        list_del(&x->node);
+        session__drop(x);
+    }
+    s->sets.bytes = 0;
+}
+
+static struct down *head(const struct asession *s) {
+    ensure(!list_empty(&s->sets.waiting));
+    return list_entry(s->sets.waiting.next, struct down, node);
+}
+
+static void drop_head(struct asession *s) {
+    struct down *x = head(s);
+    list_del(&x->node);
+    s->sets.bytes -= x->bytes;
+    session__drop(x);
+}
+
+static bool whole_set_waits(const struct asession *s) {
+    list_each (it, &s->sets.waiting)
+        if (!list_entry(it, struct down, node)->message->wanted->more) return true;
+    return false;
+}
+
+static void drop_whole_set(struct asession *s) {
+    for (bool more = true; more;) {
+        more = head(s)->message->wanted->more;
+        drop_head(s);
+    }
+}
+
+static void stored(void *ctx) {
+    struct asession *s = ctx;
+    struct core *core = s->core;
+    bool full = s->sets.storing_full;
+    s->sets.storing = false;
+    if (s->closing) return;
+    bool synced = full && s->stage == S_REPORTED;
+    if (synced) s->stage = S_SYNCED;
+    log_info("wanted.stored", "idx=%" PRIu64 " full=%d", astore_info(core->store)->idx, full);
+    aview_changed(s->view); /* first: what may start now starts with the set at once */
+    core_event(core, &(struct rec_event){.kind = REC_EV_SET});
+    /* The lease may be short: the last leader has gone. */
+    if (synced) say_heartbeat(s);
+    next_set(s);
+}
+
+static int stage_whole_set(struct asession *s, uint64_t *idx, struct err *err) {
+    int r = 0;
+    *idx = head(s)->message->wanted->to->idx;
+    for (bool more = true; r == 0 && more;) {
+        more = head(s)->message->wanted->more;
+        r = astore_stage_wanted(s->core->store, head(s)->message->wanted, err);
+        drop_head(s);
+    }
+    return r;
+}
+
+/* Deltas, each made for what the one before leaves. */
+static int stage_followers(struct asession *s, uint64_t idx, struct err *err) {
+    int r = 0;
+    while (r == 0 && s->sets.bytes <= TOGETHER_BYTES && whole_set_waits(s)) {
+        const Orlop__AgentDown *d = head(s)->message;
+        const Orlop__Version *from = d->wanted->from, *to = d->wanted->to;
+        if (d->wanted->full || !from || !to || from->inc != d->inc || to->inc != d->inc ||
+            from->idx != idx || to->idx <= idx)
+            break; /* looked at once the others are stored */
+        r = stage_whole_set(s, &idx, err);
+    }
+    return r;
+}
+
+static void next_set(struct asession *s) {
+    struct err err = {0};
+    while (!s->sets.storing && whole_set_waits(s)) {
+        const Orlop__AgentDown *d = head(s)->message;
+        int r = astore_check_wanted(s->core->store, d->inc, d->wanted);
+        if (r < 0) {
+            log_info("wanted.refused", "why=\"%s\" full=%d to=%" PRIu64 " have=%" PRIu64,
+                     r == -EAGAIN ? "gap" : "stale or foreign", d->wanted->full,
+                     d->wanted->to ? d->wanted->to->idx : 0, astore_info(s->core->store)->idx);
+            if (r == -EAGAIN) s->resync_due = true;
+            drop_whole_set(s);
+            continue;
+        }
+        s->sets.storing = true;
+        s->sets.storing_full = d->wanted->full;
+        uint64_t idx;
+        r = stage_whole_set(s, &idx, &err);
+        if (r == 0) r = stage_followers(s, idx, &err);
+        if (r == 0) r = writer_kick(s->core->writer, stored, s);
+        if (r < 0) core_fatal(err.code ? err.text : "cannot store the assigned tasks", r);
+    }
+    session__flush(s);
+}
+
+void sets_take(struct asession *s, struct down *d) {
+    s->sets.bytes += d->bytes;
+    list_add_tail(&s->sets.waiting, &d->node);
+    if (s->sets.bytes > SESSION_WANTED_BYTES) {
+        sets_drop(s);
+        bus_fail(s->leader->stream, -EFBIG,
+                 "more than %d bytes of task assignments are waiting to be stored",
+                 SESSION_WANTED_BYTES);
+        return;
+    }
+    next_set(s);
+}

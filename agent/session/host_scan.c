@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Scans the host's addresses and IP routes in the pool, because the kernel's lock can block for seconds. Hello uses
+ * the last result, and a change triggers a new Hello. */
+#include "agent/session/internal.h"
+#include "proto/base/log.h"
+
+static void look(struct inventory_net *ret) {
+    struct err err = {0};
+    if (reach_look(&ret->reaches, &err) < 0) log_warn("session.routes", "err=\"%s\"", err.text);
+    inventory_addresses(&ret->addresses);
+}
+
+static uint64_t hash_of(const struct inventory_net *n) {
+    return str_hash(n->reaches.v, n->reaches.n * sizeof *n->reaches.v) ^
+           str_hash(n->addresses.v, n->addresses.n * sizeof *n->addresses.v);
+}
+
+static void survey_run(uv_work_t *w) {
+    look(&container_of(w, struct survey, work)->found);
+}
+
+static void say_anew(struct asession *s) {
+    log_info("session.routes",
+             "what=\"this node's addresses or IP routes changed\" next=\"a new session\"");
+    for (size_t i = 0; i < SESSION_LINKS_MAX; i++)
+        if (s->links[i].stream) bus_cancel(s->links[i].stream);
+}
+
+static void survey_done(uv_work_t *w, int status) {
+    struct asession *s = container_of(w, struct asession, survey.work);
+    struct survey *v = &s->survey;
+    bool again = v->state == SURVEY_OUTDATED, changed = hash_of(&v->found) != hash_of(&v->known);
+    (void) status;
+    s->core->jobs--;
+    v->state = SURVEY_NONE;
+    v->known = v->found;
+    if (changed && !s->closing) say_anew(s);
+    if (again) asession_reaches(s);
+    session__unref(s);
+}
+
+void asession_reaches(struct asession *s) {
+    if (!s || s->closing) return;
+    if (s->survey.state != SURVEY_NONE) {
+        s->survey.state = SURVEY_OUTDATED;
+        return;
+    }
+    s->survey.state = SURVEY_RUNS;
+    s->open_handles++;
+    core_queue(s->core, CORE_LOOKS, "", &s->survey.work, survey_run, survey_done);
+}
+
+void survey_first(struct asession *s) {
+    look(&s->survey.known);
+}

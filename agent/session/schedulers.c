@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/session/schedulers.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/bus/renewal.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/members.h"
+
+enum { MEMBERS_BUDGET = 1 << 20, ADDRESS_MAX = 256 };
+
+struct place {
+    char node[CERT_NAME_MAX + 1]; /* "": it is free */
+    char address[ADDRESS_MAX];
+    struct bus_conn *conn;
+    int64_t since_ms; /* of the dial */
+    bool up, wanted;
+};
+
+struct schedulers {
+    struct core *core;
+    struct bus *bus;
+    struct identity *identity; /* NULL: in no cluster */
+    struct renewal *renewal;   /* the same */
+    const struct schedulers_ops *ops;
+    void *ctx;
+    char dir[PATHS_FULL_MAX]; /* STATE/cluster */
+    struct bus_conn *own;     /* api.sock; NULL: no scheduler lives here */
+    struct place places[SCHEDULERS_MAX];
+    uint64_t idx;     /* of the newest members */
+    bool demoted;     /* we have a scheduler's certificate, and are none of them */
+    uv_timer_t again; /* runs while somebody is not reached */
+    bool closing;
+};
+
+static bool is_here(const struct schedulers *s, const char *node) {
+    return s->identity && str_eq(identity_info(s->identity)->name, node);
+}
+
+/* ---- connections ---- */
+
+static struct place *place_of(struct schedulers *s, const struct bus_conn *c) {
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++)
+        if (s->places[i].conn == c) return &s->places[i];
+    return NULL;
+}
+
+static void on_again(uv_timer_t *t);
+
+static void look_after(struct schedulers *s) {
+    if (!s->closing && !uv_is_active((uv_handle_t *) &s->again))
+        uv_timer_start(&s->again, on_again, SCHEDULERS_DIAL_MS, SCHEDULERS_DIAL_MS);
+}
+
+static void on_up(void *ctx, struct bus_conn *c) {
+    struct schedulers *s = ctx;
+    struct place *p = place_of(s, c);
+    if (c != s->own && !p) return; /* hung up meanwhile */
+    if (p) {
+        struct bus_peer who = bus_conn_peer(c);
+        if (who.role != ROLE_SCHEDULER || !str_eq(who.name, p->node)) {
+            log_warn("scheduler.stranger", "address=\"%s\" wanted=\"%s\" answers=\"%s\" role=%s",
+                     p->address, p->node, who.name, role_name(who.role));
+            return;
+        }
+        p->up = true;
+    }
+    if (s->renewal) renewal_up(s->renewal, c);
+    log_info("scheduler.up", "node=\"%s\" next=\"hello\"", p ? p->node : "");
+    s->ops->up(s->ctx, c);
+}
+
+static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
+    struct schedulers *s = ctx;
+    struct place *p = place_of(s, c);
+    if (c == s->own || (p && p->up))
+        log_warn("scheduler.down",
+                 "node=\"%s\" err=\"%s\" next=\"tasks keep running; reconnecting\"",
+                 p ? p->node : "", why->text);
+    if (p) {
+        p->up = false;
+        p->since_ms = clock_mono_ms();
+        look_after(s);
+    }
+    if (s->renewal) renewal_down(s->renewal, c);
+    s->ops->down(s->ctx, c);
+}
+
+static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
+                       const uint8_t *body, size_t len) {
+    struct schedulers *s = ctx;
+    const struct place *p = place_of(s, c);
+    if (s->renewal && (c == s->own || (p && p->up)) && method == ORLOP__METHOD__RENEW) {
+        renewal_up(s->renewal, c); /* there is another CA */
+        const Orlop__Empty yes = ORLOP__EMPTY__INIT;
+        bus_answer_pb(stream, &yes.base);
+    } else if (c == s->own || (p && p->up)) {
+        s->ops->request(s->ctx, stream, method, body, len);
+    } else
+        bus_fail(stream, EPERM, "only the cluster's schedulers may send requests to an agent");
+}
+
+static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
+    struct place *p = place_of(ctx, c);
+    (void) why;
+    if (p) p->since_ms = clock_mono_ms(); /* the next attempt has all its time */
+}
+
+static const struct bus_conn_ops conn_ops = {
+    .up = on_up, .down = on_down, .request = on_request, .dial_failed = on_dial_failed};
+
+static void dial(struct schedulers *s, struct place *p) {
+    char url[ADDRESS_MAX + 8];
+    struct err err = {0};
+    snprintf(url, sizeof url, "tls://%s", p->address);
+    p->up = false;
+    p->since_ms = clock_mono_ms();
+    if (bus_dial(s->bus, url, &conn_ops, s, &p->conn, &err) == 0) return;
+    p->conn = NULL;
+    log_warn("scheduler.dial", "node=\"%s\" err=\"%s\" next=\"retry\"", p->node, err.text);
+}
+
+static void hang_up(struct schedulers *s, struct place *p) {
+    struct bus_conn *c = p->conn;
+    p->conn = NULL;
+    p->up = false;
+    if (!c) return;
+    if (s->renewal) renewal_down(s->renewal, c);
+    s->ops->down(s->ctx, c);
+    bus_conn_close(c);
+}
+
+/* Any of the others may sign a node's one; who does not know yet is asked again. */
+static void ask_for_another_role(struct schedulers *s) {
+    for (size_t i = 0; i < SCHEDULERS_MAX && s->demoted && s->renewal; i++)
+        if (s->places[i].up) renewal_up(s->renewal, s->places[i].conn);
+}
+
+static void on_again(uv_timer_t *t) {
+    struct schedulers *s = t->data;
+    int64_t now = clock_mono_ms();
+    bool missing = s->demoted;
+    ask_for_another_role(s);
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
+        struct place *p = &s->places[i];
+        if (!*p->node || p->up) continue;
+        missing = true;
+        if (now - p->since_ms < SCHEDULERS_DIAL_MS) continue;
+        hang_up(s, p);
+        dial(s, p);
+    }
+    if (!missing) uv_timer_stop(t);
+}
+
+/* ---- who there is ---- */
+
+/* A scheduler's own address is in the list; another machine's is that of its way to one of them. */
+static void find_address(struct schedulers *s, const Orlop__Members *m) {
+    bool found = false;
+    for (size_t i = 0; i < m->n_members; i++) {
+        char host[HOST_MAX];
+        struct host_ip ip;
+        if (!host_towards(host_of(m->members[i]->address, host, NULL), &ip)) continue;
+        if (!found || is_here(s, m->members[i]->node)) s->core->address = ip;
+        found = true;
+    }
+}
+
+static void keep(struct schedulers *s, const Orlop__Member *m) {
+    struct place *place = NULL;
+    if (!*m->address || is_here(s, m->node)) return;
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
+        struct place *p = &s->places[i];
+        if (str_eq(p->node, m->node) && str_eq(p->address, m->address)) {
+            p->wanted = true;
+            return;
+        }
+        if (!*p->node && !place) place = p;
+    }
+    if (!place || strlen(m->node) >= sizeof place->node ||
+        strlen(m->address) >= sizeof place->address) {
+        log_warn("scheduler.member", "node=\"%s\" next=\"skipped\"", m->node);
+        return;
+    }
+    place->wanted = true;
+    snprintf(place->node, sizeof place->node, "%s", m->node);
+    snprintf(place->address, sizeof place->address, "%s", m->address);
+    dial(s, place);
+}
+
+/* First the new ones: who has moved is not lost from sight meanwhile. */
+static void take(struct schedulers *s, const Orlop__Members *m) {
+    s->idx = m->idx;
+    find_address(s, m);
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++) s->places[i].wanted = false;
+    s->demoted = identity_info(s->identity)->role == ROLE_SCHEDULER;
+    for (size_t i = 0; i < m->n_members; i++) {
+        keep(s, m->members[i]);
+        if (is_here(s, m->members[i]->node)) s->demoted = false;
+    }
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
+        struct place *p = &s->places[i];
+        if (!*p->node || p->wanted) continue;
+        hang_up(s, p);
+        *p = (struct place){0};
+    }
+    look_after(s);
+}
+
+/* A scheduler writes the file itself. */
+static void save(const struct schedulers *s, const Orlop__Members *m) {
+    struct err err = {0};
+    if (identity_info(s->identity)->role == ROLE_SCHEDULER) return;
+    if (members_save(s->dir, m, &err) < 0)
+        log_warn("scheduler.members", "err=\"%s\" next=\"a restart loads the old list\"", err.text);
+}
+
+/* Nobody has let us in with the old certificate. */
+static void on_renewed(void *ctx, bool expired, bool demoted) {
+    struct schedulers *s = ctx;
+    s->core->cert_until_s = renewal_expiry_s(s->renewal);
+    if (demoted) { /* its own scheduler ends by itself, and is nobody's from then on */
+        log_info("agent.demoted", "next=\"restart as a worker node\"");
+        (void) kill(getpid(), SIGTERM);
+        return;
+    }
+    for (size_t i = 0; expired && i < SCHEDULERS_MAX; i++) {
+        struct place *p = &s->places[i];
+        if (!p->conn) continue;
+        hang_up(s, p);
+        dial(s, p);
+    }
+}
+
+static int use_identity(struct schedulers *s, struct err *err) {
+    static const struct renewal_ops ops = {.renewed = on_renewed};
+    int r = renewal_new(s->core->loop, s->bus, s->dir, &ops, s, &s->renewal, err);
+    if (r == 0) s->core->cert_until_s = renewal_expiry_s(s->renewal);
+    return r;
+}
+
+/* `orlop init` was run here while we were. The next agent is of the cluster from its start on: its
+ * name, its address and its key are what Hello says. */
+static bool begin_anew(struct schedulers *s) {
+    struct identity *id;
+    if (s->identity || identity_load(s->dir, &id, NULL) < 0) return false;
+    identity_free(id);
+    log_info("agent.joined", "next=\"restart as a cluster member\"");
+    return kill(getpid(), SIGTERM) == 0;
+}
+
+void schedulers_heard(struct schedulers *s, const Orlop__Members *m) {
+    if (begin_anew(s) || !s->identity || s->closing || m->idx <= s->idx || !m->n_members) return;
+    take(s, m);
+    save(s, m);
+}
+
+static int load(struct schedulers *s, struct err *err) {
+    struct arena a;
+    const Orlop__Members *m;
+    int r = use_identity(s, err);
+    if (r < 0) return r;
+    arena_init(&a, MEMBERS_BUDGET);
+    r = members_load(s->dir, &a, &m, err);
+    if (r == 0) take(s, m);
+    arena_fini(&a);
+    return r == -ENOENT ? 0 : r;
+}
+
+static int dial_own(struct schedulers *s, struct err *err) {
+    char url[PATHS_FULL_MAX + 8], path[PATHS_FULL_MAX];
+    if (s->identity && identity_info(s->identity)->role != ROLE_SCHEDULER) return 0;
+    snprintf(url, sizeof url, "ipc://%s", paths_run(&s->core->paths, "api.sock", path));
+    return bus_dial(s->bus, url, &conn_ops, s, &s->own, err);
+}
+
+int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
+                   const struct schedulers_ops *ops, void *ctx, struct schedulers **ret,
+                   struct err *err) {
+    struct schedulers *s = mem_zalloc(sizeof *s);
+    if (!s) {
+        identity_free(id);
+        return err_set(err, -ENOMEM, "connect to the schedulers");
+    }
+    *s = (struct schedulers){.core = core, .bus = bus, .identity = id, .ops = ops, .ctx = ctx};
+    paths_state(&core->paths, "cluster", s->dir);
+    uv_timer_init(core->loop, &s->again);
+    s->again.data = s;
+    *ret = s;
+    int r = dial_own(s, err);
+    return r == 0 && id ? load(s, err) : r;
+}
+
+void schedulers_close(struct schedulers *s) {
+    if (!s || s->closing) return;
+    s->closing = true;
+    renewal_close(s->renewal);
+    uv_close((uv_handle_t *) &s->again, NULL);
+}
+
+void schedulers_free(struct schedulers *s) {
+    if (!s) return;
+    identity_free(s->identity);
+    mem_free(s);
+}

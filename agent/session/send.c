@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <string.h>
+
+#include "agent/network/firewall.h"
+#include "agent/network/view.h"
+#include "agent/prepare/dirs.h"
+#include "agent/prepare/memory.h"
+#include "agent/session/internal.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
+#include "proto/model/disk_space.h"
+#include "proto/model/tenant.h"
+
+static bool send_on(const struct link *l, Orlop__AgentUp *m) {
+    m->inc = astore_info(l->session->core->store)->inc;
+    int r = bus_send_pb(l->stream, &m->base);
+    if (r < 0 && r != -EAGAIN) {
+        log_warn("session.send", "err=\"%s\" next=\"a new session\"", err_text(r));
+        bus_fail(l->stream, r, "cannot send a session message");
+    }
+    return r == 0;
+}
+
+static bool send_up(const struct asession *s, Orlop__AgentUp *m) {
+    m->session = s->number;
+    return send_on(s->leader, m);
+}
+
+/* Who is reached by IPv6 may ask others' published ports by IPv4 nevertheless: they have to know him. */
+static void say_address(const struct core *core, Orlop__Inventory *inv) {
+    inv->address = core->address.v4;
+    if (!host_is_v6(&core->address)) return;
+    if (inv->n_addresses && str_to_ipv4(inv->addresses[0], &inv->address) < 0) inv->address = 0;
+    inv->address6 =
+        (ProtobufCBinaryData){sizeof core->address.v6, (uint8_t *) (uintptr_t) core->address.v6};
+}
+
+bool say_hello(struct link *l) {
+    const struct core *core = l->session->core;
+    const struct astore_info *i = astore_info(core->store);
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__Hello h = ORLOP__HELLO__INIT;
+    Orlop__Version acked = ORLOP__VERSION__INIT;
+    Orlop__Inventory inv;
+    acked.inc = i->inc;
+    acked.idx = i->idx;
+    h.node = arena_strdup(&a, core->node);
+    h.store.data = arena_alloc(&a, ASTORE_ID_BYTES);
+    h.store.len = ASTORE_ID_BYTES;
+    h.boot = i->boot;
+    h.boot_id = arena_strdup(&a, i->boot_id);
+    h.acked = &acked;
+    h.inventory = &inv;
+    if (!h.node || !h.store.data || !h.boot_id ||
+        inventory_fill(&a, &l->session->survey.known, &inv) < 0)
+        core_fatal("cannot build Hello", -ENOMEM);
+    memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
+    say_address(core, &inv);
+    inv.microvms = (char *) (uintptr_t) core->microvms;
+    inv.no_microvms = (char *) (uintptr_t) core->no_microvms;
+    inv.limits_disk = core->limits_disk;
+    static const uint8_t none[sizeof core->wireguard_key];
+    if (memcmp(core->wireguard_key, none, sizeof none) != 0)
+        inv.wireguard_key =
+            (ProtobufCBinaryData){sizeof none, (uint8_t *) (uintptr_t) core->wireguard_key};
+    up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
+    up.hello = &h;
+    bool sent = send_on(l, &up);
+    if (sent) asession_reaches(l->session); /* of resolv.conf the kernel tells nothing */
+    arena_fini(&a);
+    return sent;
+}
+
+/* A tenant's statuses change as often as it likes, and a node that says too much loses its session. So beyond a share
+ * they stay untold, in their order. A plain node may say about a byte each microsecond. */
+enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* beside its own */ };
+
+/* NULL: T is of no tenant. */
+static int64_t *paid_us(struct asession *s, const struct task *t) {
+    const char *app = t->st ? t->st->spec->app : "";
+    return tenant_len(app) ? &s->paid_us[tenant_place(app)] : NULL;
+}
+
+static void pay(int64_t *paid, int64_t now_us, size_t us) {
+    *paid = (*paid > now_us ? *paid : now_us) + (int64_t) us;
+}
+
+/* Of the tasks that are untold; SHARED: as far as their tenants may. */
+static Orlop__TaskStatus **statuses(struct asession *s, bool shared, struct arena *a,
+                                    size_t *ret_n) {
+    const int64_t now_us = clock_mono_ms() * 1000;
+    Orlop__TaskStatus **v = arena_alloc(a, (map_len(&s->core->rec.tasks) + 1) * sizeof *v);
+    char why_not[ERR_TEXT_MAX];
+    size_t n = 0;
+    if (!v) return NULL;
+    list_each (it, &s->untold) {
+        const struct task *t = list_entry(it, struct task, parts.untold);
+        int64_t *paid = shared ? paid_us(s, t) : NULL;
+        if (paid && (*paid > now_us + AHEAD_US || s->all_paid_us > now_us + AHEAD_US)) continue;
+        v[n] = arena_alloc(a, sizeof **v);
+        if (!v[n]) return NULL;
+        task_status(t, v[n]);
+        v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
+        if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
+        v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
+        if (paid) {
+            size_t bytes = STATUS_BYTES + orlop__task_status__get_packed_size(v[n]);
+            pay(paid, now_us, bytes * ONE_US);
+            pay(&s->all_paid_us, now_us, bytes * ALL_US);
+        }
+        n++;
+    }
+    *ret_n = n;
+    return v;
+}
+
+static void forget_changed(struct asession *s) {
+    while (!list_empty(&s->untold)) list_del(s->untold.next);
+    s->status_due = false;
+}
+
+static void mark_all_untold(struct asession *s) {
+    void *value;
+    forget_changed(s);
+    for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &value);) {
+        struct task *t = value;
+        if (t->st) list_add_tail(&s->untold, &t->parts.untold);
+    }
+}
+
+bool say_report(struct asession *s) {
+    struct arena a;
+    arena_init(&a, SESSION__BUDGET);
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__Report r = ORLOP__REPORT__INIT;
+    Orlop__Version acked = ORLOP__VERSION__INIT;
+    acked.inc = astore_info(s->core->store)->inc;
+    acked.idx = astore_info(s->core->store)->idx;
+    r.acked = &acked;
+    mark_all_untold(s);
+    r.tasks = statuses(s, false, &a, &r.n_tasks);
+    if (!r.tasks) core_fatal("cannot build the task report", -ENOMEM);
+    up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
+    up.report = &r;
+    bool sent = send_up(s, &up);
+    arena_fini(&a);
+    if (sent) {
+        forget_changed(s);
+        s->stage = S_REPORTED;
+    }
+    return sent;
+}
+
+bool say_statuses(struct asession *s) {
+    struct arena a;
+    arena_init(&a, SESSION__BUDGET);
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
+    b.tasks = statuses(s, true, &a, &b.n_tasks);
+    if (!b.tasks) core_fatal("cannot build a status batch", -ENOMEM);
+    up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
+    up.status = &b;
+    bool sent = b.n_tasks == 0 || send_up(s, &up);
+    for (size_t i = 0; sent && i < b.n_tasks; i++)
+        list_del(&rec_task(&s->core->rec, b.tasks[i]->task)->parts.untold);
+    arena_fini(&a);
+    return sent;
+}
+
+bool say_applied(struct asession *s) {
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__Applied m = ORLOP__APPLIED__INIT;
+    m.idx = s->applied_idx;
+    up.what_case = ORLOP__AGENT_UP__WHAT_APPLIED;
+    up.applied = &m;
+    return send_up(s, &up);
+}
+
+bool say_resync(struct asession *s) {
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__Version have = ORLOP__VERSION__INIT;
+    have.inc = astore_info(s->core->store)->inc;
+    have.idx = astore_info(s->core->store)->idx;
+    up.what_case = ORLOP__AGENT_UP__WHAT_RESYNC;
+    up.resync = &have;
+    return send_up(s, &up);
+}
+
+void say_heartbeat(struct asession *s) {
+    Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
+    Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
+    h.n = ++s->n_heartbeat;
+    int64_t now_ms = clock_boot_ms();
+    s->sent_ms[h.n % SESSION__SENT] = now_ms;
+    h.sent_boottime_ms = (uint64_t) now_ms;
+    h.idx = s->applied_idx;
+    h.leased = s->leased;
+    h.time_unix_ms = clock_unix_ms();
+    h.cert_until_unix_s = s->core->cert_until_s;
+    h.cpu_permille = inventory_cpu_permille();
+    h.memory_used_bytes = inventory_memory_used();
+    struct disk_space space;
+    Orlop__DiskSpace disk;
+    if (s->ops->disk && s->ops->disk(s->core, &space) == 0)
+        h.disk = disk_space_to_pb(&space, &disk);
+    Orlop__Firewall firewall;
+    afirewall_tell(s->firewall, &firewall);
+    h.firewall = &firewall;
+    Orlop__TakenPort taken[PORTS_TOLD], *all[PORTS_TOLD];
+    h.taken = all;
+    h.n_taken = aview_taken_ports(s->view, taken);
+    for (size_t i = 0; i < h.n_taken; i++) all[i] = &taken[i];
+    char *crowded[NET_CROWDED_MAX];
+    h.crowded = crowded;
+    h.n_crowded = aview_crowded(s->view, crowded);
+    up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
+    up.heartbeat = &h;
+    h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;
+    uint64_t serial = 0;
+    h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
+    if (s->images_told == serial) h.images = NULL;
+    /* One that does not fit is not worth to be sent later. */
+    if (send_up(s, &up) && h.images) s->images_told = serial;
+}

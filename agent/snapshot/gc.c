@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/gc.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/snapshot/dirs.h"
+#include "agent/snapshot/swap.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
+#include "runtime/linux/reserve.h"
+#include "snapshot_api.pb-c.h"
+
+struct trees_sweep {
+    struct asnapshots *part;
+    struct bus_stream *stream; /* NULL: closed */
+    struct arena arena;
+    const Orlop__NodeSweepRequest *request;
+    struct strv swaps;   /* that go */
+    struct strv unswept; /* tenants */
+    int64_t since_unix_ms;
+    uint64_t freed_bytes;
+    bool working;
+    uv_work_t work;
+    struct err err; /* the last thing that failed */
+};
+
+static void free_sweep(struct trees_sweep *j) {
+    if (j->stream || j->working) return;
+    strv_fini(&j->swaps);
+    strv_fini(&j->unswept);
+    arena_fini(&j->arena);
+    mem_free(j);
+}
+
+static int sweep_store(struct trees_sweep *j, const char *tenant) {
+    static const Orlop__NodeSweepRequest__Of none = ORLOP__NODE_SWEEP_REQUEST__OF__INIT;
+    const Orlop__NodeSweepRequest__Of *of = &none;
+    char path[FOLDERS_PATH_MAX], full[TENANT_FULL_MAX];
+    for (size_t i = 0; i < j->request->n_stores; i++)
+        if (str_eq(j->request->stores[i]->tenant, tenant)) of = j->request->stores[i];
+    auto_free struct snapstore_id *roots = mem_array(of->n_trees + 1, sizeof *roots);
+    if (!roots) return err_set(&j->err, -ENOMEM, "sweep");
+    for (size_t i = 0; i < of->n_trees; i++)
+        if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
+            return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");
+    const struct snapstore store =
+        folders_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
+    const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
+    struct snapstore_swept swept = {0};
+    struct err err = {0};
+    int r = snapstore_sweep(&store, &what, &swept, &err);
+    if (r == -ENOSPC) {
+        reserve_draw(RESERVE_FOR_REMOVAL);
+        r = snapstore_sweep(&store, &what, &swept, &err);
+    }
+    if (r < 0) j->err = err;
+    j->freed_bytes += swept.freed_bytes;
+    return r == 0 && swept.spared
+               ? err_say(&j->err, -EBUSY, "some snapshot data is too recent to remove")
+               : r;
+}
+
+static void run_trees_sweep(uv_work_t *w) {
+    struct trees_sweep *j = container_of(w, struct trees_sweep, work);
+    char path[FOLDERS_PATH_MAX];
+    for (size_t i = 0; i < j->swaps.n; i++) {
+        int r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
+        if (r < 0) err_set(&j->err, r, "remove %s", j->swaps.v[i]);
+    }
+    DIR *d = opendir(paths_state(&j->part->core->paths, FOLDERS_STORES, path));
+    if (!d) return;
+    const struct strv busy = {.v = j->request->busy, .n = j->request->n_busy};
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        const char *tenant = str_eq(e->d_name, FOLDERS_NO_TENANT) ? "" : e->d_name;
+        if (*e->d_name == '.' || strv_has(&busy, tenant) || sweep_store(j, tenant) == 0) continue;
+        if (strv_add(&j->unswept, tenant) < 0) core_fatal("cannot allocate a job", -ENOMEM);
+    }
+    closedir(d);
+}
+
+static void trees_sweep_done(uv_work_t *w, int status) {
+    Orlop__NodeSweepAnswer m = ORLOP__NODE_SWEEP_ANSWER__INIT;
+    struct trees_sweep *j = container_of(w, struct trees_sweep, work);
+    (void) status;
+    j->part->core->jobs--;
+    j->part->sweeping = j->working = false;
+    if (j->freed_bytes || j->swaps.n || j->err.code)
+        log_info("snapshot.sweep", "freed_bytes=%llu swaps=%zu err=\"%s\"",
+                 (unsigned long long) j->freed_bytes, j->swaps.n, j->err.text);
+    m.unswept = j->unswept.v;
+    m.n_unswept = j->unswept.n;
+    if (j->stream && j->err.code) {
+        (void) !bus_send_pb(j->stream, &m.base); /* without it no store counts as swept */
+        bus_fail(j->stream, j->err.code, "%s", j->err.text);
+    } else if (j->stream) {
+        bus_answer_pb(j->stream, &m.base);
+    }
+    free_sweep(j);
+}
+
+static void on_sweep_gone(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct trees_sweep *j = ctx;
+    (void) s;
+    (void) err;
+    j->stream = NULL;
+    free_sweep(j);
+}
+
+static bool is_named_swap(const Orlop__NodeSweepRequest *q, uint64_t id) {
+    for (size_t i = 0; i < q->n_swaps; i++)
+        if (q->swaps[i] == id) return true;
+    return false;
+}
+
+/* Here and not in the pool: the next request may be of a new one. */
+static void choose_swaps(struct trees_sweep *j) {
+    const struct paths *p = &j->part->core->paths;
+    char path[FOLDERS_PATH_MAX];
+    DIR *d = opendir(paths_state(p, FOLDERS_SWAPS, path));
+    if (!d) return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        uint64_t id = strtoull(e->d_name, NULL, 16);
+        if (!id || is_named_swap(j->request, id)) continue;
+        if (swap_is_at_work(j->part, id))
+            err_say(&j->err, -EBUSY, "a restore is still in progress");
+        else if (strv_add(&j->swaps, folders_swap(p, id, NULL, path)) < 0)
+            core_fatal("cannot allocate a job", -ENOMEM);
+    }
+    closedir(d);
+}
+
+void sweep_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops ops = {.closed = on_sweep_gone};
+    struct trees_sweep *j = core_must(mem_zalloc(sizeof *j));
+    arena_init(&j->arena, 4 * ASNAPSHOTS_REQUEST_BUDGET);
+    j->request = arena_unpack(&j->arena, &orlop__node_sweep_request__descriptor, body, len);
+    if (!j->request || p->sweeping) {
+        bus_fail(s, j->request ? EBUSY : EBADMSG,
+                 j->request ? "snapshot garbage collection is already running"
+                            : "malformed request");
+        free_sweep(j);
+        return;
+    }
+    j->part = p;
+    j->stream = s;
+    j->since_unix_ms = clock_unix_ms();
+    p->sweeping = j->working = true;
+    choose_swaps(j);
+    bus_stream_accept(s, &ops, j);
+    core_queue(p->core, CORE_REMOVALS, "", &j->work, run_trees_sweep, trees_sweep_done);
+}

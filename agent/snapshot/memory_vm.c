@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The agent's end of VM_SAVE_SOCKET (runtime/vm/vm.h). The VM resumes when the socket closes for any reason. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/prepare/microvm_task.h"
+#include "agent/snapshot/memory.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/sys.h"
+#include "runtime/keeper/outq.h"
+#include "runtime/vm/vm.h"
+
+struct saving {
+    int socket;
+    bool stands;
+    uv_poll_t poll;
+    memory_done done;
+    void *ctx;
+};
+
+/* O_PATH. */
+static int find_socket(const struct task *t, struct err *err) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/root", t->run.pid);
+    auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (root < 0) return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
+    int fd = sys_openat2(root, VM_SAVE_SOCKET, O_PATH | O_CLOEXEC, 0,
+                         RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
+    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "connect to the micro-VM") : fd;
+    return err_say(
+        err, -ENOTSUP,
+        "it was started by an earlier release: run `orlop restart` before saving its memory");
+}
+
+static int check_machine(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
+                         struct err *err) {
+    (void) q;
+    auto_fd int fd = find_socket(t, err);
+    (void) p;
+    return fd < 0 ? fd : 0;
+}
+
+/* Its pid may be another's by now; its user is not. */
+static int connect_machine(const struct paths *p, const struct task *t, struct err *err) {
+    char path[32], sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
+    struct ucred peer;
+    uint32_t user;
+    auto_fd int name = find_socket(t, err);
+    if (name < 0) return name;
+    snprintf(path, sizeof path, "/proc/self/fd/%d", name);
+    auto_fd int fd = packet_connect(path);
+    if (fd < 0) return err_set(err, fd, "connect to the micro-VM");
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    if (microvm_user(prepare_private_dir(p, sandbox, dir), &user) < 0 ||
+        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 ||
+        peer.uid != user)
+        return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
+    return steal_fd(&fd);
+}
+
+/* 1: yes; 0: none yet. */
+static int read_answer(int socket, struct err *err) {
+    struct vm_save_answer a;
+    ssize_t n = recv(socket, &a, sizeof a, MSG_DONTWAIT);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+    if (n != sizeof a) return err_say(err, -EIO, "the micro-VM has exited");
+    if (!a.failed) return 1;
+    a.why[sizeof a.why - 1] = 0;
+    str_make_printable(a.why, "");
+    return err_say(err, -EIO, "%s", a.why);
+}
+
+static int stand_machine(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
+    struct saving *s = *saving;
+    if (!s) {
+        auto_fd int fd = connect_machine(&p->core->paths, t, err);
+        if (fd < 0) return fd;
+        s = core_must(mem_zalloc(sizeof *s));
+        int r = uv_poll_init(p->core->loop, &s->poll, fd);
+        if (r < 0) {
+            mem_free(s);
+            return err_set(err, r, "connect to the micro-VM");
+        }
+        s->socket = steal_fd(&fd);
+        *saving = s->poll.data = s;
+    }
+    int r = s->stands ? 1 : read_answer(s->socket, err);
+    s->stands = r == 1;
+    return r;
+}
+
+static void on_machine_answer(uv_poll_t *h, int status, int events) {
+    struct saving *s = h->data;
+    struct err err = {0};
+    (void) events;
+    int r = read_answer(s->socket, &err);
+    if (r == 0 && status == 0) return;
+    if (r == 0) err_set(&err, status, "poll the micro-VM's socket");
+    uv_poll_stop(h);
+    s->done(s->ctx, &err);
+}
+
+static int save_machine(struct asnapshots *p, struct task *t, int folder, memory_done done,
+                        void *ctx, void **saving, struct err *err) {
+    static const char *const names[] = VM_SAVED_FILES;
+    struct saving *s = *saving;
+    int files[] = {-1, -1, -1}, r = 0;
+    (void) p;
+    (void) t;
+    for (size_t i = 0; r == 0 && i < VM_SAVED__COUNT; i++) {
+        files[i] = openat(folder, names[i], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (files[i] < 0) r = -errno;
+    }
+    if (r == 0) r = packet_send(s->socket, "", 1, files, VM_SAVED__COUNT);
+    for (size_t i = 0; i < VM_SAVED__COUNT; i++) fd_close(&files[i]);
+    s->done = done;
+    s->ctx = ctx;
+    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_machine_answer);
+    return r < 0 ? err_set(err, r, "pass the memory files to the micro-VM") : 0;
+}
+
+static void on_saving_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+/* A child that is being made may have the socket for a moment. */
+static void end_saving(void *saving) {
+    struct saving *s = saving;
+    uv_close((uv_handle_t *) &s->poll, on_saving_closed);
+    (void) shutdown(s->socket, SHUT_RDWR);
+    fd_close(&s->socket);
+}
+
+const struct memory_ops memory_of_machines = {
+    .check = check_machine, .stand = stand_machine, .save = save_machine, .end = end_saving};

@@ -1,0 +1,374 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The staging directory of one target:
+ *
+ *   part     an incomplete restore
+ *   new      the complete tree; `tree` holds its ID
+ *   whole    for a volume: `new` plus its metadata, ready to be swapped in
+ *   begun    marker: the target may have changed
+ *   old      the previous files
+ *   undone   the files that an undo replaced
+ */
+#include "agent/snapshot/restore.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/prepare/microvm.h"
+#include "agent/prepare/orphans.h"
+#include "agent/prepare/quota.h"
+#include "agent/prepare/volumes.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
+#include "runtime/linux/machine_id.h"
+#include "runtime/vm/vm.h"
+
+static bool is_volume_fill(const struct fill *f) {
+    return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
+}
+
+static bool is_there(int dir, const char *name) {
+    return faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+static int sync_folder(int dir, const char *path) {
+    auto_fd int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+}
+
+static int sync_above(int dir, const char *path) {
+    char above[FOLDERS_PATH_MAX];
+    const char *last = strrchr(path, '/');
+    snprintf(above, sizeof above, "%.*s", last ? (int) (last - path) : 1, last ? path : ".");
+    return sync_folder(dir, above);
+}
+
+static int move_durably(int dir, const char *from, const char *to) {
+    if (renameat(dir, from, dir, to) < 0) return -errno;
+    int r = sync_above(dir, to);
+    return r < 0 ? r : sync_above(dir, from);
+}
+
+static int open_fill(const struct fill *f) {
+    int r = fd_mkdirs(AT_FDCWD, f->dir, 0700);
+    if (r < 0) return r;
+    r = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return r < 0 ? -errno : r;
+}
+
+/* ---- stage ---- */
+
+/* By a second name, in `_data`, a container could change a disk's size. */
+static bool is_of_kind(int dir, const char *name, mode_t kind) {
+    struct stat st;
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return errno == ENOENT;
+    return (st.st_mode & S_IFMT) == kind && (kind == S_IFDIR || st.st_nlink == 1);
+}
+
+/* The agent itself opens these, and a tree may come from anywhere: no link, and no device. */
+static bool has_plain_names(int dir, const char *name) {
+    auto_fd int fd = openat(dir, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd >= 0 && is_of_kind(fd, "_data", S_IFDIR) && is_of_kind(fd, "disk", S_IFREG) &&
+           is_of_kind(fd, "disk.new", S_IFREG);
+}
+
+/* A micro-VM's memory may come from another node, and an update may make its service a container before it is taken:
+ * it has nothing that CRIU would believe. */
+static bool is_machines_memory(int tree) {
+    static const char *const names[] = VM_SAVED_FILES;
+    DIR *d = fd_entries(tree);
+    bool ok = d != NULL;
+    for (struct dirent *e; ok && (errno = 0, e = readdir(d)) != NULL;) {
+        ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..");
+        for (size_t i = 0; !ok && i < array_len(names); i++)
+            ok = str_eq(e->d_name, names[i]) && is_of_kind(tree, names[i], S_IFREG);
+    }
+    ok = ok && errno == 0;
+    if (d) closedir(d);
+    return ok;
+}
+
+static bool has_shape(const struct fill *f, int tree) {
+    if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY)
+        return !f->what->place->machine || is_machines_memory(tree);
+    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
+        return !f->what->place->machine ||
+               (has_plain_names(tree, ".") && (!is_volume_fill(f) || is_there(tree, "disk")));
+    DIR *d = fd_entries(tree);
+    bool ok = d != NULL;
+    for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
+        ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || has_plain_names(tree, e->d_name);
+    if (d) closedir(d);
+    return ok;
+}
+
+static uint64_t size_of_disk(int dir, const char *folder) {
+    char path[FOLDERS_PATH_MAX + 8];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/disk", folder);
+    return fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 ? 0 : (uint64_t) st.st_size;
+}
+
+static bool has_quota(const struct fill *f) {
+    return tenant_len(f->app) && f->what->limit_bytes;
+}
+
+/* Only a container's root has a project, and its /disk is whatever it has written there. */
+static uint64_t size_of_present_disk(const struct fill *f, const char *folder) {
+    uint32_t project = 0;
+    if (!f->present || quota_project_at(f->present, &project) < 0) return 0;
+    if (project && f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT) return 0;
+    auto_fd int present = open(f->present, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return size_of_disk(present, folder);
+}
+
+/* A guest can fill its disk. The one that is there may be of before the quota, and only in its place may one seem so: it
+ * would stay under any later `size`, also after it has come with a container's volumes. */
+static bool disk_fits(const struct fill *f, int tree, const char *folder) {
+    uint64_t bytes = size_of_disk(tree, folder);
+    if (bytes == MICROVM_UNLIMITED_BYTES && !is_volume_fill(f))
+        return bytes == size_of_present_disk(f, folder);
+    return !f->what->place->machine || bytes <= f->what->limit_bytes ||
+           bytes <= size_of_present_disk(f, folder);
+}
+
+static bool disks_fit(const struct fill *f, int tree) {
+    if (!has_quota(f)) return true;
+    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
+        return !f->what->place->machine || disk_fits(f, tree, ".");
+    DIR *d = fd_entries(tree);
+    bool ok = d != NULL;
+    for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
+        ok = str_eq(e->d_name, "..") || disk_fits(f, tree, e->d_name);
+    if (d) closedir(d);
+    return ok;
+}
+
+static uint64_t taken_by_disk(int dir, const char *folder) {
+    char path[FOLDERS_PATH_MAX + 8];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/disk", folder);
+    if (fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode) || !st.st_nlink)
+        return 0;
+    return (uint64_t) st.st_blocks * 512 / st.st_nlink;
+}
+
+/* A micro-VM's tree is in no project. Beside its disks it has the anonymous volumes of a container that it has replaced.
+ * Nothing counts what a root has beside its disk. */
+static int check_beside_disks(const struct fill *f, int tree, struct err *err) {
+    enum { FOLDERS_BYTES = 2 << 20 };
+    uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
+    if (!has_quota(f) || !f->what->place->machine) return 0;
+    int r = quota_measure(tree, &bytes, &files);
+    if (r < 0) return err_set(err, r, "measure a directory in %s", f->dir);
+    if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
+        return bytes <= free_bytes + taken_by_disk(tree, ".")
+                   ? 0
+                   : err_say(err, -EDQUOT,
+                             "the snapshot has unexpected files beside a micro-VM's root disk");
+    DIR *d = fd_entries(tree);
+    if (!d) return err_set(err, -errno, "measure a directory in %s", f->dir);
+    for (struct dirent *e; (e = readdir(d)) != NULL;)
+        if (!str_eq(e->d_name, "..")) free_bytes += taken_by_disk(tree, e->d_name);
+    closedir(d);
+    if (bytes <= free_bytes || bytes - free_bytes <= f->what->limit_bytes) return 0;
+    return err_say(err, -EDQUOT,
+                   "the micro-VM's inherited anonymous volumes exceed its `size` of %llu MiB: `up "
+                   "-V` drops them",
+                   (unsigned long long) (f->what->limit_bytes >> 20));
+}
+
+/* No project stops the restore of a micro-VM's tree, and a name in an imported one costs next to nothing: they are counted first. */
+static int admit_files(const struct fill *f, const struct snapstore *store,
+                       const struct snapstore_id *id, struct err *err) {
+    enum { ROOT_FILES = 16, OF_DISKS = 1024 };
+    struct snapstore_tree tree;
+    bool is_memory = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
+    if (!f->what->place->machine || (!is_memory && !has_quota(f))) return 0;
+    int r = snapstore_look(store, id, &tree, err);
+    if (r < 0) return r;
+    if (is_memory)
+        return tree.files <= 1 + VM_SAVED__COUNT
+                   ? 0
+                   : err_say(err, -EBADMSG,
+                             "the snapshot has unexpected files in its saved memory");
+    uint64_t most = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT
+                        ? ROOT_FILES
+                        : OF_DISKS + quota_files(f->what->limit_bytes);
+    if (tree.files <= 1 + most) return 0; /* with its top */
+    return err_say(err, -EDQUOT, "the snapshot has more than %llu files beside a micro-VM's disks",
+                   (unsigned long long) most);
+}
+
+/* Files that no task has room for count once a task has them. To refuse its start would not end the copying. */
+static int admit_more(const struct fill *f, struct err *err) {
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    if (is_volume_fill(f)) return 0;
+    task.app = (char *) (uintptr_t) f->app;
+    task.disk_bytes = f->disk_bytes;
+    return remains_admit(f->paths, &task, err);
+}
+
+/* Before anything is in it, so that all counts. */
+static int make_part(const struct fill *f, int dir, struct err *err) {
+    char path[FOLDERS_PATH_MAX + 8];
+    uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
+    int r = fd_remove_tree(dir, "new");
+    if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
+    if (r < 0) return err_set(err, r, "create a directory in %s", f->dir);
+    snprintf(path, sizeof path, "%s/part", f->dir);
+    uint64_t files = tenant_len(f->app) ? quota_files(bytes) : 0;
+    return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
+}
+
+/* A micro-VM gets one at each start. */
+static int give_own_id(const struct fill *f, int tree, struct err *err) {
+    char id[MACHINE_ID_DIGITS + 1];
+    const Orlop__SnapPlace *p = f->what->place;
+    if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
+    int r = machine_id_make(id);
+    return r < 0 ? err_set(err, r, "generate a machine-id") : machine_id_replace(tree, id, err);
+}
+
+static int restore_part(const struct fill *f, int dir, const struct snapstore *store,
+                        const struct snapstore_restore *how, struct err *err) {
+    auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (part < 0) return err_set(err, -errno, "open a directory in %s", f->dir);
+    int r = snapstore_restore(store, how, part, err);
+    if (r == 0) r = give_own_id(f, part, err);
+    if (r < 0) return r;
+    if (!has_shape(f, part))
+        return err_say(err, -EBADMSG,
+                       "the snapshot has links, devices or other files where volumes, disks or "
+                       "memory should be");
+    if (!disks_fit(f, part))
+        return err_say(err, -EDQUOT,
+                       "a disk of the snapshot is larger than its `size` of %llu MiB, or was made "
+                       "without a quota",
+                       (unsigned long long) (f->what->limit_bytes >> 20));
+    if ((r = check_beside_disks(f, part, err)) < 0) return r;
+    r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
+    if (r == 0) r = move_durably(dir, "part", "new");
+    if (r == 0) r = sync_folder(dir, "..");
+    if (r == 0) r = sync_folder(dir, "../..");
+    if (r == 0) r = sync_folder(dir, "../../..");
+    return r < 0 ? err_set(err, r, "write to %s", f->dir) : 0;
+}
+
+/* One that is staged with another tree gets the difference. */
+int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err) {
+    struct snapstore_restore how = {.obey_quotas = has_quota(f)};
+    struct snapstore_id has;
+    struct snapstore_tree known;
+    auto_free char *staged = NULL;
+    if (is_volume_fill(f) && folders_is_elsewhere(f->present))
+        return err_say(err, -EINVAL,
+                       "cannot restore volume %s: it now has driver options, so Orlop does not "
+                       "manage its files",
+                       tenant_bare(f->what->place->volume));
+    if (!*f->what->tree) return 0;
+    if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
+    auto_fd int dir = open_fill(f);
+    if (dir < 0) return err_set(err, dir, "create %s", f->dir);
+    bool is_staged =
+        is_there(dir, "new") && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
+    if (is_there(dir, "begun") || is_there(dir, "whole") ||
+        (is_staged && str_eq(staged, f->what->tree)))
+        return 0;
+    int r = is_staged ? 0 : admit_more(f, err);
+    if (r == 0) r = admit_files(f, store, &how.tree, err);
+    if (r < 0) return r;
+    r = fd_remove_tree(dir, "part");
+    if (r == 0 && is_staged && snapstore_id_parse(staged, &has) == 0 &&
+        snapstore_look(store, &has, &known, NULL) == 0)
+        how.from = &has;
+    if (how.from) r = move_durably(dir, "new", "part");
+    if (r < 0) return err_set(err, r, "clean up %s", f->dir);
+    if (!how.from) r = make_part(f, dir, err);
+    return r < 0 ? r : restore_part(f, dir, store, &how, err);
+}
+
+/* ---- swap ---- */
+
+static int link_from_present(const struct fill *f, int dir, const char *name) {
+    char from[FOLDERS_PATH_MAX + 8], to[16];
+    snprintf(from, sizeof from, "%s/%s", f->present, name);
+    snprintf(to, sizeof to, "whole/%s", name);
+    return linkat(AT_FDCWD, from, dir, to, 0) == 0 || errno == EEXIST || errno == ENOENT ? 0
+                                                                                         : -errno;
+}
+
+/* Whose it is, and how it was made, stay as the node has them. */
+static int make_whole(const struct fill *f, int dir) {
+    bool machine = f->what->place->machine;
+    const char *from = machine ? "new/disk" : "new", *to = machine ? "whole/disk" : "whole/_data";
+    if (!is_there(dir, from) && !is_there(dir, to)) return -ENODATA;
+    int r = fd_mkdirs(dir, "whole", 0711);
+    if (r == 0 && machine) r = fd_mkdirs(dir, "whole/_data", 0755);
+    if (r == 0) r = link_from_present(f, dir, "made");
+    if (r == 0)
+        r = is_there(dir, f->present)
+                ? link_from_present(f, dir, "app")
+                : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
+    return r < 0 || is_there(dir, to) ? r : move_durably(dir, from, to);
+}
+
+static int make_volumes_folder(const struct fill *f) {
+    char all[FOLDERS_PATH_MAX];
+    snprintf(all, sizeof all, "%.*s", (int) (strrchr(f->present, '/') - f->present), f->present);
+    int r = volumes_make_home(all);
+    return r < 0 ? r : sync_above(AT_FDCWD, all);
+}
+
+static int swap_volume(const struct fill *f, int dir) {
+    bool has_tree = *f->what->tree != 0;
+    int r = 0;
+    if (!is_there(dir, "begun")) {
+        if (has_tree) r = make_whole(f, dir);
+        if (r == 0) r = make_volumes_folder(f);
+        if (r == 0) r = fd_replace_file(dir, "begun", "", 0, 0600);
+    }
+    if (r < 0 || (has_tree && !is_there(dir, "whole"))) return r;
+    if (!is_there(dir, "old") && is_there(dir, f->present))
+        r = move_durably(dir, f->present, "old");
+    return r < 0 || !has_tree ? r : move_durably(dir, "whole", f->present);
+}
+
+/* `new` waits for the next task. */
+static int swap_container(const struct fill *f, int dir) {
+    if (is_there(dir, "begun")) return 0;
+    if (*f->what->tree && !is_there(dir, "new")) return -ENODATA;
+    int r = f->present && !is_there(dir, "old") ? move_durably(dir, f->present, "old") : 0;
+    return r < 0 ? r : fd_replace_file(dir, "begun", "", 0, 0600);
+}
+
+int fill_swap(const struct fill *f, struct err *err) {
+    auto_fd int dir = open_fill(f);
+    int r = dir < 0 ? dir : sync_folder(dir, "..");
+    if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
+    if (r == -ENODATA) return err_say(err, r, "the staged files no longer exist");
+    return r < 0 ? err_set(err, r, "swap the files in %s", f->dir) : 0;
+}
+
+/* ---- back ---- */
+
+int fill_back(const struct fill *f, struct err *err) {
+    auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", f->dir);
+    if (!is_there(dir, "begun")) return 0;
+    bool replaced =
+        !is_volume_fill(f) || (*f->what->tree ? !is_there(dir, "whole") : is_there(dir, "old"));
+    int r = 0;
+    if (!is_there(dir, "undone"))
+        r = replaced && f->present && is_there(dir, f->present)
+                ? move_durably(dir, f->present, "undone")
+                : fd_replace_file(dir, "undone", "", 0, 0600);
+    if (r == 0 && is_volume_fill(f) && is_there(dir, "old"))
+        r = move_durably(dir, "old", f->present);
+    return r < 0 ? err_set(err, r, "restore the previous files in %s", f->dir) : 0;
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+/*   the stream ──► come ──► reading ──► RUN ──► writing ──► going ──► the stream
+ *
+ * The lock guards `come` and `going`. The thread swaps them with its own buffers and wakes the loop, which
+ * returns flow-control credit and sends the output. */
+#include "agent/snapshot/stream_pipe.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum { CONDUIT_PIECE = 256 << 10, CONDUIT_TREE_MS = 2000 };
+
+struct conduit {
+    const struct conduit_ops *ops;
+    void *ctx;
+    struct bus_stream *stream; /* NULL: closed */
+    uv_async_t wake;
+    pthread_t thread;
+    atomic_bool cancel;
+
+    struct buf reading, writing; /* the thread's */
+    size_t read_at;
+    int64_t patience_ms;
+    struct err result;
+
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    struct buf come, going;
+    size_t credit;
+    bool ended, finished; /* the other end's direction; the thread */
+    struct err broken;
+};
+
+/* ---- the thread ---- */
+
+static void exchange(struct buf *a, struct buf *b) {
+    const struct buf was = *a;
+    *a = *b;
+    *b = was;
+}
+
+static bool has_come(const struct conduit *c) {
+    return c->come.len || c->ended;
+}
+
+static bool has_gone(const struct conduit *c) {
+    return !c->going.len;
+}
+
+int64_t conduit_patience_ms(int64_t patience_ms, int64_t waited_ms, size_t bytes) {
+    int64_t most_ms = patience_ms > CONDUIT_STALL_S * 1000 ? patience_ms : CONDUIT_STALL_S * 1000;
+    patience_ms += (int64_t) bytes * 1000 / CONDUIT_LEAST_BYTES_A_SECOND - waited_ms;
+    return patience_ms < most_ms ? patience_ms : most_ms;
+}
+
+/* With the lock. */
+static int await(struct conduit *c, bool (*is_so)(const struct conduit *), struct err *err) {
+    bool is_slow = c->patience_ms < CONDUIT_STALL_S * 1000 / 2;
+    int64_t began_ms = clock_mono_ms(),
+            until_ms =
+                began_ms +
+                (c->patience_ms < CONDUIT_STALL_S * 1000 ? c->patience_ms : CONDUIT_STALL_S * 1000);
+    const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
+    while (!c->broken.code && !is_so(c))
+        if (pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
+            return is_slow
+                       ? err_say(err, -ETIMEDOUT, "the snapshot transfer is slower than %d KiB/s",
+                                 CONDUIT_LEAST_BYTES_A_SECOND >> 10)
+                       : err_say(err, -ETIMEDOUT, "the snapshot transfer stalled for %d s",
+                                 (int) ((until_ms - began_ms) / 1000));
+    c->patience_ms = conduit_patience_ms(c->patience_ms, clock_mono_ms() - began_ms,
+                                         is_so == has_come ? c->come.len : c->writing.len);
+    return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
+}
+
+static int hand_over(struct conduit *c, struct err *err) {
+    if (!c->writing.len) return 0;
+    pthread_mutex_lock(&c->lock);
+    int r = await(c, has_gone, err);
+    if (r == 0) exchange(&c->writing, &c->going);
+    pthread_mutex_unlock(&c->lock);
+    (void) uv_async_send(&c->wake); /* cannot fail */
+    return r;
+}
+
+static int take_over(struct conduit *c, struct err *err) {
+    buf_reset(&c->reading);
+    c->read_at = 0;
+    pthread_mutex_lock(&c->lock);
+    int r = await(c, has_come, err);
+    if (r == 0) exchange(&c->reading, &c->come);
+    c->credit += c->reading.len;
+    pthread_mutex_unlock(&c->lock);
+    (void) uv_async_send(&c->wake); /* cannot fail */
+    return r < 0 || c->reading.len ? r : err_say(err, -ENODATA, "the snapshot is truncated");
+}
+
+static int conduit_read(void *ctx, void *data, size_t n, struct err *err) {
+    struct conduit *c = ctx;
+    int r = hand_over(c, err);
+    for (size_t done = 0; r == 0 && done < n;) {
+        size_t len = c->reading.len - c->read_at;
+        if (len > n - done) len = n - done;
+        if (len) memcpy((char *) data + done, c->reading.data + c->read_at, len);
+        done += len;
+        c->read_at += len;
+        if (done < n) r = take_over(c, err);
+    }
+    return r;
+}
+
+static int conduit_write(void *ctx, const void *data, size_t n, struct err *err) {
+    struct conduit *c = ctx;
+    int r = 0;
+    for (size_t done = 0, len; r == 0 && done < n; done += len) {
+        len = CONDUIT_PIECE - c->writing.len;
+        if (len > n - done) len = n - done;
+        if (buf_add(&c->writing, (const char *) data + done, len) < 0)
+            return err_set(err, -ENOMEM, "send the snapshot");
+        if (c->writing.len == CONDUIT_PIECE) r = hand_over(c, err);
+    }
+    return r;
+}
+
+static void *conduit_thread(void *arg) {
+    struct conduit *c = arg;
+    const struct snapstore_pipe pipe = {.read = conduit_read, .write = conduit_write, .ctx = c};
+    int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
+    if (r == 0) r = hand_over(c, &c->result);
+    pthread_mutex_lock(&c->lock);
+    if (r == 0 && c->going.len) r = await(c, has_gone, &c->result);
+    c->result.code = r;
+    if (r == -ECANCELED && c->broken.code) c->result = c->broken;
+    c->finished = true;
+    pthread_mutex_unlock(&c->lock);
+    (void) uv_async_send(&c->wake); /* the loop joins us before it closes that */
+    return NULL;
+}
+
+/* ---- the loop ---- */
+
+/* With the lock. */
+static void set_broken(struct conduit *c, int code, const char *text) {
+    if (!c->broken.code) err_say(&c->broken, code, "%s", text);
+    c->cancel = true;
+}
+
+static void unlock_and_tell(struct conduit *c) {
+    pthread_cond_signal(&c->changed);
+    pthread_mutex_unlock(&c->lock);
+}
+
+void conduit_cancel(struct conduit *c, int code, const char *text) {
+    pthread_mutex_lock(&c->lock);
+    set_broken(c, code, text);
+    unlock_and_tell(c);
+}
+
+static void on_conduit_gone(uv_handle_t *h) {
+    struct conduit *c = container_of((uv_async_t *) h, struct conduit, wake);
+    buf_fini(&c->reading);
+    buf_fini(&c->writing);
+    buf_fini(&c->come);
+    buf_fini(&c->going);
+    mem_free(c);
+}
+
+static void finish_conduit(struct conduit *c) {
+    static const struct bus_stream_ops nobody = {0};
+    pthread_join(c->thread, NULL);
+    if (c->stream) {
+        bus_consumed(c->stream, c->come.len);
+        bus_stream_accept(c->stream, &nobody, NULL);
+        if (c->result.code)
+            bus_fail(c->stream, c->result.code, "%s", c->result.text);
+        else
+            bus_end(c->stream);
+    }
+    c->ops->over(c->ctx, &c->result);
+    uv_close((uv_handle_t *) &c->wake, on_conduit_gone);
+}
+
+static void on_conduit_wake(uv_async_t *wake) {
+    struct conduit *c = container_of(wake, struct conduit, wake);
+    int r = -EAGAIN;
+    pthread_mutex_lock(&c->lock);
+    if (c->stream && c->credit) bus_consumed(c->stream, c->credit);
+    c->credit = 0;
+    if (c->going.len) r = c->stream ? bus_send(c->stream, c->going.data, c->going.len) : -EPIPE;
+    if (r == 0) buf_reset(&c->going);
+    if (r < 0 && r != -EAGAIN) set_broken(c, r, "the snapshot cannot be sent");
+    bool finished = c->finished;
+    unlock_and_tell(c);
+    if (finished) finish_conduit(c);
+}
+
+static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct conduit *c = ctx;
+    if (!len) return;
+    bus_stream_hold(s);
+    pthread_mutex_lock(&c->lock);
+    if (buf_add(&c->come, body, len) < 0) set_broken(c, -ENOMEM, "out of memory");
+    unlock_and_tell(c);
+}
+
+static void on_conduit_end(void *ctx, struct bus_stream *s) {
+    struct conduit *c = ctx;
+    (void) s;
+    pthread_mutex_lock(&c->lock);
+    c->ended = true;
+    unlock_and_tell(c);
+}
+
+static void on_conduit_writable(void *ctx, struct bus_stream *s) {
+    (void) s;
+    on_conduit_wake(&((struct conduit *) ctx)->wake);
+}
+
+static void on_conduit_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct conduit *c = ctx;
+    (void) s;
+    c->stream = NULL;
+    conduit_cancel(c, err->code ? err->code : -EPIPE, err->text);
+}
+
+int conduit_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
+                  const struct conduit_ops *ops, void *ctx, struct conduit **ret) {
+    static const struct bus_stream_ops stream_ops = {on_conduit_data, on_conduit_end,
+                                                     on_conduit_writable, on_conduit_closed};
+    struct conduit *c = mem_alloc(sizeof *c);
+    if (!c) return -ENOMEM;
+    *c = (struct conduit){.ops = ops,
+                          .ctx = ctx,
+                          .stream = s,
+                          .patience_ms =
+                              CONDUIT_STALL_S * 1000 + (int64_t) n_trees * CONDUIT_TREE_MS,
+                          .lock = PTHREAD_MUTEX_INITIALIZER,
+                          .changed = PTHREAD_COND_INITIALIZER};
+    buf_init(&c->reading, BUS_WINDOW + BUS_FRAME_MAX);
+    buf_init(&c->come, BUS_WINDOW + BUS_FRAME_MAX);
+    buf_init(&c->writing, CONDUIT_PIECE);
+    buf_init(&c->going, CONDUIT_PIECE);
+    int r = uv_async_init(loop, &c->wake, on_conduit_wake);
+    if (r < 0) {
+        mem_free(c);
+        return r;
+    }
+    r = -pthread_create(&c->thread, NULL, conduit_thread, c);
+    if (r < 0) {
+        uv_close((uv_handle_t *) &c->wake, on_conduit_gone);
+        return r;
+    }
+    bus_stream_accept(s, &stream_ops, c);
+    *ret = c;
+    return 0;
+}

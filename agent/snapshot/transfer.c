@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+/* SEND, RECEIVE and SHIP use the scheduler's stream. OFFER uses the stream that the authorized peer opens. FETCH
+ * connects to the source, verifies its name, opens IMAGE_TAKE and reports the result to the scheduler.
+ * A job is freed once its stream, pipe, connection and timer are all closed. */
+#include "agent/snapshot/transfer.h"
+
+#include <errno.h>
+
+#include "agent/images/images.h"
+#include "agent/prepare/volumes.h"
+#include "agent/snapshot/dirs.h"
+#include "agent/snapshot/internal.h"
+#include "agent/snapshot/stream_pipe.h"
+#include "agent/snapshot/upload.h"
+#include "images.pb-c.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/tenant.h"
+#include "runtime/snapshot/cipher.h"
+
+enum { PACK_DIAL_MS = 3000 };
+
+struct pack_job {
+    struct asnapshots *part;
+    struct list link;
+    unsigned users;
+    struct arena arena;
+    const Orlop__PackOrder *order;
+    struct snapstore_id *trees;
+    uint64_t lacking_bytes;
+    struct bus_stream *asked; /* NULL: closed, or the conduit's */
+    struct conduit *conduit;
+    struct agent_images_guest guest;
+    struct bus_conn *source; /* NULL: none is dialed */
+    uv_timer_t timer;
+};
+
+static void release_job(struct pack_job *j) {
+    if (--j->users) return;
+    list_del(&j->link);
+    arena_fini(&j->arena);
+    mem_free(j);
+}
+
+static void on_dial_timer_closed(uv_handle_t *h) {
+    release_job(container_of((uv_timer_t *) h, struct pack_job, timer));
+}
+
+static void hang_up_source(struct pack_job *j) {
+    if (!j->source) return;
+    bus_conn_close(steal_ptr(&j->source));
+    uv_close((uv_handle_t *) &j->timer, on_dial_timer_closed);
+}
+
+/* ---- the bytes ---- */
+
+static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *cancel,
+                    struct err *err) {
+    struct pack_job *j = ctx;
+    const Orlop__PackOrder *o = j->order;
+    char path[FOLDERS_PATH_MAX];
+    const struct snapstore store = folders_store(&j->part->core->paths, o->app, cancel, path);
+    struct snapstore_pack pack = {j->trees,    o->n_trees,    pipe,
+                                  o->dialogue, o->most_bytes, o->most_listing_bytes};
+    struct snapstore_cipher cipher = {0};
+    if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return ship_run(&store, j->trees, o, err);
+    int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;
+    if (r == 0)
+        r = o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER
+                ? snapstore_send(&store, &pack, err)
+                : snapstore_receive(&store, &pack, &j->lacking_bytes, err);
+    snapstore_cipher_fini(&cipher);
+    return r;
+}
+
+static void on_pack_over(void *ctx, const struct err *err) {
+    struct pack_job *j = ctx;
+    const Orlop__PackOrder *o = j->order;
+    log_info("snapshot.pack", "app=%s kind=%d trees=%zu node=%s new_bytes=%llu err=\"%s\"", o->app,
+             (int) o->kind, o->n_trees, o->node, (unsigned long long) j->lacking_bytes,
+             err->code ? err->text : "");
+    j->conduit = NULL;
+    j->part->core->jobs--;
+    hang_up_source(j);
+    if (j->asked && err->code)
+        bus_fail(j->asked, err->code, "%s", err->text);
+    else if (j->asked)
+        bus_end(j->asked);
+    release_job(j);
+}
+
+static void begin_conduit(struct pack_job *j, struct bus_stream *s) {
+    static const struct conduit_ops ops = {run_pack, on_pack_over};
+    int r = j->part->core->stop == CORE_RUNS
+                ? conduit_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
+                : -ESHUTDOWN;
+    if (r < 0) {
+        bus_fail(s, r, "cannot start the snapshot transfer: %s", err_text(r));
+        if (j->asked) bus_fail(j->asked, r, "cannot start the snapshot transfer: %s", err_text(r));
+        return;
+    }
+    j->users++;
+    j->part->core->jobs++;
+}
+
+/* ---- between nodes ---- */
+
+static void on_order_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct pack_job *j = ctx;
+    (void) s;
+    (void) err;
+    j->asked = NULL;
+    if (j->conduit) conduit_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
+    agent_images_expect_no_more(&j->guest);
+    hang_up_source(j);
+    release_job(j);
+}
+
+static void keep_order(struct pack_job *j, struct bus_stream *s) {
+    static const struct bus_stream_ops ops = {.closed = on_order_closed};
+    j->asked = s;
+    j->users++;
+    bus_stream_accept(s, &ops, j);
+}
+
+static void on_guest(struct agent_images_guest *g, struct bus_stream *s, uint64_t from) {
+    (void) from;
+    agent_images_expect_no_more(g);
+    begin_conduit(container_of(g, struct pack_job, guest), s);
+}
+
+static int offer_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
+    Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
+    j->guest.takes = on_guest;
+    int r = agent_images_expect(images, &j->guest, j->order->node, &j->order->ticket, &m.port, err);
+    if (r == 0 && bus_send_pb(j->asked, &m.base) < 0) r = err_set(err, -ENOMEM, "answer");
+    return r;
+}
+
+static void source_not_reached(struct pack_job *j, const char *why) {
+    hang_up_source(j);
+    if (j->asked) bus_fail(j->asked, EHOSTUNREACH, "node %s: %s", j->order->node, why);
+}
+
+static void on_source_up(void *ctx, struct bus_conn *c) {
+    static const struct bus_stream_ops nobody = {0};
+    struct pack_job *j = ctx;
+    Orlop__ImageTake m = ORLOP__IMAGE_TAKE__INIT;
+    struct bus_stream *s;
+    if (c != j->source) return;
+    m.ticket = j->order->ticket;
+    (void) uv_timer_stop(&j->timer);
+    if (!str_eq(bus_conn_peer(c).name, j->order->node))
+        source_not_reached(j, "a different node responded at that address");
+    else if (bus_request_pb(c, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, &nobody, NULL, &s) < 0)
+        source_not_reached(j, "cannot send the request");
+    else
+        begin_conduit(j, s);
+}
+
+static void on_source_failed(void *ctx, struct bus_conn *c, const struct err *why) {
+    if (c == ((struct pack_job *) ctx)->source) source_not_reached(ctx, why->text);
+}
+
+static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why) {
+    struct pack_job *j = ctx;
+    if (c == j->source)
+        source_not_reached(j, why->text); /* and comes back here */
+    else
+        release_job(j);
+}
+
+static void on_source_late(uv_timer_t *t) {
+    source_not_reached(container_of(t, struct pack_job, timer), "no response");
+}
+
+static int fetch_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
+    static const struct bus_conn_ops ops = {
+        .up = on_source_up, .down = on_source_down, .dial_failed = on_source_failed};
+    struct bus *bus = agent_images_bus(images);
+    char url[HOST_MAX];
+    snprintf(url, sizeof url, "node://%s", j->order->address);
+    if (!bus || bus_dial(bus, url, &ops, j, &j->source, NULL) < 0) {
+        j->source = NULL;
+        return err_say(err, -EHOSTUNREACH, "cannot connect to node %s", j->order->node);
+    }
+    j->users += 2;
+    uv_timer_init(j->part->core->loop, &j->timer);
+    (void) uv_timer_start(&j->timer, on_source_late, PACK_DIAL_MS, 0); /* has a callback */
+    return 0;
+}
+
+/* ---- the order ---- */
+
+static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struct err *err) {
+    const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
+    bool ok = o && o->kind >= ORLOP__PACK_ORDER__KIND__SEND &&
+              o->kind <= ORLOP__PACK_ORDER__KIND__SHIP && volumes_name_ok(o->app) &&
+              (!o->n_most_bytes || o->n_most_bytes == o->n_trees) &&
+              (!o->key.len || (o->key.len == SNAPSTORE_KEY_BYTES && !o->dialogue)) &&
+              (o->kind != ORLOP__PACK_ORDER__KIND__SHIP || (o->key.len && o->bucket));
+    if (ok) ok = (j->trees = arena_alloc(&j->arena, (o->n_trees + 1) * sizeof *j->trees)) != NULL;
+    for (size_t i = 0; ok && i < o->n_trees; i++)
+        ok = snapstore_id_parse(o->trees[i], &j->trees[i]) == 0;
+    j->order = o;
+    return ok ? 0 : err_say(err, -EBADMSG, "malformed request");
+}
+
+static int admit_job(const struct asnapshots *p, const char *app, struct err *err) {
+    size_t alike = 0, own = 0;
+    if (p->core->stop != CORE_RUNS) return err_say(err, -ESHUTDOWN, "the agent is shutting down");
+    list_each (it, &p->packs) {
+        const char *other = list_entry(it, struct pack_job, link)->order->app;
+        alike += !tenant_len(other) == !tenant_len(app);
+        own += tenant_len(app) && tenant_same(other, app);
+    }
+    if (alike < PACKS_MAX && own < PACKS_MAX / 2) return 0;
+    return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
+}
+
+static int begin_job(struct pack_job *j, struct agent_images *images, struct bus_stream *s,
+                     struct err *err) {
+    bool offers = j->order->kind == ORLOP__PACK_ORDER__KIND__OFFER;
+    list_add_tail(&j->part->packs, &j->link);
+    if (!offers && j->order->kind != ORLOP__PACK_ORDER__KIND__FETCH) {
+        begin_conduit(j, s);
+        return 0;
+    }
+    keep_order(j, s);
+    return offers ? offer_pack(j, images, err) : fetch_pack(j, images, err);
+}
+
+bool packs_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
+                   uint32_t method, const uint8_t *body, size_t len) {
+    struct err err = {0};
+    if (method != ORLOP__PACK_METHOD__NODE_PACK) return false;
+    struct pack_job *j = core_must(mem_alloc(sizeof *j));
+    *j = (struct pack_job){.part = p, .users = 1};
+    list_init(&j->link);
+    list_init(&j->guest.link);
+    arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
+    int r = read_order(j, body, len, &err);
+    if (r == 0) r = admit_job(p, j->order->app, &err);
+    if (r == 0) r = begin_job(j, images, s, &err);
+    if (r < 0) bus_fail(s, r, "%s", err.text);
+    release_job(j);
+    return true;
+}
+
+void packs_cancel(struct asnapshots *p) {
+    list_each (it, &p->packs) {
+        struct pack_job *j = list_entry(it, struct pack_job, link);
+        if (j->conduit) conduit_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
+        agent_images_expect_no_more(&j->guest);
+        if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/task/vm_startup.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/wait.h>
+
+#include "agent/prepare/microvm_task.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+
+struct machine {
+    struct core *core;
+    uv_fs_event_t report;
+    struct task *task;
+    struct rec_entry entry;
+};
+
+static void on_closed(uv_handle_t *h) {
+    mem_free(container_of((uv_fs_event_t *) h, struct machine, report));
+}
+
+void machines_let_go(struct task *t) {
+    struct machine *v = steal_ptr(&t->parts.booting);
+    if (v) uv_close((uv_handle_t *) &v->report, on_closed);
+}
+
+static void tell_start(const char *task, const struct microvm_state *s) {
+    if (*s->booted_because)
+        log_warn("vm.copy", "task=%s err=\"%s\" next=\"booted instead\"", task, s->booted_because);
+}
+
+static void on_report(uv_fs_event_t *h, const char *name, int events, int status) {
+    struct machine *v = container_of(h, struct machine, report);
+    struct microvm_state s;
+    (void) name;
+    (void) events;
+    microvm_read_state(&v->core->paths, v->task->id, &s);
+    if (!s.runs && status == 0) return; /* its end is told by the keeper */
+    tell_start(v->task->id, &s);
+    machines_let_go(v->task); /* V lives until its watch is closed */
+    core_entry_event(v->core, REC_EV_STARTED, &v->entry);
+}
+
+bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e) {
+    char path[MICROVM_REPORT_MAX];
+    struct microvm_state s;
+    machines_let_go(t); /* of an earlier attempt */
+    struct machine *v = t->parts.booting = core_must(mem_zalloc(sizeof *v));
+    *v = (struct machine){.core = core, .task = t, .entry = *e};
+    v->entry.task = t->id;
+    microvm_report_path(&core->paths, t->id, path);
+    int r = uv_fs_event_init(core->loop, &v->report);
+    ensure(r == 0);
+    r = uv_fs_event_start(&v->report, on_report, path, 0);
+    microvm_read_state(&core->paths, t->id, &s); /* what came before the watch */
+    if (r == 0 && !s.runs) return true;
+    tell_start(t->id, &s);
+    machines_let_go(t);
+    return false;
+}
+
+/* Those by which the keeper speaks of itself mean nothing when a guest says them. */
+static int of_guest(int error) {
+    static const int keepers[] = {EALREADY, ESHUTDOWN, EBUSY, ESRCH};
+    for (size_t i = 0; i < array_len(keepers); i++)
+        if (error == keepers[i]) return EIO;
+    return error;
+}
+
+/* As if the keeper had said it: whatever a workload may not start for has its phase and sentence. */
+bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+    const struct machine *v = t->parts.booting;
+    struct microvm_state s;
+    if (!v || v->entry.attempt != e->attempt) return false;
+    microvm_read_state(&core->paths, e->task, &s);
+    machines_let_go(t);
+    if (s.runs) { /* and has ended, before we heard of it */
+        core_entry_event(core, REC_EV_STARTED, e);
+        return false;
+    }
+    if (!s.error) {
+        s.error = ECHILD;
+        snprintf(s.phase, sizeof s.phase, "vm");
+        snprintf(s.text, sizeof s.text,
+                 "the micro-VM exited with status %d before its command started",
+                 WIFEXITED(e->wait_status) ? WEXITSTATUS(e->wait_status)
+                                           : 128 + WTERMSIG(e->wait_status));
+    }
+    core_event(core, &(struct rec_event){.kind = REC_EV_START_FAILED,
+                                         .task = e->task,
+                                         .attempt = e->attempt,
+                                         .error = -of_guest(s.error),
+                                         .phase = s.phase,
+                                         .text = s.text});
+    return true;
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/usage/ring.h"
+
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/tenant.h"
+
+struct hour_row {
+    char app[TENANT_NAME_MAX + CHECK_NAME_MAX + 1], service[CHECK_NAME_MAX + 1];
+    uint32_t slot;
+    int64_t first, last; /* steps; the points between them are set */
+    uint16_t points[HOUR_POINTS][SERIES_KINDS];
+};
+
+/* A number in 16 bits: its first 11, and by how many they are shifted. That reaches to 4 TiB. */
+enum {
+    HOUR_BITS = 11,
+    HOUR_MASK = (1 << HOUR_BITS) - 1,
+    HOUR_SHIFT_MAX = 31,
+    HOUR_GAP = UINT16_MAX
+};
+
+static uint16_t shrink(int64_t n) {
+    int shift = 0;
+    if (n < 0) return HOUR_GAP;
+    if (n >= (int64_t) (HOUR_MASK - 1) << HOUR_SHIFT_MAX) return HOUR_GAP - 1;
+    while (n >> shift >= HOUR_MASK) shift++;
+    return (uint16_t) (shift << HOUR_BITS | (n + (INT64_C(1) << shift) / 2) >> shift);
+}
+
+static int64_t expand(uint16_t n) {
+    return n == HOUR_GAP ? SERIES_GAP : (int64_t) (n & HOUR_MASK) << (n >> HOUR_BITS);
+}
+
+void hour_fini(struct hour *h) {
+    void *row;
+    for (size_t i = 0; map_next(&h->rows, &i, NULL, &row);) mem_free(row);
+    map_fini(&h->rows);
+}
+
+void hour_begin_step(struct hour *h, int64_t step) {
+    const char *key;
+    void *value;
+    h->step = step;
+    for (size_t i = 0; map_next(&h->rows, &i, &key, &value);) {
+        struct hour_row *row = value;
+        if (row->last >= step) row->last = step - 1;
+        if (row->last < row->first || row->last <= step - HOUR_POINTS)
+            mem_free(map_del(&h->rows, key));
+    }
+}
+
+/* What has a point of the step before is about to get the next. */
+static bool make_room(struct hour *h, const char *app) {
+    struct {
+        const char *key;
+        int64_t last;
+    } any = {NULL, h->step - 1}, own = any;
+    size_t owned = 0;
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(&h->rows, &i, &key, &value);) {
+        const struct hour_row *row = value;
+        bool is_own = tenant_len(app) && tenant_same(app, row->app);
+        owned += is_own;
+        if (row->last < any.last) any = (__typeof__(any)){key, row->last};
+        if (is_own && row->last < own.last) own = (__typeof__(own)){key, row->last};
+    }
+    key = owned >= HOUR_ROWS / 4 ? own.key : any.key;
+    if (key) mem_free(map_del(&h->rows, key));
+    return key != NULL;
+}
+
+static struct hour_row *row_for(struct hour *h, const char *app, const char *service,
+                                uint32_t slot) {
+    char key[TENANT_FULL_MAX];
+    snprintf(key, sizeof key, "%s/%s/%u", app, service, slot);
+    struct hour_row *row = map_get(&h->rows, key);
+    if (row || (map_len(&h->rows) >= HOUR_ROWS && !make_room(h, app))) return row;
+    row = mem_alloc(sizeof *row);
+    if (!row || map_set(&h->rows, key, row) < 0) {
+        mem_free(row);
+        return NULL;
+    }
+    snprintf(row->app, sizeof row->app, "%s", app);
+    snprintf(row->service, sizeof row->service, "%s", service);
+    row->slot = slot;
+    row->first = h->step;
+    row->last = h->step - 1;
+    return row;
+}
+
+void hour_add(struct hour *h, const char *app, const char *service, uint32_t slot,
+              const struct hour_point *p) {
+    struct hour_row *row = row_for(h, app, service, slot);
+    if (!row) return;
+    while (row->last < h->step)
+        memset(row->points[++row->last % HOUR_POINTS], 0xff, sizeof *row->points); /* gaps */
+    if (row->first <= row->last - HOUR_POINTS) row->first = row->last - HOUR_POINTS + 1;
+    uint16_t *kept = row->points[h->step % HOUR_POINTS];
+    for (size_t i = 0; i < SERIES_KINDS; i++) {
+        int64_t sum = expand(kept[i]);
+        series_add(&sum, p->v[i]);
+        kept[i] = shrink(sum);
+    }
+}
+
+static bool is_asked_for(const Orlop__UsageHistoryRequest *q, const struct hour_row *row) {
+    if (q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES) return !*row->app;
+    bool of_app = *tenant_bare(q->app) ? str_eq(q->app, row->app) : tenant_same(q->app, row->app);
+    return *row->app && of_app && (!*q->service || str_eq(q->service, row->service)) &&
+           (!q->slot || q->slot == row->slot);
+}
+
+static void add_row(const struct hour_row *row, int64_t first, Orlop__UsageSeries *to) {
+    for (enum series_kind kind = 0; kind < SERIES_KINDS; kind++) {
+        int64_t *sums = series_list(to, kind);
+        for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++)
+            series_add(&sums[step - first], expand(row->points[step % HOUR_POINTS][kind]));
+    }
+}
+
+void hour_tell(const struct hour *h, const Orlop__UsageHistoryRequest *q, struct arena *a,
+               struct series *ret) {
+    size_t points = series_points(q, h->step_ms) + 1;
+    int64_t first = h->step - (int64_t) points + 1;
+    void *value;
+    series_init(ret, q, a, h->step_ms, h->step, points);
+    for (size_t i = 0; map_next(&h->rows, &i, NULL, &value);) {
+        const struct hour_row *row = value;
+        if (row->last < first || !is_asked_for(q, row)) continue;
+        Orlop__UsageSeries *to =
+            series_for(ret, (struct series_name){row->app, row->service, "", row->slot});
+        if (to) add_row(row, first, to);
+    }
+    /* Only now: a thousand containers that are nearly idle are not nothing. */
+    for (size_t i = 0; i < ret->answer.n_series; i++) {
+        int64_t *cpu = ret->answer.series[i]->cpu_millis;
+        for (size_t at = 0; at < points; at++)
+            if (cpu[at] > 0) cpu[at] = (cpu[at] + 500) / 1000;
+    }
+}

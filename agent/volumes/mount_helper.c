@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A helper that uses no CPU for PLACES_STILL_MS counts as hung, and its waiters fail. If it finishes later, its
+ * mount is closed and retries succeed. It is killed once no task wants the mount, but may linger if uninterruptible. */
+#include "agent/volumes/mount_helper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "agent/volumes/mount_server.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+#include "runtime/image/fetch_protocol.h"
+
+enum { LOOK_MS = 500, STATUS_MAX = 16 << 10 };
+
+static char program_name[] = "orlop-mount";
+
+struct waiter {
+    struct list node;
+    const struct prepared_place *what;
+    int root;
+    places_cb cb;
+    void *ctx;
+};
+
+/* An orlop-mount. */
+struct mounter {
+    struct place *place; /* NULL: it could not be asked */
+    uv_poll_t ended;
+    pid_t pid;
+    int pidfd, control;
+    uint64_t switches; /* how often it was on a processor */
+    int64_t moved_ms;
+};
+
+struct place {
+    struct places *places;
+    char *name;
+    struct list waiting;     /* the first one is served */
+    struct mounter *mounter; /* NULL only within go_on */
+    bool hangs;
+    int64_t wanted_ms;
+    char text[ERR_TEXT_MAX]; /* what hangs */
+};
+
+struct places {
+    struct core *core;
+    struct map all; /* struct place, by name: those that somebody waits for, or that hang */
+    uv_timer_t look;
+};
+
+/* ---- who waits ---- */
+
+static void waiter_end(struct waiter *w, int fd, bool file, const struct err *err) {
+    places_cb cb = w->cb;
+    void *ctx = w->ctx;
+    list_del(&w->node);
+    mem_free(w);
+    cb(ctx, fd, file, err);
+}
+
+static struct waiter *first(const struct place *p) {
+    return list_empty(&p->waiting) ? NULL : list_entry(p->waiting.next, struct waiter, node);
+}
+
+/* ---- one process ---- */
+
+static void on_closed(uv_handle_t *h) {
+    struct mounter *m = container_of((uv_poll_t *) h, struct mounter, ended);
+    fd_close(&m->pidfd);
+    fd_close(&m->control);
+    mem_free(m);
+}
+
+static int spawn(struct mounter *m, struct err *err) {
+    char *const argv[] = {program_name, NULL};
+    char path[PROGRAM_PATH_MAX];
+    int pair[2];
+    int r = program_find(program_name, "../runtime/mount", path, err);
+    if (r < 0) return r;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+        return err_set(err, -errno, "start %s", program_name);
+    m->control = pair[0];
+    const struct program_fd fds[] = {{pair[1], MOUNT_CONTROL}};
+    r = program_spawn(path, argv, fds, array_len(fds), false, &m->pid);
+    fd_close(&pair[1]);
+    return r < 0 ? err_set(err, r, "start %s", path) : 0;
+}
+
+static int ask(const struct mounter *m, const struct waiter *w, struct err *err) {
+    auto_free struct mount_request *q = mem_alloc(sizeof *q);
+    if (!q) return err_set(err, -ENOMEM, "send a request to %s", program_name);
+    int r = mount_pack(&w->what->how, q, err);
+    if (r < 0) return r;
+    r = fetch_send(m->control, q, sizeof *q, w->root);
+    return r < 0 ? err_set(err, r, "send a request to %s", program_name) : 0;
+}
+
+static void on_ended(uv_poll_t *h, int status, int events);
+
+/* One that was started and cannot be watched is killed, and waited for: it has not been asked yet. */
+static int watch(struct places *p, struct mounter *m, struct err *err) {
+    m->pidfd = sys_pidfd_open(m->pid, 0);
+    int r = m->pidfd < 0 ? m->pidfd : uv_poll_init(p->core->loop, &m->ended, m->pidfd);
+    if (r == 0) r = uv_poll_start(&m->ended, UV_READABLE, on_ended);
+    if (r == 0) return 0;
+    (void) kill(m->pid, SIGKILL);
+    (void) program_wait(m->pid);
+    return err_set(err, r, "watch %s", program_name);
+}
+
+static int mounter_new(struct place *p, const struct waiter *w, struct err *err) {
+    struct mounter *m = mem_zalloc(sizeof *m);
+    if (!m) return err_set(err, -ENOMEM, "start %s", program_name);
+    *m = (struct mounter){.place = p, .pidfd = -1, .control = -1, .moved_ms = clock_mono_ms()};
+    int r = spawn(m, err);
+    if (r == 0) r = watch(p->places, m, err);
+    if (r < 0) {
+        fd_close(&m->pidfd);
+        fd_close(&m->control);
+        mem_free(m);
+        return r;
+    }
+    p->mounter = m;
+    r = ask(m, w, err);
+    if (r == 0) return 0;
+    p->mounter = NULL;
+    m->place = NULL;
+    (void) kill(m->pid, SIGKILL); /* on_ended */
+    return r;
+}
+
+/* ---- one place ---- */
+
+static void on_look(uv_timer_t *t);
+
+static void place_free(struct place *p) {
+    (void) map_del(&p->places->all, p->name);
+    if (!map_len(&p->places->all)) uv_timer_stop(&p->places->look);
+    mem_free(p->name);
+    mem_free(p);
+}
+
+/* The next one's turn; who cannot be served hears why. */
+static void go_on(struct place *p) {
+    struct err err = {0};
+    p->mounter = NULL;
+    p->hangs = false;
+    for (struct waiter *w; (w = first(p)) && mounter_new(p, w, &err) < 0;)
+        waiter_end(w, err.code, false, &err);
+    if (!p->mounter) place_free(p);
+}
+
+static int read_answer(const struct mounter *m, bool *ret_file, struct err *err) {
+    struct mount_answer a;
+    int fd;
+    int r = fetch_receive(m->control, &a, sizeof a, &fd);
+    if (r <= 0) return err_say(err, -EAGAIN, "%s exited unexpectedly", program_name);
+    a.err.text[sizeof a.err.text - 1] = 0;
+    *ret_file = a.file;
+    if (a.err.code == 0 && fd >= 0) return fd;
+    fd_close(&fd);
+    return err_say(err, a.err.code < 0 ? a.err.code : -EPROTO, "%s", a.err.text);
+}
+
+static void on_ended(uv_poll_t *h, int status, int events) {
+    struct mounter *m = container_of(h, struct mounter, ended);
+    struct place *p = m->place;
+    struct err err = {0};
+    bool file = false;
+    (void) status;
+    (void) events;
+    (void) program_wait(m->pid); /* it has ended */
+    int fd = p ? read_answer(m, &file, &err) : -1;
+    uv_close((uv_handle_t *) h, on_closed);
+    if (!p) return;
+    struct waiter *w = p->hangs ? NULL : first(p);
+    if (!w) {
+        if (fd >= 0) log_info("place.answers", "place=%s", p->name);
+        fd_close(&fd); /* whoever it was for asks again */
+        go_on(p);
+        return;
+    }
+    list_del(&w->node);
+    list_init(&w->node);
+    go_on(p);
+    waiter_end(w, fd, file, &err);
+}
+
+/* ---- what hangs ---- */
+
+/* A process that waits for a server is on no processor; one that copies much is, again and again. */
+static uint64_t switches_of(pid_t pid) {
+    char path[48];
+    auto_free char *text = NULL;
+    snprintf(path, sizeof path, "/proc/%d/status", (int) pid);
+    if (fd_read_file(AT_FDCWD, path, STATUS_MAX, &text, NULL) < 0) return 0;
+    uint64_t sum = 0;
+    for (const char *s = text; (s = strstr(s, "ctxt_switches:")); s++)
+        sum += strtoull(s + strlen("ctxt_switches:"), NULL, 10);
+    return sum;
+}
+
+static void refuse_all(struct place *p) {
+    struct err err = {0};
+    struct waiter *w = first(p);
+    if (w) mount_server_say(&w->what->how, w->what->volume, p->text);
+    log_warn("place.hangs", "what=\"%s\" next=\"retry until it responds\"", p->text);
+    (void) err_say(&err, -EAGAIN, "%s", p->text);
+    p->hangs = true;
+    while ((w = first(p))) waiter_end(w, err.code, false, &err);
+}
+
+static void look(struct place *p, int64_t now_ms) {
+    struct mounter *m = p->mounter;
+    uint64_t switches = switches_of(m->pid);
+    if (switches != m->switches) m->moved_ms = now_ms;
+    m->switches = switches;
+    if (!p->hangs && now_ms - m->moved_ms >= PLACES_STILL_MS) refuse_all(p);
+    if (p->hangs && now_ms - p->wanted_ms >= PLACES_WANTED_MS) (void) kill(m->pid, SIGKILL);
+}
+
+/* Nobody who is refused asks again at once, so the table stays as it is. */
+static void on_look(uv_timer_t *t) {
+    const struct places *p = container_of(t, struct places, look);
+    void *place;
+    int64_t now_ms = clock_mono_ms();
+    for (size_t i = 0; map_next(&p->all, &i, NULL, &place);) look(place, now_ms);
+}
+
+/* ---- asking ---- */
+
+static struct place *place_new(struct places *p, const char *name) {
+    struct place *x = core_must(mem_zalloc(sizeof *x));
+    x->places = p;
+    x->name = core_must(mem_strdup(name));
+    list_init(&x->waiting);
+    if (map_set(&p->all, name, x) < 0) core_fatal("cannot track a mount", -ENOMEM);
+    if (map_len(&p->all) == 1) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
+    return x;
+}
+
+void places_mount(struct places *p, const struct prepared_place *what, int root, places_cb cb,
+                  void *ctx) {
+    struct place *x = map_get(&p->all, what->name);
+    bool is_new = !x;
+    if (x && x->hangs) {
+        struct err err = {0};
+        (void) err_say(&err, -EAGAIN, "%s", x->text);
+        cb(ctx, err.code, false, &err);
+        return;
+    }
+    struct waiter *w = core_must(mem_zalloc(sizeof *w));
+    if (!x) x = place_new(p, what->name);
+    *w = (struct waiter){.what = what, .root = root, .cb = cb, .ctx = ctx};
+    list_add_tail(&x->waiting, &w->node);
+    x->wanted_ms = clock_mono_ms();
+    if (is_new) go_on(x);
+}
+
+static const char *name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+    if (m->kind == ORLOP__MOUNT__KIND__BIND) return m->source;
+    for (size_t i = 0; i < task->n_volumes; i++)
+        if (m->kind == ORLOP__MOUNT__KIND__VOLUME && str_eq(task->volumes[i]->key, m->source))
+            return task->volumes[i]->name;
+    return "";
+}
+
+bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static ERR_TEXT_MAX]) {
+    for (size_t i = 0; map_len(&p->all) && i < task->spec->n_mounts; i++) {
+        struct place *x = map_get(&p->all, name_of(task, task->spec->mounts[i]));
+        if (!x || !x->hangs) continue;
+        x->wanted_ms = clock_mono_ms();
+        memcpy(text, x->text, ERR_TEXT_MAX);
+        return true;
+    }
+    return false;
+}
+
+int places_new(struct core *core, struct places **ret) {
+    struct places *p = mem_zalloc(sizeof *p);
+    if (!p) return -ENOMEM;
+    p->core = core;
+    uv_timer_init(core->loop, &p->look);
+    *ret = p;
+    return 0;
+}
+
+static void on_look_closed(uv_handle_t *h) {
+    mem_free(container_of((uv_timer_t *) h, struct places, look));
+}
+
+void places_close(struct places *p) {
+    void *value;
+    if (!p) return;
+    for (size_t i = 0; map_next(&p->all, &i, NULL, &value);) {
+        struct place *x = value;
+        ensure(list_empty(&x->waiting));
+        (void) kill(x->mounter->pid, SIGKILL); /* our heir waits for it */
+        uv_close((uv_handle_t *) &x->mounter->ended, on_closed);
+        mem_free(x->name);
+        mem_free(x);
+    }
+    map_fini(&p->all);
+    uv_close((uv_handle_t *) &p->look, on_look_closed);
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/volumes/mount_server.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { MOUNTINFO_MAX = 16 << 20 };
+
+static bool take_server(const char *source, char ret[static MOUNT_SERVER_MAX]) {
+    const char *from = source, *end = strstr(source, ":/");
+    if (str_starts(source, "//")) {
+        from = source + 2;
+        end = from + strcspn(from, "/");
+    }
+    if (!end || end == from || (from == source && *source == '/')) return false;
+    snprintf(ret, MOUNT_SERVER_MAX, "%.*s", (int) (end - from), from);
+    return true;
+}
+
+/* Of the mount that PATH is on, the last one of those with the longest name. */
+static bool server_of_mount(const char *path, const char *mounts,
+                            char ret[static MOUNT_SERVER_MAX]) {
+    char at[MOUNT_WORD_MAX], source[MOUNT_WORD_MAX];
+    size_t longest = 0;
+    bool found = false;
+    for (const char *line = mounts; *line; line += strcspn(line, "\n"), line += *line == '\n') {
+        const char *dash = strstr(line, " - ");
+        if (sscanf(line, "%*s %*s %*s %*s %4095s", at) != 1 || !dash ||
+            sscanf(dash, " - %*s %4095s", source) != 1)
+            continue;
+        size_t n = str_eq(at, "/") ? 0 : strlen(at);
+        if (n < longest || strncmp(path, at, n) != 0 || (path[n] && path[n] != '/')) continue;
+        longest = n;
+        found = take_server(source, ret);
+    }
+    return found;
+}
+
+bool mount_server(const struct mount_how *how, const char *mounts,
+                  char ret[static MOUNT_SERVER_MAX]) {
+    if (!*how->type) return server_of_mount(how->source, mounts, ret);
+    for (const char *o = how->options; *o; o += strcspn(o, ","), o += *o == ',') {
+        if (!str_starts(o, "addr=")) continue;
+        snprintf(ret, MOUNT_SERVER_MAX, "%.*s", (int) strcspn(o + 5, ","), o + 5);
+        return *ret != 0;
+    }
+    return take_server(how->source, ret);
+}
+
+void mount_server_say(const struct mount_how *how, const char *volume,
+                      char ret[static ERR_TEXT_MAX]) {
+    char server[MOUNT_SERVER_MAX];
+    auto_free char *mounts = NULL;
+    const char *source = how->source;
+    int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mounts, NULL);
+    bool known = mount_server(how, r < 0 ? "" : mounts, server);
+    if (known && volume)
+        snprintf(ret, ERR_TEXT_MAX, "the server %s of volume %.60s is not responding", server,
+                 volume);
+    else if (known)
+        snprintf(ret, ERR_TEXT_MAX, "the server %s of %.60s is not responding", server, source);
+    else if (volume)
+        snprintf(ret, ERR_TEXT_MAX, "%.100s of volume %.80s is not responding", source, volume);
+    else
+        snprintf(ret, ERR_TEXT_MAX, "%.180s is not responding", source);
+}

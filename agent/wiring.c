@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/wiring.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "agent/core/keeper_client.h"
+#include "agent/host/disk_rates.h"
+#include "agent/ingress/routes.h"
+#include "agent/network/firewall.h"
+#include "agent/network/relink.h"
+#include "agent/network/view.h"
+#include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/memory.h"
+#include "agent/prepare/microvm_task.h"
+#include "agent/session/session.h"
+#include "agent/task/actions.h"
+#include "agent/task/live_update.h"
+#include "agent/task/vm_startup.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
+#include "runtime/container/cgroup.h"
+#include "runtime/container/criu.h"
+
+/* ---- the keeper's messages ---- */
+
+static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
+    const struct task *t = rec_task(&a->core.rec, e->task);
+    char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
+    struct cgroup_usage usage;
+    task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
+    cgroup_name_of(&a->core.paths, sandbox, t && t->st ? t->st->spec : NULL, name);
+    return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
+}
+
+/* Its row, if it is a micro-VM; else NULL. */
+static struct task *in_machine(const struct agent *a, const char *task) {
+    struct task *t = rec_task(&a->core.rec, task);
+    return t && t->st && microvm_wanted(t->st->spec->spec) ? t : NULL;
+}
+
+/* More than its exit code does. */
+static void explain_end(const struct agent *a, const char *task, struct rec_entry *ret) {
+    struct microvm_state s;
+    microvm_read_state(&a->core.paths, task, &s);
+    ret->oom = ret->oom || s.oom;
+    if (s.error) snprintf(ret->why, sizeof ret->why, "%s: %.160s", s.phase, s.text);
+}
+
+static void note_disk_rate(const struct agent *a, const Orlop__SandboxEntry *e) {
+    const struct task *t = rec_task(&a->core.rec, e->task);
+    char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
+    task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
+    if (e->ended) disk_rates_drop(a->disk_rates, sandbox);
+    if (e->ended || !t || !t->st || !t->st->spec->device_bytes) return;
+    cgroup_name_of(&a->core.paths, sandbox, t->st->spec, name);
+    int r = disk_rates_add(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
+    if (r < 0)
+        log_warn("disk.rate", "task=%s err=\"%s\" next=\"its rate limit may block syncs\"", t->id,
+                 err_text(r));
+}
+
+static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntry *e) {
+    struct rec_entry r = {.task = e->task,
+                          .boot = e->boot,
+                          .attempt = e->attempt,
+                          .pid = e->pid,
+                          .start_ticks = e->start_ticks,
+                          .ended = e->ended,
+                          .closed = e->closed,
+                          .exit_known = e->exit_known,
+                          .never_ran = e->never_ran,
+                          .wait_status = e->wait_status,
+                          .started_unix_ms = e->started_unix_ns / 1000000,
+                          .ended_unix_ms = e->ended_unix_ns / 1000000};
+    if (e->resumed) prepare_memory_tell(&a->core.paths, e->task, NULL);
+    /* A clean end is none by OOM, whatever happened to children of it. */
+    r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
+    if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
+    if (e->ended && e->relay_lost)
+        snprintf(r.why, sizeof r.why,
+                 "killed: its orlop-relay process exited, so its output was lost");
+    return r;
+}
+
+/* What an earlier agent had not sent yet. */
+static void forward_logs(struct agent *a) {
+    void *t;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_forward_log(a, t);
+}
+
+static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
+    struct agent *a = ctx;
+    struct rec_entry *list = mem_array(n + 1, sizeof *list);
+    if (!list) core_fatal("cannot copy the container list", -ENOMEM);
+    size_t k = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (strlen(entries[i]->task) >= TASK_ID_MAX) continue;
+        note_disk_rate(a, entries[i]);
+        list[k++] = to_entry(a, entries[i]);
+    }
+    log_info("keeper.listed", "sandboxes=%zu", k);
+    core_event(&a->core, &(struct rec_event){.kind = REC_EV_LISTED, .list = list, .n_list = k});
+    mem_free(list);
+    forward_logs(a);
+    actions_sweep(a);
+    relink_look(&a->core, a->view); /* deleted while no agent was there */
+}
+
+static void on_lost(void *ctx, const struct err *why) {
+    log_warn("keeper.lost", "err=\"%s\" next=\"reconnecting\"", why->text);
+    struct agent *a = ctx;
+    core_event(&a->core, &(struct rec_event){.kind = REC_EV_KEEPER_LOST});
+}
+
+static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
+    struct agent *a = ctx;
+    note_disk_rate(a, m);
+    struct rec_entry e = to_entry(a, m);
+    struct task *t = in_machine(a, e.task);
+    if (!e.ended && t && machines_hold(&a->core, t, &e)) return;
+    core_entry_event(&a->core, REC_EV_STARTED, &e);
+    if (e.ended) /* a repeated start of what has ended meanwhile */
+        core_entry_event(&a->core, REC_EV_EXITED, &e);
+}
+
+static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
+                            const Orlop__KeeperFailure *f) {
+    struct agent *a = ctx;
+    if (str_eq(f->phase, CRIU_PHASE)) prepare_memory_tell(&a->core.paths, task, f->text);
+    core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
+                                             .task = task,
+                                             .attempt = attempt,
+                                             .error = f->error > 0 ? -f->error : -EIO,
+                                             .phase = f->phase,
+                                             .text = f->text});
+}
+
+static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
+    struct agent *a = ctx;
+    note_disk_rate(a, m);
+    struct rec_entry e = to_entry(a, m);
+    struct task *t = in_machine(a, e.task);
+    if (!t || !machines_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
+}
+
+static void on_closed(void *ctx, const char *task) {
+    struct agent *a = ctx;
+    core_task_event(&a->core, REC_EV_CLOSED, task);
+}
+
+static char *app_of(void *ctx, const char *id) {
+    return core_app_of(&((const struct agent *) ctx)->core, id);
+}
+
+static int way(void *ctx, const Orlop__KeeperExec *e, size_t n_fds, struct klink_way *ret) {
+    struct agent *a = ctx;
+    char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
+    const struct task *t = in_machine(a, e->task);
+    if (!t) return 0;
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    int r = microvm_enter(prepare_private_dir(&a->core.paths, sandbox, dir), e, &ret->exec,
+                          ret->user, sizeof ret->user);
+    if (r < 0) return r;
+    ret->fd = r;
+    ret->at = (int32_t) n_fds;
+    ret->exec.keep_fds = &ret->at;
+    ret->exec.n_keep_fds = 1;
+    return 1;
+}
+
+static const struct klink_ops klink_ops = {
+    .listed = on_listed,
+    .lost = on_lost,
+    .started = on_started,
+    .start_failed = on_start_failed,
+    .exited = on_exited,
+    .closed = on_closed,
+    .app = app_of,
+    .way = way,
+};
+
+/* ---- the others' ---- */
+
+static void view_applied(void *ctx, uint64_t idx) {
+    struct agent *a = ctx;
+    afirewall_view(a->firewall);
+    amend_all(a);
+    relink_widen_all(&a->core, a->view);
+    if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
+    aroutes_view(a->routes, idx);
+}
+
+/* Only now: a task that leaves is stopped once all nodes have said so. */
+static void routes_applied(void *ctx, uint64_t idx) {
+    struct agent *a = ctx;
+    if (a->session) asession_applied(a->session, idx);
+}
+
+static void routes_news(void *ctx) {
+    asession_heartbeat(((struct agent *) ctx)->session);
+}
+
+static const struct aroutes_ops routes_ops = {.applied = routes_applied, .news = routes_news};
+
+int parts_new(struct agent *a, const struct asession_ops *ops) {
+    char path[PATHS_FULL_MAX];
+    struct core *c = &a->core;
+    int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
+    if (r == 0) r = aroutes_new(c, &routes_ops, a, &a->routes);
+    if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
+    if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);
+    return r;
+}

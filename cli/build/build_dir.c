@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "build_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "dockerfile.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+/* ---- what is meant ---- */
+
+static bool is_folder(const char *path) {
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+static bool has_dockerfile(const char *dir) {
+    auto_free char *path = need(mem_printf("%s/Dockerfile", dir));
+    return access(path, F_OK) == 0;
+}
+
+/* Only a folder's build can be meant. */
+static bool says_folder(const struct folder_options *o) {
+    return o->tags.n || o->labels.n || o->secrets.n || o->hosts.n || o->contexts.n || o->target ||
+           o->platform || o->network;
+}
+
+enum folder_choice folder_choose(const struct folder_options *o, char *const *operands, int n,
+                                 const struct strv *services) {
+    if (says_folder(o)) return FOLDER_YES;
+    if (n != 1) return FOLDER_NO;
+    const char *s = operands[0];
+    if (strchr(s, '/') || str_eq(s, ".") || str_eq(s, "..") || str_eq(s, "-")) return FOLDER_YES;
+    if (!is_folder(s)) return FOLDER_NO;
+    if (!services) return FOLDER_ASK;
+    if (strv_has(services, s)) return has_dockerfile(s) ? FOLDER_BOTH : FOLDER_NO;
+    return FOLDER_YES;
+}
+
+void folder_options_fini(struct folder_options *o) {
+    struct strv *const all[] = {&o->tags, &o->labels, &o->secrets, &o->hosts, &o->contexts};
+    for (size_t i = 0; i < array_len(all); i++) strv_fini(all[i]);
+}
+
+/* ---- the options, as a Compose file would say them ---- */
+
+/* In A; NULL with the reason printed. */
+static char *absolute(struct arena *a, const char *path) {
+    char full[PATH_MAX];
+    if (realpath(path, full)) return need(arena_strdup(a, full));
+    (void) cli_fail(EXIT_NOT_FOUND, "%s: %s", path, err_text(-errno));
+    return NULL;
+}
+
+/* "id=token,src=file", "id=token,env=TOKEN"; with neither, a variable or a file called as the id. */
+static int secret(char *text, struct compose_build_secret *ret) {
+    const char *file = NULL, *variable = NULL;
+    bool known = true, of_env = false;
+    for (char *save, *one = strtok_r(text, ",", &save); one; one = strtok_r(NULL, ",", &save)) {
+        const char *value = strchr(one, '=') ? strchr(one, '=') + 1 : "";
+        if (str_starts(one, "id="))
+            ret->id = value;
+        else if (str_starts(one, "src=") || str_starts(one, "source="))
+            file = value;
+        else if (str_starts(one, "env="))
+            variable = value;
+        else
+            known &= str_eq(one, "type=file") || str_eq(one, "type=env");
+        of_env |= str_eq(one, "type=env");
+    }
+    if (!known || str_empty(ret->id))
+        return cli_fail(EXIT_USAGE, "--secret: expected id=NAME,src=FILE or id=NAME,env=VARIABLE");
+    if (of_env && !variable) variable = file ? file : ret->id;
+    if (!file && !variable) *(getenv(ret->id) ? &variable : &file) = ret->id;
+    if (variable) ret->value = getenv(variable);
+    if (variable && !ret->value)
+        return cli_fail(EXIT_USAGE, "--secret: the variable %s is not set", variable);
+    if (!variable && access(file, F_OK) < 0)
+        return cli_fail(EXIT_NOT_FOUND, "%s: %s", file, err_text(-errno));
+    if (!variable) ret->file = file;
+    if (!variable && is_folder(ret->file))
+        return cli_fail(EXIT_USAGE, "--secret: %s is a directory", file);
+    return 0;
+}
+
+/* "NAME:ADDRESS" -> "NAME=ADDRESS" */
+static char **hosts_of(struct arena *a, const struct strv *list) {
+    char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
+    for (size_t i = 0; i < list->n; i++) {
+        ret[i] = need(arena_strdup(a, list->v[i]));
+        char *colon = strchr(ret[i], ':');
+        if (colon && !strchr(ret[i], '=')) *colon = '=';
+    }
+    return ret;
+}
+
+/* Folders become absolute. NULL: the reason is printed. */
+static char **contexts_of(struct arena *a, const struct strv *list) {
+    char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
+    for (size_t i = 0; i < list->n; i++) {
+        const char *value = strchr(list->v[i], '=');
+        ret[i] = list->v[i];
+        if (!value || value == list->v[i] || (!strstr(value, "://") && !is_folder(value + 1))) {
+            (void) cli_fail(EXIT_USAGE,
+                            "--build-context %s: expected NAME=DIR or NAME=docker-image://IMAGE",
+                            list->v[i]);
+            return NULL;
+        }
+        if (strstr(value, "://")) continue;
+        const char *full = absolute(a, value + 1);
+        if (!full) return NULL;
+        auto_free char *text =
+            need(mem_printf("%.*s=%s", (int) (value - list->v[i]), list->v[i], full));
+        ret[i] = need(arena_strdup(a, text));
+    }
+    return ret;
+}
+
+/* docker build - and -f -: of the standard input. */
+static int read_dockerfile(struct arena *a, const char *path, struct compose_build *b) {
+    if (!path) return 0;
+    if (!str_eq(path, "-")) return (b->dockerfile = absolute(a, path)) ? 0 : EXIT_NOT_FOUND;
+    auto_free char *text = NULL;
+    int r = files_read_text("/dev/stdin", DOCKERFILE_MAX, &text);
+    if (r < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text(r));
+    b->dockerfile_inline = need(arena_strdup(a, text));
+    return 0;
+}
+
+/* What Buildah would pass over, or find fault with in words of its own. */
+static int check(const char *dir, const struct folder_options *f) {
+    const char *own, *network = f->network ? f->network : "default";
+    (void) compose_builds_for("", &own);
+    if (!f->tags.n)
+        return cli_fail(EXIT_USAGE, "the image needs a name: 'orlop build -t NAME %s'", dir);
+    if (!str_empty(f->platform) && !dockerfile_is_for(f->platform, own))
+        return cli_fail(EXIT_USAGE, "cannot build an image for %s: this node is linux/%s",
+                        f->platform, own);
+    if (!str_eq(network, "default") && !str_eq(network, "host") && !str_eq(network, "none"))
+        return cli_fail(EXIT_USAGE, "--network %s: expected default, host or none", network);
+    for (size_t i = 0; i < f->hosts.n; i++)
+        if (!strpbrk(f->hosts.v[i], ":="))
+            return cli_fail(EXIT_USAGE, "--add-host %s: expected NAME:ADDRESS", f->hosts.v[i]);
+    for (size_t i = 0; i < f->labels.n; i++)
+        if (!strcspn(f->labels.v[i], "="))
+            return cli_fail(EXIT_USAGE, "--label %s: expected NAME=VALUE", f->labels.v[i]);
+    if (str_eq(dir, "-"))
+        return cli_fail(
+            EXIT_USAGE,
+            "the context must be a directory; '-f - DIR' reads the Dockerfile from standard input");
+    if (!is_folder(dir))
+        return cli_fail(EXIT_NOT_FOUND, "%s is not a directory%s", dir,
+                        strchr(dir, ':') ? ": clone the repository first, and pass its directory"
+                                         : "");
+    return 0;
+}
+
+static int convert(struct arena *a, const char *dir, const char *dockerfile,
+                   const struct folder_options *f, struct compose_build *b) {
+    b->context = absolute(a, dir);
+    b->image = f->tags.v[0];
+    b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
+    for (size_t i = 1; i < f->tags.n; i++) b->tags[i - 1] = f->tags.v[i];
+    b->labels = need(arena_alloc(a, (f->labels.n + 1) * sizeof *b->labels));
+    for (size_t i = 0; i < f->labels.n; i++) b->labels[i] = f->labels.v[i];
+    b->target = str_empty(f->target) ? NULL : f->target;
+    b->network = f->network;
+    b->hosts = hosts_of(a, &f->hosts);
+    b->contexts = contexts_of(a, &f->contexts);
+    b->secrets = need(arena_alloc(a, (f->secrets.n + 1) * sizeof *b->secrets));
+    int r = b->contexts ? read_dockerfile(a, dockerfile, b) : EXIT_USAGE;
+    for (; !r && b->n_secrets < f->secrets.n; b->n_secrets++)
+        r = secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
+    for (size_t i = 0; !r && b->dockerfile_inline && i < b->n_secrets; i++)
+        if (b->secrets[i].file && str_eq(b->secrets[i].file, "/dev/stdin"))
+            r = cli_fail(EXIT_USAGE, "--secret: standard input is already used for the Dockerfile");
+    return r;
+}
+
+int folder_build(struct cli *cli, struct client *c, const char *dir, const char *dockerfile,
+                 const struct folder_options *f, const struct build_options *o) {
+    struct compose_build b = {0};
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = check(dir, f);
+    if (!r) r = convert(&a, dir, dockerfile, f, &b);
+    if (!r) r = build_with(cli, c, &b, o);
+    arena_fini(&a);
+    return r;
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Builds an image from a directory without a Compose file, like `docker build`. */
+#ifndef ORLOP_CLI_BUILD_BUILD_DIR_H
+#define ORLOP_CLI_BUILD_BUILD_DIR_H
+
+#include "build.h"
+
+/* Options specific to `docker build`; NULL or empty if not given. */
+struct folder_options {
+    struct strv tags, labels, secrets, hosts, contexts;
+    const char *target, *platform, *network;
+};
+
+enum folder_choice {
+    FOLDER_NO = 1, /* the operands are Compose services */
+    FOLDER_YES,
+    FOLDER_ASK,  /* the caller must supply the service names */
+    FOLDER_BOTH, /* both a service, which wins, and a directory with a Dockerfile */
+};
+
+/* Decides whether the operands of `orlop build` name a directory. SERVICES is NULL until the Compose file is loaded,
+ * which is deferred because -f may name a Dockerfile and stdin can be read only once. */
+enum folder_choice folder_choose(const struct folder_options *o, char *const *operands, int n,
+                                 const struct strv *services);
+void folder_options_fini(struct folder_options *o);
+
+/* Builds DIR with DOCKERFILE ("-": stdin; NULL: DIR/Dockerfile). Returns an exit code. */
+must_use int folder_build(struct cli *cli, struct client *c, const char *dir,
+                          const char *dockerfile, const struct folder_options *f,
+                          const struct build_options *o);
+
+#endif

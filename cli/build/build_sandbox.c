@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "build_sandbox.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "build_net.h"
+#include "cli/core/cli.h"
+#include "cli/core/ip_batch.h"
+#include "dockerfile.h"
+#include "piped_secret.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+#include "sandbox_root.h"
+#include "view.h"
+
+/* None for cgroups: crun puts a step at the top of the tree, and systemd's `nsdelegate` lets nobody out of a namespace. */
+enum { ROOMS = CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS };
+enum { PIPED_FD = STDERR_FILENO + 1 };
+
+/* ---- inside ---------------------------------------------------------------------------------- */
+
+/* crun refuses a hybrid host whose v2 tree has a controller: so there is none here. */
+static int furnish(const char *network, const char *dir, struct err *err) {
+    static const char unified[] = "/sys/fs/cgroup/unified";
+    auto_free char *resolver = need(mem_printf("%s/resolv.conf", dir)),
+                   *empty = need(mem_printf("%s/empty", dir)),
+                   *views = need(mem_printf("%s/views", dir));
+    int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
+    if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+    if (r == 0 && access(unified, F_OK) == 0)
+        (void) sys_umount2(unified, MNT_DETACH); /* it may be a mere folder */
+    if (r == 0 && str_eq(network, "default"))
+        r = sys_mount(resolver, "/etc/resolv.conf", NULL, MS_BIND, NULL);
+    if (r == 0) r = views_mount(views, err);
+    if (r == 0) r = root_enter(dir, err);
+    if (r == 0) r = piped_unpack(PIPED_FD, err);
+    if (r == 0 && chdir(empty) < 0) r = -errno;
+    return r < 0 && err->code == 0 ? err_set(err, r, "set up the build sandbox") : r;
+}
+
+static int become_buildah(char **argv) {
+    struct err err = {0};
+    if (furnish(argv[0], argv[1], &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    int r =
+        sys_close_range(STDERR_FILENO + 1, ~0U, 0); /* a folder of our caller's would lead out */
+    if (r < 0) return cli_fail(EXIT_FAILED, "close descriptors: %s", err_text(r));
+    execv(argv[2], argv + 3);
+    return cli_fail(EXIT_FAILED, "%s: %s", argv[2], err_text(errno));
+}
+
+static int exit_code(int status) {
+    return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+}
+
+/* Pid 1 of the room. OTHER gives it a network, by a process that has the machine's root. Buildah would reach that by
+ * /proc/PID/root, and so is pid 1 of a namespace within. */
+static int enter(char **argv, int other) {
+    char byte;
+    (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
+    if (unshare(ROOMS | (str_eq(argv[0], "host") ? 0 : CLONE_NEWNET)) < 0)
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
+    if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
+    pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
+    if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
+    return pid ? exit_code(program_wait(pid)) : become_buildah(argv);
+}
+
+/* ---- between --------------------------------------------------------------------------------- */
+
+static int prepare(const char *network, const char *dir, pid_t pid) {
+    if (str_eq(network, "host")) return 0;
+    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : gate_open(dir, pid);
+}
+
+/* PID's status. Its end waits for what else was in its namespace, so that has to be taken in as it comes. */
+static int wait_for_all(pid_t pid) {
+    int status = -1, one;
+    for (pid_t p; (p = waitpid(-1, &one, 0)) > 0 || errno == EINTR;)
+        if (p == pid) status = one;
+    return status;
+}
+
+/* What is started after pid 1 lives in its pid namespace, and ends with it. */
+int room_main(int argc, char **argv) {
+    int ends[2];
+    char byte;
+    if (argc < 4) return EXIT_USAGE;
+    (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 || unshare(CLONE_NEWPID) < 0)
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
+    pid_t pid = fork();
+    if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
+    if (pid == 0) {
+        (void) close(ends[0]);
+        _exit(enter(argv, ends[1]));
+    }
+    (void) close(ends[1]);
+    int r = fd_read_full(ends[0], &byte, 1) == 1 ? prepare(argv[0], argv[1], pid) : EXIT_FAILED;
+    if (r == 0) r = fd_write_all(ends[0], "+", 1);
+    (void) close(ends[0]);
+    int status = wait_for_all(pid);
+    if (r) return r < 0 ? EXIT_FAILED : r;
+    return exit_code(status);
+}
+
+/* ---- outside --------------------------------------------------------------------------------- */
+
+/* What Buildah says, shown line by line; one that may be its last word is held back until the next. */
+struct hearing {
+    struct buf line, shown;
+    char *error;
+    bool quiet;
+};
+
+static void show(struct hearing *h, const char *s) {
+    if (h->quiet)
+        buf_puts(&h->shown, s);
+    else
+        fputs(s, stderr);
+}
+
+static void hear_line(struct hearing *h) {
+    auto_free char *line = need(mem_strdup(buf_str(&h->line)));
+    dockerfile_plain(line);
+    char *dump =
+        strstr(line, " &imagebuilder.Step{"); /* of an unknown word, in its log and its error */
+    if (dump) *(str_starts(line, "Error: ") ? dump : line) = '\0';
+    if (*h->error) {
+        show(h, h->error);
+        show(h, "\n");
+        *h->error = 0;
+    }
+    if (str_starts(line, "Error: "))
+        snprintf(h->error, ROOM_LINE_MAX, "%.*s", (int) strcspn(line, "\n"), line);
+    else
+        show(h, line);
+    buf_reset(&h->line);
+}
+
+static void hear(struct hearing *h, int fd) {
+    char piece[4096];
+    for (;;) {
+        ssize_t n = read(fd, piece, sizeof piece);
+        if (n < 0 && errno == EINTR) continue;
+        if (n <= 0) break;
+        for (ssize_t i = 0; i < n; i++) {
+            buf_putc(&h->line, piece[i]);
+            if (piece[i] == '\n' || h->line.len == ROOM_LINE_MAX - 1) hear_line(h);
+        }
+    }
+    if (h->line.len) hear_line(h);
+}
+
+/* What our own environment has of ENV's names: the next build may take an argument from there. */
+static void keep_environment(const struct strv *env, struct strv *ret) {
+    for (size_t i = 0; env && i < env->n; i++) {
+        auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
+        const char *old = getenv(name);
+        ensure(strv_take(ret, need(old ? mem_printf("%s=%s", name, old) : mem_strdup(name))) == 0);
+    }
+}
+
+/* ENV has "NAME=VALUE", or "NAME" for one that is to go. */
+static void set_environment(const struct strv *env) {
+    for (size_t i = 0; env && i < env->n; i++) {
+        auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
+        const char *value = strchr(env->v[i], '=');
+        ensure((value ? setenv(name, value + 1, 1) : unsetenv(name)) == 0);
+    }
+}
+
+int room_run(const struct room *room, const char *program, const struct strv *args,
+             const struct strv *env, char ret_error[static ROOM_LINE_MAX]) {
+    static char self[PROGRAM_PATH_MAX];
+    struct err err = {0};
+    struct strv all = {0}, old = {0}, logins = {0};
+    int ends[2];
+    pid_t pid;
+    const char *const head[] = {"orlop", "build", ROOM_VERB, room->network, room->dir, program};
+    *ret_error = 0;
+    if (program_self(self, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
+    auto_fd int from = ends[0], to = ends[1];
+    auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    for (size_t i = 0; i < array_len(head); i++) ensure(strv_add(&all, head[i]) == 0);
+    for (size_t i = 0; i < args->n; i++) ensure(strv_add(&all, args->v[i]) == 0);
+    const struct program_fd fds[] = {
+        {null, STDIN_FILENO}, {to, STDOUT_FILENO}, {to, STDERR_FILENO}, {room->piped, PIPED_FD}};
+    /* Buildah asks no registry, and fails where these name a file that is not there. */
+    ensure(strv_add(&logins, "DOCKER_CONFIG") == 0 &&
+           strv_add(&logins, "REGISTRY_AUTH_FILE") == 0 &&
+           strv_add(&logins, "XDG_RUNTIME_DIR") == 0);
+    keep_environment(env, &old);
+    keep_environment(&logins, &old);
+    set_environment(env);
+    set_environment(&logins);
+    ensure(setenv("TMPDIR", room->own, 1) == 0);
+    /* crun makes a file at each start, in /tmp whatever TMPDIR says, and leaves it when a build is cut off just then. */
+    ensure(setenv("_LIBCONTAINER_STATEDIR", room->own, 1) == 0);
+    int r = program_spawn(self, all.v, fds, array_len(fds), false, &pid);
+    set_environment(&old);
+    strv_fini(&old);
+    strv_fini(&logins);
+    strv_fini(&all);
+    if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
+    fd_close(&to);
+    struct hearing h = {.error = ret_error, .quiet = room->quiet};
+    buf_init(&h.line, ROOM_LINE_MAX);
+    buf_init(&h.shown, 16 << 20);
+    hear(&h, from);
+    r = exit_code(program_wait(pid));
+    if (r && h.quiet) fputs(buf_str(&h.shown), stderr);
+    buf_fini(&h.line);
+    buf_fini(&h.shown);
+    return r;
+}

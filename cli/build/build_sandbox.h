@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The build sandbox. Buildah runs as pid 1 in new namespaces with a restricted root (sandbox_root.h), so its processes and
+ * mounts end with it. `orlop build --as-room NETWORK DIR PROGRAM ARGS...` is the intermediate process. Both are
+ * killed when the client exits. */
+#ifndef ORLOP_CLI_BUILD_BUILD_SANDBOX_H
+#define ORLOP_CLI_BUILD_BUILD_SANDBOX_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "proto/base/str.h"
+
+/* Content of DIR/resolv.conf: the DNS server of slirp4netns. */
+#define ROOM_RESOLVER "nameserver 10.0.2.3\n"
+#define ROOM_VERB "--as-room"
+
+struct room {
+    const char *network; /* "default": build_net.h; "host"; "none" */
+    const char *dir; /* Buildah runs in DIR/empty, as it sometimes reads its working directory */
+    const char *own; /* TMPDIR, which holds cache mounts */
+    bool quiet;      /* show output only on failure */
+    int piped;       /* piped_secret.h */
+};
+
+enum { ROOM_LINE_MAX = 4096 };
+
+/* Runs PROGRAM with ENV added to the environment. Output goes to stderr, except a final "Error: ..." line, which
+ * goes to RET_ERROR. Returns the exit code. A setup error is printed and leaves RET_ERROR empty. */
+must_use int room_run(const struct room *room, const char *program, const struct strv *args,
+                      const struct strv *env, char ret_error[static ROOM_LINE_MAX]);
+
+/* Entry point of the intermediate process. Returns an exit code. */
+int room_main(int argc, char **argv);
+
+#endif

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "buildah.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/core/cli.h"
+#include "dockerfile.h"
+#include "proto/base/mem.h"
+
+static void add(struct strv *l, const char *s) {
+    ensure(strv_add(l, s) == 0);
+}
+
+static void add_pair(struct strv *l, const char *option, const char *fmt, ...) printf_like(3, 4);
+static void add_pair(struct strv *l, const char *option, const char *fmt, ...) {
+    va_list ap;
+    char *text;
+    add(l, option);
+    va_start(ap, fmt);
+    ensure(vasprintf(&text, fmt, ap) >= 0);
+    va_end(ap);
+    ensure(strv_take(l, text) == 0);
+}
+
+static void add_each(struct strv *l, const char *option, char *const *values) {
+    for (size_t i = 0; values && values[i]; i++) {
+        add(l, option);
+        add(l, values[i]);
+    }
+}
+
+void build_call_store(const struct build_places *p, struct strv *args) {
+    add(args, "buildah");
+    add_pair(args, "--storage-driver", "overlay");
+    add_pair(args, "--root", "%s", p->cache);
+    add_pair(args, "--runroot", "%s", p->run);
+    add_pair(args, "--storage-opt", "overlay.imagestore=%s", p->base);
+    /* It opens files of an image, as /etc/passwd, where no cgroup keeps the machine's devices closed. */
+    add_pair(args, "--storage-opt", "overlay.mountopt=nodev");
+}
+
+/* Buildah and what it calls read these for themselves: such an argument cannot be given by the environment. */
+static bool means_something(const char *name, size_t n) {
+    /* No wider than need be: any user reads a command line, and GOOGLE_API_KEY or SSH_PRIVATE_KEY are usual. */
+    static const char names[] =
+        "@(BUILDAH*|_BUILDAH*|CONTAINERS_*|_CONTAINERS_*|_LIBCONTAINER_*|STORAGE_@(DRIVER|OPTS)|"
+        "REGISTRY_AUTH_FILE|DOCKER_@(CONFIG|HOST|CERT_PATH|TLS_VERIFY)|XDG_*|"
+        "LD_@(PRELOAD|AUDIT|LIBRARY_PATH|DEBUG*|BIND_*|PROFILE*|SHOW_AUXV|TRACE_*)|"
+        "GO@(DEBUG|GC|MAXPROCS|MEMLIMIT|RACE|ROOT|TRACEBACK)|SSL_CERT_@(FILE|DIR)|NOTIFY_SOCKET|"
+        "TMPDIR|PATH|HOME|USER|_|LC_*|LANG|LANGUAGE|MALLOC_*|GCONV_PATH|SSH_AUTH_SOCK|"
+        "GIT_ALLOW_PROTOCOL)";
+    auto_free char *alone = need(mem_strndup(name, n));
+    return n == 0 || fnmatch(names, alone, FNM_EXTMATCH) == 0;
+}
+
+static void add_arguments(const struct compose_build *b, struct strv *args, struct strv *env) {
+    for (size_t i = 0; b->args && b->args[i]; i++) {
+        size_t n = strcspn(b->args[i], "=");
+        bool by_env = !means_something(b->args[i], n);
+        add_pair(args, "--build-arg", "%.*s", by_env ? (int) n : (int) strlen(b->args[i]),
+                 b->args[i]);
+        if (by_env) add(env, b->args[i]);
+    }
+}
+
+static void add_secrets(const struct compose_build *b, struct strv *args, struct strv *env) {
+    for (size_t i = 0; i < b->n_secrets; i++) {
+        const struct compose_build_secret *s = &b->secrets[i];
+        if (s->file)
+            add_pair(args, "--secret", "id=%s,src=%s", s->id, s->file);
+        else
+            add_pair(args, "--secret", "id=%s,env=ORLOP_BUILD_SECRET_%zu", s->id, i);
+        if (!s->file)
+            ensure(strv_take(env, need(mem_printf("ORLOP_BUILD_SECRET_%zu=%s", i, s->value))) == 0);
+    }
+}
+
+/* "NAME=" : the agent of the caller. */
+static void add_ssh(const struct compose_build *b, struct strv *args) {
+    for (size_t i = 0; b->ssh && b->ssh[i]; i++) {
+        size_t n = strlen(b->ssh[i]);
+        add_pair(args, "--ssh", "%.*s", (int) (b->ssh[i][n - 1] == '=' ? n - 1 : n), b->ssh[i]);
+    }
+}
+
+/* As Docker names other images. What is none and no folder of this machine is Buildah's to fetch. */
+static void add_contexts(const struct compose_build *b, const struct build_places *p,
+                         struct strv *args) {
+    static const char image[] = "docker-image://";
+    for (size_t i = 0; b->contexts && b->contexts[i]; i++) {
+        const char *text = b->contexts[i], *value = strchr(text, '=') + 1;
+        int n = (int) (value - text);
+        if (str_starts(value, image))
+            add_pair(args, "--build-context", "%.*scontainer-image://%s", n, text,
+                     value + sizeof image - 1);
+        else if (*value != '/')
+            add_pair(args, "--build-context", "%s", text);
+    }
+    for (size_t i = 0; i < p->folders->n; i++)
+        add_pair(args, "--build-context", "%s", p->folders->v[i]);
+}
+
+/* Stages have small names (dockerfile.h). */
+static void add_target(const char *target, struct strv *args) {
+    auto_free char *name = need(mem_strdup(target));
+    for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
+    add_pair(args, "--target", "%s", name);
+}
+
+/* "Unlimited" is -1 for Buildah. */
+static void add_limit(struct strv *args, const char *name, uint64_t max) {
+    long long n = max > INT64_MAX ? -1 : (long long) max;
+    add_pair(args, "--ulimit", "%s=%lld:%lld", name, n, n);
+}
+
+void build_call_build(const struct compose_build *b, const struct build_places *p,
+                      struct strv *args, struct strv *env) {
+    /* The capabilities complete Docker's set. The limits: raised without the right to, they end the build. */
+    static const char *const always[] = {"build",     "--isolation",    "oci",
+                                         "--network", "host",           "--pull=never",
+                                         "--layers",  "--force-rm",     "--identity-label=false",
+                                         "--format",  "docker",         "--cap-add",
+                                         "CAP_MKNOD", "--cap-add",      "CAP_NET_RAW",
+                                         "--cap-add", "CAP_AUDIT_WRITE"};
+    build_call_store(p, args);
+    for (size_t i = 0; i < array_len(always); i++) add(args, always[i]);
+    add_pair(args, "--cgroupns", "private"); /* else a step reads the cgroups of all containers */
+    add_limit(args, "nofile", p->files_max);
+    add_limit(args, "nproc", p->processes_max);
+    add_each(args, "--ulimit", b->ulimits);
+    add_arguments(b, args, env);
+    add_secrets(b, args, env);
+    add_ssh(b, args);
+    add_contexts(b, p, args);
+    add_each(args, "--label", b->labels);
+    for (size_t i = 0; b->hosts && b->hosts[i]; i++) {
+        size_t n = strcspn(b->hosts[i], "=");
+        add_pair(args, "--add-host", "%.*s:%s", (int) n, b->hosts[i], b->hosts[i] + n + 1);
+    }
+    if (b->target) add_target(b->target, args);
+    if (b->shm_bytes) add_pair(args, "--shm-size", "%llu", (unsigned long long) b->shm_bytes);
+    if (b->no_cache) add(args, "--no-cache");
+    if (b->privileged) add_pair(args, "--cap-add", "all");
+    if (b->privileged) add_pair(args, "--security-opt", "seccomp=unconfined");
+    add_pair(args, "--iidfile", "%s", p->id);
+    add_pair(args, "--ignorefile", "%s", p->ignorefile);
+    add_pair(args, "--file", "%s", p->dockerfile);
+    add_pair(args, "--runtime", "%s", p->runtime);
+    add(args, p->context);
+}
+
+void build_call_without_git(struct strv *env) {
+    static const char none[] = "GIT_ALLOW_PROTOCOL=none";
+    if (!strv_has(env, none)) add(env, none);
+}
+
+char *build_call_missing(const char *line) {
+    static const char *const ends[] = {": image not known",
+                                       ": no stage or image found with that name"};
+    for (size_t i = 0; i < array_len(ends); i++) {
+        const char *end = strstr(line, ends[i]);
+        if (!end) continue;
+        const char *from = end;
+        while (from > line && from[-1] != ' ' && from[-1] != '=' && from[-1] != '"') from--;
+        return from < end ? need(mem_strndup(from, (size_t) (end - from))) : NULL;
+    }
+    return NULL;
+}
+
+/* Of a file that COPY lacks Buildah names the view, which is nobody's folder. */
+char *build_call_why(const char *line) {
+    static const char under[] = "checking on sources under",
+                      lacks[] = "copier: stat: ", end[] = ": no such file or directory";
+    const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,
+               *from = strstr(s, under), *name = from ? strstr(from, lacks) : NULL,
+               *view = from ? strstr(from, "/views/0/seen\"") : NULL;
+    if (!name || !view || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)
+        return need(mem_strdup(s));
+    name += sizeof lacks - 1;
+    return need(mem_printf("%.*s%.*s " DOCKERFILE_MISSING, (int) (from - s), s,
+                           (int) (strlen(name) - (sizeof end - 1)), name));
+}

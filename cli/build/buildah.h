@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Converts a Compose `build:` section to Buildah's arguments and environment. Values that may be secret go in the
+ * environment, which only root and the build's user can read. No I/O. */
+#ifndef ORLOP_CLI_BUILD_BUILDAH_H
+#define ORLOP_CLI_BUILD_BUILDAH_H
+
+#include "cli/compose/compose.h"
+#include "proto/base/str.h"
+
+struct build_places {        /* absolute */
+    const char *cache, *run; /* Buildah's state, shared by all builds */
+    const char *base;        /* the base image store (base.h) */
+    const char *context;
+    const struct strv *folders;          /* "NAME=DIR", for `COPY --from=NAME` */
+    const char *dockerfile, *ignorefile; /* IGNOREFILE is empty: the context is already filtered */
+    const char *runtime;                 /* step.h */
+    const char *id;                      /* file that receives the image ID */
+    uint64_t files_max, processes_max;   /* this process's rlimits */
+};
+
+/* Adds the storage options that start every Buildah command. */
+void build_call_store(const struct build_places *p, struct strv *args);
+
+/* ENV gets "NAME=VALUE". */
+void build_call_build(const struct compose_build *b, const struct build_places *p,
+                      struct strv *args, struct strv *env);
+
+/* Disables all git protocols in ENV; for builds in which an image can influence an ADD source. A newer Buildah
+ * clones "ADD https://HOST/x.git#REF:DIR" and follows DIR to any host path. */
+void build_call_without_git(struct strv *env);
+
+/* The missing image that LINE, a failed build's last line, names (mem_free); NULL for other failures. */
+char *build_call_missing(const char *line);
+
+/* Rewrites LINE, a failed build's last line, for users (mem_free). */
+char *build_call_why(const char *line);
+
+#endif

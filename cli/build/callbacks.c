@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Callbacks through which the Dockerfile translator queries files, stages and images. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "build_internal.h"
+#include "ignore.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "view.h"
+
+/* ---- folders ---- */
+
+static struct view context_of(const struct build *b) {
+    return (struct view){.context = b->what->context, .patterns = &b->ignored, .root = ""};
+}
+
+static int add_folder(struct build *b, const char *name, const struct view *v, char **ret_seen,
+                      struct err *err) {
+    char *seen;
+    int r = view_prepare(v, b->views, &seen, err);
+    if (r < 0) return r;
+    ensure(strv_take(&b->folders, need(mem_printf("%s=%s", name, seen))) == 0);
+    if (ret_seen)
+        *ret_seen = seen;
+    else
+        mem_free(seen);
+    return 0;
+}
+
+/* The context, and what `additional_contexts` has of folders: they may have a .dockerignore, too. */
+int build__open_views(struct build *b, const char *dockerfile, struct err *err) {
+    char **contexts = b->what->contexts;
+    int r = ignore_read(b->what->context, dockerfile, &b->ignored, err);
+    const struct view whole = context_of(b);
+    if (r == 0) r = add_folder(b, DOCKERFILE_CONTEXT, &whole, &b->seen, err);
+    b->places.context = b->seen;
+    for (size_t i = 0; r == 0 && contexts && contexts[i]; i++) {
+        const char *folder = strchr(contexts[i], '=') + 1;
+        auto_free char *name = need(mem_strndup(contexts[i], (size_t) (folder - 1 - contexts[i])));
+        struct strv ignored = {0};
+        const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
+        if (*folder == '/') r = ignore_read(folder, "", &ignored, err);
+        if (*folder == '/' && r == 0) r = add_folder(b, name, &v, NULL, err);
+        strv_fini(&ignored);
+    }
+    return r;
+}
+
+static int find_files(void *ctx, const char *glob, struct strv *ret, struct err *err) {
+    const struct view v = context_of(ctx);
+    return view_find(&v, glob, ret, err);
+}
+
+static bool is_dir(void *ctx, const char *path) {
+    const struct view v = context_of(ctx);
+    return view_is_dir(&v, path);
+}
+
+static int show_part(void *ctx, const struct dockerfile_part *part, char **ret_name,
+                     struct err *err) {
+    struct build *b = ctx;
+    struct view v = context_of(b);
+    v.root = part->root;
+    v.more = part->more.n ? &part->more : NULL;
+    char *name = need(mem_printf("orlop-part-%zu", b->folders.n));
+    int r = add_folder(b, name, &v, NULL, err);
+    if (r == 0)
+        *ret_name = name;
+    else
+        mem_free(name);
+    return r;
+}
+
+/* ---- what changes with what a mount brings ---- */
+
+/* The stage's image. It is made now, and from the cache when its turn comes. */
+static int digest_of_stage(struct build *b, const char *stage, const char *text,
+                           char ret[static FILES_HEX], struct err *err) {
+    const struct compose_build *whole = b->what;
+    struct compose_build part = *whole;
+    part.target = stage;
+    int r = files_put(b->dir, text, strlen(text), err, "Dockerfile");
+    if (r < 0) return r;
+    b->what = &part;
+    int code = build__make(b);
+    b->what = whole;
+    if (code) return -ECANCELED;
+    auto_free char *id = NULL;
+    size_t n;
+    r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
+    if (r < 0 || n < sizeof "sha256:" + FILES_HEX - 2)
+        return err_say(err, -EBADMSG, "Buildah returned no image ID for stage %s", stage);
+    snprintf(ret, FILES_HEX, "%s", id + sizeof "sha256:" - 1);
+    return 0;
+}
+
+static int digest_of_image(struct build *b, const char *name, char ret[static FILES_HEX]) {
+    if (build__give_image(b, name)) return -ECANCELED;
+    for (size_t i = 0; i < b->given.n; i++)
+        if (str_eq(b->given.v[i], name))
+            snprintf(ret, FILES_HEX, "%s", b->digests.v[i] + sizeof "sha256:" - 1);
+    return 0;
+}
+
+static int digest_of_folder(const char *folder, const char *source, char ret[static FILES_HEX],
+                            struct err *err) {
+    struct strv ignored = {0};
+    const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
+    int r = ignore_read(folder, "", &ignored, err);
+    if (r == 0) r = view_digest(&v, source, ret, err);
+    strv_fini(&ignored);
+    return r;
+}
+
+static int digest_of(void *ctx, const char *from, const char *text, const char *source,
+                     char ret[static FILES_HEX], struct err *err) {
+    static const char image[] = "docker-image://";
+    struct build *b = ctx;
+    const struct view v = context_of(b);
+    auto_free char *path = ignore_clean(source);
+    if (!*from) return view_digest(&v, path, ret, err);
+    for (char **c = b->what->contexts; c && *c; c++) {
+        const char *value = strchr(*c, '=') + 1;
+        if (strlen(from) != (size_t) (value - 1 - *c) || strncmp(*c, from, strlen(from)) != 0)
+            continue;
+        if (*value == '/') return digest_of_folder(value, path, ret, err);
+        if (str_starts(value, image)) return digest_of_image(b, value + sizeof image - 1, ret);
+        return 0;
+    }
+    if (!text) return digest_of_image(b, from, ret);
+    for (size_t i = 0; i < b->known.n; i++)
+        if (str_starts(b->known.v[i], from) && b->known.v[i][strlen(from)] == '=') {
+            snprintf(ret, FILES_HEX, "%s", b->known.v[i] + strlen(from) + 1);
+            return 0;
+        }
+    int r = digest_of_stage(b, from, text, ret, err);
+    if (r == 0) ensure(strv_take(&b->known, need(mem_printf("%s=%s", from, ret))) == 0);
+    return r;
+}
+
+/* ---- images ---- */
+
+static int environment(void *ctx, const char *image, struct variables *ret) {
+    struct build *b = ctx;
+    char hex[FILES_HEX] = "";
+    size_t i;
+    const json_t *one;
+    int r = digest_of_image(b, image, hex);
+    if (r < 0) return r;
+    auto_free char *digest = need(mem_printf("sha256:%s", hex));
+    json_t *doc = build_base_config(&b->base, digest);
+    const json_t *config = json_object_get(doc, "config");
+    ret->whole = doc && !json_array_size(json_object_get(config, "OnBuild"));
+    json_array_foreach(json_object_get(config, "Env"), i, one) {
+        const char *s = json_string_value(one);
+        if (s && strchr(s, '=')) ensure(strv_add(&ret->all, s) == 0);
+    }
+    json_decref(doc);
+    return 0;
+}
+
+void build__answers(struct build *b, struct dockerfile_asks *ret) {
+    *ret = (struct dockerfile_asks){.host_network =
+                                        b->what->network && str_eq(b->what->network, "host"),
+                                    .arguments = b->what->args,
+                                    .contexts = b->what->contexts,
+                                    .open_source = &b->open_source,
+                                    .named = &b->named,
+                                    .digest = digest_of,
+                                    .environment = environment,
+                                    .find = find_files,
+                                    .is_dir = is_dir,
+                                    .show = show_part,
+                                    .ctx = b};
+    (void) compose_builds_for("", &ret->architecture);
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "layer_blob.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <openssl/evp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/core/cli.h"
+#include "files.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+
+enum { PREFIX_LEN = sizeof "sha256:" - 1, PIECE = 64 << 10 };
+enum { HEADERS_BYTES = 16 << 10, SPARE_BYTES = 1 << 20 }; /* of a tar: for each file, and for all */
+
+#define TAR "application/vnd.oci.image.layer.v1.tar"
+
+static json_t *layer_of(const char *packing, const char *digest, off_t size) {
+    return need(json_pack("{s:s++, s:s, s:I}", "mediaType", TAR, *packing ? "+" : "", packing,
+                          "digest", digest, "size", (json_int_t) size));
+}
+
+/* ---- what a blob is ---- */
+
+static uint64_t counted; /* nftw has no room for more than the path */
+
+static int count_bytes(const char *path, const struct stat *st, int type, struct FTW *at) {
+    (void) path;
+    (void) at;
+    if (type != FTW_NS) counted += HEADERS_BYTES + (uint64_t) st->st_size;
+    return 0;
+}
+
+/* A blob that unpacks to more is not read to its end. */
+static uint64_t most_bytes(const struct build_base *b, const char *diff) {
+    auto_free char *path = need(mem_printf("%s/layers/%s", b->images, diff + PREFIX_LEN));
+    counted = SPARE_BYTES;
+    (void) nftw(path, count_bytes, 16, FTW_PHYS); /* it is gone: little fits */
+    return counted;
+}
+
+static bool reads_as(int fd, const char *diff, uint64_t most) {
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    char hex[FILES_HEX];
+    auto_free char *piece = need(mem_alloc(PIECE));
+    EVP_MD_CTX *md = need(EVP_MD_CTX_new());
+    ssize_t n;
+    ensure(EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1);
+    for (; (n = fd_read_full(fd, piece, PIECE)) > 0 && (uint64_t) n <= most; most -= (uint64_t) n)
+        ensure(EVP_DigestUpdate(md, piece, (size_t) n) == 1);
+    ensure(EVP_DigestFinal_ex(md, sum, NULL) == 1);
+    EVP_MD_CTX_free(md);
+    for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
+    return n == 0 && str_eq(hex, diff + PREFIX_LEN);
+}
+
+static bool unpacks_to(const char *packing, int blob, const char *diff, uint64_t most) {
+    char path[PROGRAM_PATH_MAX], *argv[] = {path, (char[]){"-dc"}, NULL};
+    int ends[2];
+    pid_t pid;
+    if (program_in_path(packing, path) < 0 || pipe2(ends, O_CLOEXEC) < 0) return false;
+    auto_fd int from = ends[0], to = ends[1];
+    auto_fd int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    const struct program_fd fds[] = {
+        {blob, STDIN_FILENO}, {to, STDOUT_FILENO}, {null, STDERR_FILENO}};
+    if (program_spawn(path, argv, fds, array_len(fds), false, &pid) < 0) return false;
+    fd_close(&to);
+    bool is = reads_as(from, diff, most);
+    if (!is) (void) kill(pid, SIGKILL);
+    return program_wait(pid) == 0 && is;
+}
+
+/* New reference. NULL: the blob DIGEST is not the layer DIFF. */
+static json_t *if_it_is(const struct build_base *b, const char *digest, const char *diff) {
+    char first[2];
+    struct stat st;
+    if (!build_base_is_digest(digest)) return NULL;
+    auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN));
+    auto_fd int blob = open(path, O_RDONLY | O_CLOEXEC);
+    if (blob < 0 || fstat(blob, &st) < 0 || pread(blob, first, 2, 0) != 2) return NULL;
+    if (str_eq(digest, diff)) return layer_of("", digest, st.st_size);
+    const char *packing = memcmp(first, "\x1f\x8b", 2) == 0   ? "gzip"
+                          : memcmp(first, "\x28\xb5", 2) == 0 ? "zstd"
+                                                              : NULL;
+    bool is = packing && unpacks_to(packing, blob, diff, most_bytes(b, diff));
+    return is ? layer_of(packing, digest, st.st_size) : NULL;
+}
+
+/* ---- where one is looked for; each gives a new reference, or NULL ---- */
+
+void made_note(const struct build_base *b, const char *diff, const json_t *layer) {
+    auto_free char *text = need(json_dumps(layer, JSON_COMPACT));
+    (void) !files_put(b->made, text, strlen(text), NULL, "%s",
+                      diff + PREFIX_LEN); /* it saves time */
+}
+
+static json_t *noted(const struct build_base *b, const char *diff) {
+    auto_free char *path = need(mem_printf("%s/%s", b->made, diff + PREFIX_LEN));
+    json_t *layer = json_load_file(path, 0, NULL);
+    const char *digest = json_string_value(json_object_get(layer, "digest"));
+    if (digest && build_base_is_public(b, digest)) return layer;
+    json_decref(layer);
+    return NULL;
+}
+
+/* Everybody knows the layer without files, and could keep it in the store by a wrong blob alone. */
+static json_t *if_empty(const char *dir, const char *diff) {
+    static const char tar[1024];
+    char hex[FILES_HEX];
+    files_sha256(tar, sizeof tar, hex);
+    if (!str_eq(hex, diff + PREFIX_LEN)) return NULL;
+    int r = files_put(dir, tar, sizeof tar, NULL, "blobs/sha256/%s", hex);
+    return r < 0 ? NULL : layer_of("", diff, sizeof tar);
+}
+
+static json_t *of_image(const struct build_base *b, const Orlop__ImageInfo *m, const char *diff) {
+    struct err err = {0};
+    size_t at = 0;
+    while (at < m->n_layers && !str_eq(m->layers[at], diff)) at++;
+    if (at == m->n_layers) return NULL;
+    if (!build_base_is_public(b, m->digest) && !json_object_get(b->added, m->digest)) return NULL;
+    json_t *manifest = build_base_document(b, m->digest, &err);
+    const json_t *said = json_array_get(json_object_get(manifest, "layers"), at);
+    json_t *layer = if_it_is(b, json_string_value(json_object_get(said, "digest")), diff);
+    json_decref(manifest);
+    return layer;
+}
+
+json_t *made_find(const struct build_base *b, const Orlop__ImageListAnswer *all, const char *dir,
+                  const char *diff, struct err *err) {
+    json_t *layer = noted(b, diff);
+    if (layer || (layer = if_empty(dir, diff)) != NULL) return layer;
+    for (size_t i = 0; !layer && i < all->n_images; i++) layer = of_image(b, all->images[i], diff);
+    if (layer)
+        made_note(b, diff, layer);
+    else
+        (void) err_say(err, -ENOENT,
+                       "a step reproduced layer %.19s, but no stored blob decompresses to it with "
+                       "gzip or zstd: install zstd, or remove the images with that layer",
+                       diff);
+    return layer;
+}

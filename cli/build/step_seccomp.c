@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "step_seccomp.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <sys/socket.h>
+
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+#define ALLOW "SCMP_ACT_ALLOW"
+
+/* No filter sees the flags of clone3; ENOSYS makes a C library use clone. */
+static const struct {
+    const char *name;
+    int error;
+} refused[] = {{"add_key", EPERM},
+               {"keyctl", EPERM},
+               {"request_key", EPERM},
+               {"syslog", EPERM},
+               {"clone3", ENOSYS}};
+
+/* Every other namespace, and a mount, needs a capability that a step has in a new user namespace alone. */
+static const char *const with_flags[] = {"clone", "unshare"};
+
+/* NAME leaves the RULES that allow it whatever its arguments are. True: there was one. */
+static bool take_out(json_t *rules, const char *name) {
+    bool found = false;
+    for (size_t i = json_array_size(rules); i-- > 0;) {
+        const json_t *rule = json_array_get(rules, i);
+        const char *action = json_string_value(json_object_get(rule, "action"));
+        json_t *names = json_object_get(rule, "names");
+        if (!action || !str_eq(action, ALLOW) || json_array_size(json_object_get(rule, "args")))
+            continue;
+        for (size_t k = json_array_size(names); k-- > 0;) {
+            const char *one = json_string_value(json_array_get(names, k));
+            if (one && str_eq(one, name)) found |= json_array_remove(names, k) == 0;
+        }
+        if (!json_array_size(names)) ensure(json_array_remove(rules, i) == 0);
+    }
+    return found;
+}
+
+/* ERROR 0: it is allowed. The result belongs to RULES. */
+static json_t *add_rule(json_t *rules, const char *name, int error) {
+    json_t *rule =
+        need(json_pack("{s:[s], s:s}", "names", name, "action", error ? "SCMP_ACT_ERRNO" : ALLOW));
+    if (error) ensure(json_object_set_new(rule, "errnoRet", json_integer(error)) == 0);
+    ensure(json_array_append_new(rules, rule) == 0);
+    return rule;
+}
+
+static void only_if_new_user(json_t *rule, bool is) {
+    json_t *args = json_pack("[{s:i, s:i, s:i, s:s}]", "index", 0, "value", CLONE_NEWUSER,
+                             "valueTwo", is ? CLONE_NEWUSER : 0, "op", "SCMP_CMP_MASKED_EQ");
+    ensure(json_object_set_new(rule, "args", args) == 0);
+}
+
+/* The families of a container: AF_VSOCK would pass by the gate (build_net.h), to the hypervisor. No filter sees the family of a
+ * 32-bit socketcall; that stays open, or such programs would have no network. */
+static void only_usual_families(json_t *rule) {
+    json_t *args = json_pack("[{s:i, s:i, s:s}]", "index", 0, "value", AF_ALG, "op", "SCMP_CMP_LT");
+    ensure(json_object_set_new(rule, "args", args) == 0);
+}
+
+void filter_narrow(json_t *profile) {
+    json_t *rules = json_object_get(profile, "syscalls");
+    for (size_t i = 0; i < array_len(refused); i++)
+        if (take_out(rules, refused[i].name))
+            (void) add_rule(rules, refused[i].name, refused[i].error);
+    for (size_t i = 0; i < array_len(with_flags); i++) {
+        if (!take_out(rules, with_flags[i])) continue;
+        only_if_new_user(add_rule(rules, with_flags[i], 0), false);
+        only_if_new_user(add_rule(rules, with_flags[i], EPERM), true);
+    }
+    if (take_out(rules, "socket")) only_usual_families(add_rule(rules, "socket", 0));
+}

@@ -1,0 +1,381 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "failover.h"
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/write_outcome.h"
+
+enum {
+    CONNECT_MS = 5000,
+    HANDSHAKE_MS = 5000, /* more, when somebody is there */
+    RETRY_MS = 200,
+    CLIENT_ID_BYTES = 16,
+};
+
+struct client {
+    uv_loop_t loop;
+    struct bus *bus;
+    struct bus_conn *conn;
+    struct failover *failover; /* NULL: there is only one address */
+    uv_timer_t timer;
+    uv_signal_t signals[2];
+    bool has_signals;
+    bool timer_fired, interrupted, gone;
+    bool refused; /* our certificate */
+    unsigned patience_ms;
+    unsigned dial_failures;
+    struct err dial_err;
+    uint8_t id[CLIENT_ID_BYTES];
+    uint64_t requests;
+    char *tenant; /* "": for none */
+};
+
+static void on_dial_failed(void *ctx, struct bus_conn *conn, const struct err *why) {
+    struct client *c = ctx;
+    (void) conn;
+    c->dial_failures++;
+    c->dial_err = *why;
+}
+
+/* Of a certificate that it refuses a scheduler says so when we take ourselves for connected. */
+static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
+    struct client *c = ctx;
+    (void) conn;
+    c->refused = why->code == -EACCES;
+}
+
+static const struct bus_conn_ops conn_ops = {NULL, on_down, NULL, on_dial_failed};
+
+static void on_timer(uv_timer_t *t) {
+    struct client *c = t->data;
+    c->timer_fired = true;
+}
+
+static void arm(struct client *c, unsigned ms) {
+    c->timer_fired = false;
+    (void) uv_timer_start(&c->timer, on_timer, ms, 0); /* fails without a callback only */
+}
+
+void client_turn(struct client *c) {
+    uv_run(&c->loop, UV_RUN_ONCE);
+}
+
+static int setup(struct client *c, const struct identity *id, struct err *err) {
+    c->patience_ms = CLIENT_RESTART_MS;
+    c->tenant = need(mem_strdup(""));
+    int r = uv_loop_init(&c->loop);
+    if (r < 0) return err_set(err, r, "create an event loop");
+    (void) uv_timer_init(&c->loop, &c->timer);
+    c->timer.data = c;
+    r = bus_new(&c->loop, &c->bus);
+    if (r < 0) return err_set(err, r, "create a connection");
+    (void) !getrandom(c->id, sizeof c->id, 0); /* 16 bytes never come short */
+    return id ? bus_set_identity(c->bus, id, err) : 0;
+}
+
+/* PATIENT: also when the first attempt fails. */
+static int dial(const char *url, const struct identity *id, unsigned wait_ms, bool patient,
+                struct client **ret, struct err *err) {
+    struct client *c = need(mem_zalloc(sizeof *c));
+    int r = setup(c, id, err);
+    if (r == 0) r = bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
+    if (r < 0) {
+        client_close(c);
+        return r;
+    }
+    bool more = false;
+    arm(c, wait_ms);
+    while (!bus_conn_is_up(c->conn) && !c->timer_fired &&
+           (patient || c->dial_failures == 0 || c->dial_err.code == -EAGAIN)) { /* it is busy */
+        client_turn(c);
+        if (c->timer_fired && !patient && !more && (more = bus_conn_is_reached(c->conn)))
+            arm(c, HANDSHAKE_MS);
+    }
+    if (bus_conn_is_up(c->conn)) {
+        *ret = c;
+        return 0;
+    }
+    if (c->dial_failures && c->dial_err.code != -EAGAIN)
+        r = err_say(err, c->dial_err.code, "%s", c->dial_err.text);
+    else
+        r = err_say(err, -ETIMEDOUT, "no response");
+    client_close(c);
+    return r;
+}
+
+int client_dial(const char *url, const struct identity *id, unsigned wait_ms, struct client **ret,
+                struct err *err) {
+    return dial(url, id, wait_ms, false, ret, err);
+}
+
+/* On failure the connection stays what it was. */
+static int select_scheduler(struct client *c, struct err *err) {
+    int r;
+    failover_start(c->failover);
+    (void) uv_timer_start(&c->timer, on_timer, FAILOVER_POLL_MS, FAILOVER_POLL_MS);
+    while ((r = failover_poll(c->failover, &c->conn, err)) == -EINPROGRESS && !c->interrupted)
+        client_turn(c);
+    (void) uv_timer_stop(&c->timer);
+    return r == -EINPROGRESS ? err_say(err, -EINTR, "interrupted") : r;
+}
+
+int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
+                    struct client **ret, struct err *err) {
+    if (!schedulers || !schedulers->n_members)
+        return err_say(err, -ENOENT, "no scheduler address is configured");
+    if (schedulers->n_members == 1) {
+        const char *address = schedulers->members[0]->address;
+        auto_free char *url = need(mem_printf("tls://%s", address));
+        int r = client_dial(url, id, CONNECT_MS, ret, err);
+        return r < 0 ? err_wrap(err, r, "%s", address) : 0;
+    }
+    struct client *c = need(mem_zalloc(sizeof *c));
+    int r = setup(c, id, err);
+    if (r == 0) {
+        c->failover = failover_new(c->bus, schedulers);
+        r = select_scheduler(c, err);
+    }
+    if (r == 0) *ret = steal_ptr(&c);
+    client_close(c);
+    return r;
+}
+
+int client_try_open(struct cli *cli, unsigned wait_ms, struct client **ret, struct err *err) {
+    char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
+    snprintf(url, sizeof url, "ipc://%s", paths_run(&cli->paths, "api.sock", path));
+    return dial(url, NULL, wait_ms ? wait_ms : CONNECT_MS, wait_ms > 0, ret, err);
+}
+
+void client_act_for(struct client *c, const char *tenant) {
+    mem_free(c->tenant);
+    c->tenant = need(mem_strdup(tenant));
+}
+
+bool client_acts_for_tenant(const struct client *c) {
+    return *c->tenant;
+}
+
+static void on_bus_closed(void *ctx) {
+    struct client *c = ctx;
+    c->gone = true;
+}
+
+void client_close(struct client *c) {
+    if (!c) return;
+    for (unsigned i = 0; c->has_signals && i < array_len(c->signals); i++)
+        uv_close((uv_handle_t *) &c->signals[i], NULL);
+    if (c->timer.data) uv_close((uv_handle_t *) &c->timer, NULL);
+    if (c->bus)
+        bus_close(c->bus, on_bus_closed, c);
+    else
+        c->gone = true;
+    while (!c->gone) client_turn(c);
+    while (uv_loop_close(&c->loop) == UV_EBUSY) client_turn(c);
+    failover_free(c->failover);
+    mem_free(c->tenant);
+    mem_free(c);
+}
+
+uv_loop_t *client_loop(struct client *c) {
+    return &c->loop;
+}
+
+struct bus_conn *client_conn(struct client *c) {
+    return c->conn;
+}
+
+static bool ever_interrupted;
+
+static void on_signal(uv_signal_t *s, int signum) {
+    struct client *c = s->data;
+    (void) signum;
+    c->interrupted = ever_interrupted = true;
+}
+
+bool client_ever_interrupted(void) {
+    return ever_interrupted;
+}
+
+void client_catch_interrupt(struct client *c) {
+    static const int signals[] = {SIGINT, SIGTERM};
+    if (c->has_signals) return;
+    for (unsigned i = 0; i < array_len(c->signals); i++) {
+        ensure(uv_signal_init(&c->loop, &c->signals[i]) == 0);
+        c->signals[i].data = c;
+        ensure(uv_signal_start(&c->signals[i], on_signal, signals[i]) == 0);
+        uv_unref((uv_handle_t *) &c->signals[i]);
+    }
+    c->has_signals = true;
+}
+
+bool client_interrupted(const struct client *c) {
+    return c->interrupted;
+}
+
+int client_wait(struct client *c, unsigned ms) {
+    arm(c, ms);
+    while (!c->timer_fired && !c->interrupted) client_turn(c);
+    return c->interrupted ? -EINTR : 0;
+}
+
+unsigned client_set_patience(struct client *c, unsigned ms) {
+    unsigned before = c->patience_ms;
+    c->patience_ms = ms;
+    return before;
+}
+
+/* --- calls ---------------------------------------------------------------------------------- */
+
+struct call {
+    int (*on_data)(void *ctx, const uint8_t *body, size_t len);
+    void *ctx;
+    bool over;
+    int stopped; /* what on_data returned */
+    struct err err;
+};
+
+static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct call *k = ctx;
+    int r = k->on_data(k->ctx, body, len);
+    if (r >= 0) return;
+    k->stopped = r;
+    bus_cancel(s);
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct call *k = ctx;
+    (void) s;
+    k->over = true;
+    k->err = *err;
+}
+
+static const struct bus_stream_ops call_ops = {on_data, NULL, NULL, on_closed};
+
+int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                   const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    if (!*c->tenant || method == ORLOP__METHOD__RENEW)
+        return bus_request_pb(c->conn, method, request, ops, ctx, ret);
+    Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
+    auto_free uint8_t *body = need(pb_pack(request, &m.body.len));
+    m.tenant = c->tenant;
+    m.method = method;
+    m.body.data = body;
+    return bus_request_pb(c->conn, ORLOP__METHOD__FOR_TENANT, &m.base, ops, ctx, ret);
+}
+
+int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                  int (*take)(void *ctx, const uint8_t *body, size_t len), void *ctx,
+                  struct err *err) {
+    struct call k = {.on_data = take, .ctx = ctx};
+    struct bus_stream *s;
+    int r = client_request(c, method, request, &call_ops, &k, &s);
+    if (r < 0) return err_set(err, r, "send the request");
+    while (!k.over) {
+        client_turn(c);
+        if (c->interrupted && !k.over && !k.stopped) {
+            k.stopped = -EINTR;
+            bus_cancel(s);
+        }
+    }
+    if (k.stopped)
+        return err_say(err, k.stopped, "%s",
+                       k.stopped == -EINTR ? "interrupted" : err_text(k.stopped));
+    if (k.err.code == 0) return 0;
+    if (k.err.code == -ECONNRESET && !bus_conn_is_up(c->conn))
+        return err_say(err, -ECONNRESET, "lost the connection to the scheduler: %s", k.err.text);
+    return err_say(err, k.err.code, "%s", k.err.text[0] ? k.err.text : err_text(k.err.code));
+}
+
+static int collect(void *ctx, const uint8_t *body, size_t len) {
+    return buf_add(ctx, body, len);
+}
+
+/* Messages of one type put behind each other are one message, repeated fields joined. */
+static int ask_once(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                    const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
+                    struct err *err) {
+    struct buf all;
+    buf_init(&all, CLIENT_ANSWER_MAX);
+    int r = client_stream(c, method, request, collect, &all, err);
+    if (r == 0) {
+        *ret = arena_unpack(a, desc, buf_str(&all), all.len);
+        if (!*ret) r = err_say(err, -EBADMSG, "the scheduler's response is malformed");
+    }
+    buf_fini(&all);
+    return r;
+}
+
+/* Reading may be repeated, and a write that carries its RequestId: it is done once. */
+static bool is_repeatable(uint32_t method) {
+    return method != ORLOP__METHOD__IMAGE_REMOVE && method != ORLOP__METHOD__VOLUME_REMOVE;
+}
+
+/* It is starting, or was restarted, or the agent that it asked: not a refusal. */
+static bool is_passing(const struct client *c, uint32_t method, int code) {
+    if (code == -EAGAIN) return true;
+    if (c->refused) return false;
+    bool lost = code == -ECONNRESET || (code == -ENOTCONN && !bus_conn_is_up(c->conn));
+    return lost && is_repeatable(method);
+}
+
+static bool is_write(const ProtobufCMessage *request) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "request");
+    return f && f->descriptor == &orlop__request_id__descriptor;
+}
+
+int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
+               const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
+               struct err *err) {
+    int64_t deadline = 0; /* from the first failure: an answer may be held for long before */
+    for (bool unsure = false;;) {
+        int r = ask_once(c, method, request, desc, a, ret, err);
+        if (!deadline) deadline = clock_mono_ms() + c->patience_ms;
+        if (!is_passing(c, method, r) || clock_mono_ms() >= deadline) {
+            if (r < 0 && unsure) unsure_say(err);
+            return r;
+        }
+        unsure = unsure || (is_write(request) && unsure_is(err));
+        r = client_wait(c, RETRY_MS);
+        if (r < 0) return err_say(err, r, "interrupted");
+        /* A recovery makes the scheduler that receives it the only one: it must not move on to another. */
+        if (!c->failover || method == ORLOP__METHOD__MEMBER_RECOVER) continue;
+        r = select_scheduler(c, NULL);
+        if (r == -EINTR) return err_say(err, r, "interrupted");
+        c->refused = r == -EACCES;
+    }
+}
+
+/* Lists of all nodes say when a part is missing. */
+static void tell_left_out(const ProtobufCMessage *m) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "left_out");
+    if (!f || f->type != PROTOBUF_C_TYPE_STRING || f->label == PROTOBUF_C_LABEL_REPEATED) return;
+    char *text = *(char **) ((uintptr_t) m + f->offset);
+    if (!*text) return;
+    str_make_printable(text, "");
+    fprintf(stderr, "orlop: incomplete result: %s\n", text);
+}
+
+int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret) {
+    struct err err = {0};
+    int r = client_try(c, method, request, desc, a, ret, &err);
+    if (r == 0 && *ret) tell_left_out(*ret);
+    return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
+}
+
+void client_request_id(struct client *c, Orlop__RequestId *id) {
+    orlop__request_id__init(id);
+    id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
+    id->number = ++c->requests;
+}

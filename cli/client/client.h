@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Blocking RPC client for the scheduler. Each call runs a private event loop until its stream ends. A response is
+ * limited to CLIENT_ANSWER_MAX bytes. Not thread-safe. */
+#ifndef ORLOP_CLI_CLIENT_CLIENT_H
+#define ORLOP_CLI_CLIENT_CLIENT_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <uv.h>
+
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "proto/bus/bus.h"
+#include "proto/codec/arena.h"
+
+enum { CLIENT_ANSWER_MAX = 64 << 20, CLIENT_ARENA_MAX = 512 << 20 };
+enum { CLIENT_RESTART_MS = 10000 }; /* time for a crashed scheduler to be restarted */
+
+struct client;
+struct identity;
+
+/* Connects to RUN/api.sock, retrying for WAIT_MS. Prints nothing. Returns 0 or a negative errno. */
+must_use int client_try_open(struct cli *cli, unsigned wait_ms, struct client **ret,
+                             struct err *err);
+/* Connects once to a bus_dial() URL, within WAIT_MS. ID is borrowed, for tls://. */
+must_use int client_dial(const char *url, const struct identity *id, unsigned wait_ms,
+                         struct client **ret, struct err *err);
+/* To one of SCHEDULERS that can serve (failover.h). client_try selects again before each retry. */
+must_use int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
+                             struct client **ret, struct err *err);
+void client_close(struct client *c); /* NULL allowed */
+/* Requests from now on are for TENANT; "": for none. */
+void client_act_for(struct client *c, const char *tenant);
+bool client_acts_for_tenant(const struct client *c);
+
+uv_loop_t *client_loop(struct client *c);
+struct bus_conn *client_conn(struct client *c);
+/* Runs one iteration of the event loop; may block. */
+void client_turn(struct client *c);
+/* 0, or -EINTR when ^C came (after client_catch_interrupt). */
+int client_wait(struct client *c, unsigned ms);
+/* Sets how long client_try retries an unavailable scheduler (default 10 s). */
+unsigned client_set_patience(struct client *c, unsigned ms); /* returns the previous value */
+/* Makes SIGINT and SIGTERM cancel current and later calls instead of killing the process. */
+void client_catch_interrupt(struct client *c);
+bool client_interrupted(const struct client *c);
+/* Whether any client of this process, even a closed one, was interrupted. */
+bool client_ever_interrupted(void);
+
+/* Sends a request, and decodes all DATA messages as one response of type DESC in A. On failure, returns a negative
+ * errno and the scheduler's message in ERR. */
+must_use int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                        const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
+                        struct err *err);
+/* Like client_try, but prints errors and returns an exit code. */
+must_use int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                         const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
+
+/* A stream whose every DATA message goes to ON_DATA until it is over; returns 0 or negative errno.
+ * ON_DATA < 0 cancels the stream; that code is returned. */
+must_use int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                           int (*on_data)(void *ctx, const uint8_t *body, size_t len), void *ctx,
+                           struct err *err);
+
+/* bus_request_pb on the connection, for the tenant that the command line names. */
+must_use int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                            const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret);
+
+/* Generates the request ID that makes a write idempotent. */
+void client_request_id(struct client *c, Orlop__RequestId *id);
+
+#endif

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "context.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/members.h"
+
+static bool config_dir(char ret[static CONTEXT_PATH_MAX]) {
+    const char *own = getenv("ORLOP_CONFIG_DIR"), *xdg = getenv("XDG_CONFIG_HOME"),
+               *home = getenv("HOME");
+    int n = !str_empty(own)    ? snprintf(ret, CONTEXT_PATH_MAX, "%s", own)
+            : !str_empty(xdg)  ? snprintf(ret, CONTEXT_PATH_MAX, "%s/orlop", xdg)
+            : !str_empty(home) ? snprintf(ret, CONTEXT_PATH_MAX, "%s/.config/orlop", home)
+                               : -1;
+    return n > 0 && n < CONTEXT_PATH_MAX - CONTEXT_NAME_MAX - 16;
+}
+
+bool context_path(const char *name, char ret[static CONTEXT_PATH_MAX]) {
+    if (!config_dir(ret)) return false;
+    size_t n = strlen(ret);
+    snprintf(ret + n, CONTEXT_PATH_MAX - n, "/contexts%s%s", *name ? "/" : "", name);
+    return true;
+}
+
+bool context_chosen(char ret[static CONTEXT_PATH_MAX]) {
+    if (!config_dir(ret)) return false;
+    size_t n = strlen(ret);
+    snprintf(ret + n, CONTEXT_PATH_MAX - n, "/context");
+    return true;
+}
+
+int context_check_name(const char *name) {
+    size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
+    if (n > 0 && !name[n] && n < CONTEXT_NAME_MAX && *name != '.' && *name != '-') return 0;
+    return cli_fail(EXIT_USAGE,
+                    "invalid context name '%s': use at most %d letters, digits, - _ and .", name,
+                    CONTEXT_NAME_MAX - 1);
+}
+
+/* What `context use` has written. */
+static bool read_chosen(char ret[static CONTEXT_NAME_MAX]) {
+    char path[CONTEXT_PATH_MAX];
+    auto_free char *text = NULL;
+    if (!context_chosen(path)) return false;
+    if (fd_read_file(AT_FDCWD, path, CONTEXT_NAME_MAX, &text, NULL) < 0) return false;
+    text[strcspn(text, "\n")] = 0;
+    snprintf(ret, CONTEXT_NAME_MAX, "%s", text);
+    return true;
+}
+
+bool context_current(const struct cli *cli, char ret[static CONTEXT_NAME_MAX]) {
+    const char *name = cli->context ? cli->context : getenv("ORLOP_CONTEXT");
+    *ret = 0;
+    if (!str_empty(name))
+        snprintf(ret, CONTEXT_NAME_MAX, "%s", name);
+    else if (!read_chosen(ret))
+        return false;
+    return *ret && !str_eq(ret, "default");
+}
+
+/* The scheduler's own certificate is of another CA than ours when that has been replaced. */
+static bool is_due(struct client *c, const struct cert_info *own, int64_t now_s) {
+    return now_s >= own->from_s + (own->until_s - own->from_s) / 2 ||
+           !str_eq(bus_conn_peer(client_conn(c)).issuer, own->issuer);
+}
+
+/* Until all have said so, the CA of before is trusted. */
+static void say_renewed(struct client *c, char *ca, struct arena *a) {
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    void *answer;
+    q.ca = ca;
+    (void) !client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, a,
+                       &answer, NULL);
+}
+
+/* By the way, as soon as there is another CA, or half of the certificate's days are over. What fails is tried with the
+ * next command. */
+static bool renew(struct client *c, const char *dir, const struct identity *id) {
+    const struct cert_info *own = identity_info(id);
+    bool renewed = false;
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    char *key = NULL;
+    auto_free char *request = NULL;
+    struct arena a;
+    void *answer;
+    int64_t now_s = clock_unix_ms() / 1000;
+    if (!is_due(c, own, now_s)) return false;
+    if (identity_key(id, &key, NULL) < 0) return false;
+    arena_init(&a, 1 << 20);
+    if (cert_request(key, &request, NULL) == 0) {
+        q.request = request;
+        q.keeps_key = true;
+        q.ca = (char *) (uintptr_t) own->issuer;
+        const Orlop__RenewAnswer *m = NULL;
+        unsigned patience = client_set_patience(c, 0); /* there is time, unless it has expired */
+        if (now_s >= own->until_s) (void) client_set_patience(c, patience);
+        if (client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &a,
+                       &answer, NULL) == 0)
+            m = answer;
+        if (m && *m->cert) renewed = identity_save(dir, m->cas, m->cert, key, NULL) == 0;
+        if (renewed && !str_eq(m->ca, own->issuer)) say_renewed(c, m->ca, &a);
+        (void) client_set_patience(c, patience);
+    }
+    arena_fini(&a);
+    cert_forget_key(key);
+    return renewed;
+}
+
+/* MAY_RENEW: once, as to a clock that is ahead the new certificate has run out, too. */
+static int open_as(const char *name, bool may_renew, struct client **ret, struct err *err) {
+    char dir[CONTEXT_PATH_MAX];
+    struct identity *id;
+    struct arena a;
+    const Orlop__Members *m;
+    if (!context_path(name, dir)) return err_say(err, -ENOENT, "HOME is not set");
+    int r = identity_load(dir, &id, err);
+    if (r == -ENOENT) return err_say(err, r, "no such context: 'orlop context ls' lists them");
+    if (r < 0) return r;
+    arena_init(&a, 1 << 20);
+    r = members_load(dir, &a, &m, err);
+    if (!r) r = client_dial_any(m, id, ret, err);
+    bool again =
+        !r && may_renew && renew(*ret, dir, id) &&
+        identity_info(id)->until_s <= clock_unix_ms() / 1000; /* it let us in to renew only */
+    arena_fini(&a);
+    identity_free(id);
+    if (!again) return r;
+    client_close(*ret);
+    return open_as(name, false, ret, err);
+}
+
+int context_open(const char *name, struct client **ret, struct err *err) {
+    return open_as(name, true, ret, err);
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Connection profiles for remote clusters, like `docker context`. Each is a directory in CONFIG/contexts with an
+ * admin or viewer certificate, the CAs and scheduler addresses. CONFIG is ORLOP_CONFIG_DIR, or orlop in
+ * XDG_CONFIG_HOME or ~/.config.
+ * Precedence: --context, ORLOP_CONTEXT, `orlop context use`. "default" is the local api.sock. */
+#ifndef ORLOP_CLI_CLIENT_CONTEXT_H
+#define ORLOP_CLI_CLIENT_CONTEXT_H
+
+#include "client.h"
+
+enum { CONTEXT_PATH_MAX = 512, CONTEXT_NAME_MAX = 64 };
+
+/* Returns false if the local scheduler is selected. */
+bool context_current(const struct cli *cli, char ret[static CONTEXT_NAME_MAX]);
+/* Directory of context NAME, or the parent directory for "". False if CONFIG is unknown. */
+bool context_path(const char *name, char ret[static CONTEXT_PATH_MAX]);
+/* Path of the file in which `context use` stores its choice. */
+bool context_chosen(char ret[static CONTEXT_PATH_MAX]);
+/* 0, or an exit code with the reason printed. */
+must_use int context_check_name(const char *name);
+/* Connects to a usable scheduler of the context. Returns 0 or a negative errno. */
+must_use int context_open(const char *name, struct client **ret, struct err *err);
+
+#endif

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Gets the URL of the dashboard and HTTP API, and an access token. */
+#ifndef ORLOP_CLI_CLIENT_DASHBOARD_H
+#define ORLOP_CLI_CLIENT_DASHBOARD_H
+
+#include "token_create.h"
+
+enum { DASHBOARD_URL_MAX = 320, DASHBOARD_LINK_MS = 3600 * 1000 };
+
+struct dashboard {
+    char url[DASHBOARD_URL_MAX]; /* without a slash at its end */
+    bool elsewhere;              /* URL is the loopback of a remote node */
+    char token[TOKEN_TEXT_MAX];
+};
+
+/* Enables the HTTP listener and creates a token. Prints errors and returns an exit code. */
+must_use int dashboard_open(struct cli *cli, const struct token_wish *wish, struct dashboard *ret);
+/* Prints an admin login link for `orlop dev`, only on a terminal, to keep it out of logs. */
+void dashboard_greet(struct cli *cli);
+
+#endif

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dry_run.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+
+void dry_run_say(const char *kind, const char *name, const char *fmt, ...) {
+    char text[512];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    str_make_printable(text, "");
+    fprintf(stderr, " DRY-RUN MODE -  %s %s  %s\n", kind, name, text);
+}
+
+static const char *word_of(Orlop__DryRunChange__What what) {
+    static const char *const words[] = {
+        [ORLOP__DRY_RUN_CHANGE__WHAT__KEPT] = "Unchanged",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__CREATED] = "Created",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED] = "Recreated",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__STARTED] = "Started",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__STOPPED] = "Stopped",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__REMOVED] = "Removed",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__WAITING] = "Waiting",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__PREEMPTED] = "Preempted",
+    };
+    return (size_t) what < array_len(words) ? words[what] : "Changed";
+}
+
+int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q) {
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_call(c, ORLOP__METHOD__DRY_RUN, &q->base, &orlop__dry_run_answer__descriptor, &a,
+                        &answer);
+    const Orlop__DryRunAnswer *m = r ? NULL : answer;
+    for (size_t i = 0; m && i < m->n_changes; i++) {
+        const Orlop__DryRunChange *e = m->changes[i];
+        bool placed = !str_empty(e->node);
+        dry_run_say("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
+                    placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
+    }
+    arena_fini(&a);
+    return r;
+}

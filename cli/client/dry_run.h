@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* --dry-run: prints the changes that a command would make. */
+#ifndef ORLOP_CLI_CLIENT_DRY_RUN_H
+#define ORLOP_CLI_CLIENT_DRY_RUN_H
+
+#include "client.h"
+
+/* One line on stderr: " DRY-RUN MODE -  Image nginx  Pulled". */
+void dry_run_say(const char *kind, const char *name, const char *fmt, ...) printf_like(3, 4);
+/* Prints one line per container that Q would change. Returns an exit code. */
+int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q);
+
+#endif

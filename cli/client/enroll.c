@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "enroll.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cli/core/duration.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/token.h"
+#include "proto/model/defaults.h"
+
+enum { REACH_MS = 1000, ANSWER_MS = 10000, KEY_MAX = 4096 };
+static const char key_file[] = "join.key";
+
+/* --- addresses ------------------------------------------------------------------------------- */
+
+/* TYPED without blanks around it, a scheme, and the "/" that a browser puts behind it. */
+static void bare(const char *typed, char ret[static HOST_MAX + 8]) {
+    static const char blanks[] = " \t\r\n";
+    const char *scheme = strstr(typed, "://");
+    typed = scheme ? scheme + 3 : typed + strspn(typed, blanks);
+    size_t n = strlen(typed);
+    while (n && strchr(blanks, typed[n - 1])) n--;
+    if (scheme && n && typed[n - 1] == '/') n--;
+    snprintf(ret, HOST_MAX + 8, "%.*s", (int) n, typed);
+}
+
+/* No name ends with a number: such a one is a mistyped address. */
+static bool ends_with_number(const char *host) {
+    const char *dot = strrchr(host, '.'), *last = dot ? dot + 1 : host;
+    return *last && !last[strspn(last, "0123456789")];
+}
+
+const char *address_full(const char *typed, char ret[static ADDRESS_MAX]) {
+    char host[HOST_MAX], address[HOST_MAX + 8]; /* longer ones are none: they must not fit */
+    bare(typed, address);
+    const char *port;
+    uint32_t number = DEFAULT_PORT;
+    struct host_ip ip;
+    *ret = 0;
+    if (strlen(address) >= sizeof host || strpbrk(address, "/ \t\n@")) return ret;
+    if (host_to_ip(address, &ip) && host_is_v6(&ip)) {
+        snprintf(ret, ADDRESS_MAX, "[%.64s]:%u", address, number);
+        return ret;
+    }
+    host_of(address, host, &port);
+    bool v6 = *address == '[';
+    bool closed = !v6 || address[strlen(host) + 1] == ']';
+    if (!*host || !closed || (v6 && !(host_to_ip(host, &ip) && host_is_v6(&ip)))) return ret;
+    if (!v6 && ends_with_number(host) && !host_to_ip(host, &ip)) return ret;
+    if (*port && (*port != ':' || str_to_u32(port + 1, 65535, &number) < 0 || number == 0))
+        return ret;
+    snprintf(ret, ADDRESS_MAX, v6 ? "[%s]:%u" : "%s:%u", host, number & 0xffff);
+    return ret;
+}
+
+const char *address_short(const char *address, char ret[static ADDRESS_MAX]) {
+    char host[HOST_MAX], usual[8];
+    const char *port;
+    snprintf(usual, sizeof usual, ":%d", DEFAULT_PORT);
+    host_of(address, host, &port);
+    snprintf(ret, ADDRESS_MAX, "%s", str_eq(port, usual) ? host : address);
+    return ret;
+}
+
+/* --- the key --------------------------------------------------------------------------------- */
+
+static int make_key(int dir, char **ret, struct err *err) {
+    int r = cert_new_key(ret, err);
+    if (r < 0) return r;
+    r = fd_replace_file(dir, key_file, *ret, strlen(*ret), 0600);
+    return r < 0 ? err_set(err, r, "write %s", key_file) : 0;
+}
+
+/* That of the last attempt, or a new one. */
+static int get_key(const char *path, char **ret, struct err *err) {
+    int r = fd_mkdirs(AT_FDCWD, path, 0700);
+    if (r < 0) return err_set(err, r, "create %s", path);
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    char *request = NULL;
+    r = fd_read_file(dir, key_file, KEY_MAX, ret, NULL);
+    if (r == 0 && cert_request(*ret, &request, NULL) < 0) { /* cut short */
+        cert_forget_key(*ret);
+        *ret = NULL;
+        r = -ENOENT;
+    }
+    mem_free(request);
+    return r < 0 ? make_key(dir, ret, err) : 0;
+}
+
+/* --- asking ---------------------------------------------------------------------------------- */
+
+static int connect_within(const struct addrinfo *a, int timeout_ms) {
+    auto_fd int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct pollfd p = {.fd = fd, .events = POLLOUT};
+    int error = 0;
+    socklen_t len = sizeof error;
+    if (fd < 0) return -errno;
+    if (connect(fd, a->ai_addr, a->ai_addrlen) == 0) return 0;
+    if (errno != EINPROGRESS) return -errno;
+    if (poll(&p, 1, timeout_ms) == 0) return -ETIMEDOUT;
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
+}
+
+/* A busy scheduler may take its time for an answer; its kernel takes none for a connection. So an
+ * address where nobody is shows itself at once. */
+static int reach(const char *address, struct err *err) {
+    char host[HOST_MAX];
+    const char *port;
+    struct addrinfo hints = {.ai_family = *address == '[' ? AF_INET6 : AF_INET,
+                             .ai_socktype = SOCK_STREAM},
+                    *found;
+    host_of(address, host, &port);
+    int r = getaddrinfo(host, port + 1, &hints, &found);
+    if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
+    r = connect_within(found, REACH_MS);
+    freeaddrinfo(found);
+    return r < 0 ? err_set(err, r, "connect") : 0;
+}
+
+static int say_no_scheduler(const char *address, const struct err *err) {
+    const char *why = err->text;
+    switch (-err->code) {
+    case ECONNREFUSED:
+        why = "connection refused; was 'orlop init' run on that node?";
+        break;
+    case ETIMEDOUT:
+    case EHOSTUNREACH:
+    case ENETUNREACH:
+    case ECONNRESET: /* nng takes a machine that is not there for one that has hung up */
+        why = "no response; check the address, and that no firewall blocks the port";
+        break;
+    case EACCES:
+        if (strstr(err->text, "another cluster"))
+            why = "the token is for another cluster, or predates an 'orlop ca rotate'";
+        break;
+    default:
+        break;
+    }
+    return cli_fail(EXIT_FAILED, "%s: %s", address, why);
+}
+
+/* Certificates have a beginning and an end: with a clock that is far off nobody trusts anybody. */
+static int check_clock(int64_t theirs_ms) {
+    char text[DURATION_TEXT_MAX];
+    int64_t ahead = clock_unix_ms() - theirs_ms;
+    int64_t day = (int64_t) CERT_EARLY_S * 1000;
+    if (ahead > -day && ahead < day) return 0;
+    return cli_fail(
+        EXIT_FAILED, "this machine's clock is %s %s the scheduler's: set it, then run this again",
+        duration_text(ahead < 0 ? -ahead : ahead, text), ahead < 0 ? "behind" : "ahead of");
+}
+
+static int ask(struct client *c, const struct token *t, const char *name, struct admission *a) {
+    Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    struct err err = {0};
+    char *request = NULL;
+    void *answer;
+    int r = cert_request(a->key, &request, &err);
+    if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    q.secret = (ProtobufCBinaryData){sizeof t->secret, (uint8_t *) (uintptr_t) t->secret};
+    q.request = request;
+    q.keeps_key = true;
+    q.name = (char *) (uintptr_t) name;
+    r = client_try(c, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a->arena,
+                   &answer, &err);
+    mem_free(request);
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    a->answer = answer;
+    a->own_address = bus_conn_local_ip(client_conn(c));
+    return check_clock(a->answer->time_unix_ms);
+}
+
+int admission_ask(const char *dir, const char *address, const char *token, const char *name,
+                  struct admission *ret) {
+    char full[ADDRESS_MAX], url[ADDRESS_MAX + 8];
+    struct token t;
+    struct identity *pinned = NULL;
+    struct client *c = NULL;
+    struct err err = {0};
+    *ret = (struct admission){0};
+    arena_init(&ret->arena, CLIENT_ARENA_MAX);
+    if (!*address_full(address, full))
+        return cli_fail(EXIT_USAGE, "invalid address '%s': use HOST or HOST:PORT", address);
+    if (token_parse(token, &t, &err) < 0) return cli_fail(EXIT_USAGE, "%s", err.text);
+    int r = get_key(dir, &ret->key, &err);
+    if (!r) r = identity_new_pinned(t.pin, &pinned, &err);
+    if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    snprintf(url, sizeof url, "tls://%s", full);
+    r = reach(full, &err);
+    if (!r) r = client_dial(url, pinned, ANSWER_MS, &c, &err);
+    identity_free(pinned);
+    r = r < 0 ? say_no_scheduler(full, &err) : ask(c, &t, name, ret);
+    char host[HOST_MAX];
+    struct host_ip lasting; /* a connection may have a temporary one */
+    if (!r && host_is_v6(&ret->own_address) && host_towards(host_of(full, host, NULL), &lasting))
+        ret->own_address = lasting;
+    client_close(c);
+    return r;
+}
+
+void admission_forget(const char *dir) {
+    char path[PATHS_FULL_MAX + 256];
+    snprintf(path, sizeof path, "%s/%s", dir, key_file);
+    (void) unlink(path); /* it may never have been there */
+}
+
+int admission_save(const char *dir, const struct admission *a) {
+    struct err err = {0};
+    if (identity_save(dir, a->answer->cas, a->answer->cert, a->key, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    admission_forget(dir);
+    return 0;
+}
+
+void admission_fini(struct admission *a) {
+    cert_forget_key(a->key);
+    arena_fini(&a->arena);
+}

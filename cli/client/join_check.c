@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "join_check.h"
+
+#include <errno.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/str.h"
+#include "proto/identity/identity.h"
+
+enum { TIMEOUT_MS = 30000, POLL_INTERVAL_MS = 50 };
+
+/* What scheduler NAME still lacks, by its own list of members; NULL: nothing. The leader gives a vote only where that leads to
+ * an odd number of voters (scheduler/cluster/members.c). */
+static const char *missing_step(const Orlop__MemberListAnswer *list, const char *name) {
+    const Orlop__MemberInfo *self = NULL;
+    unsigned voters = 0, learners = 0;
+    bool has_leader = false;
+    for (size_t i = 0; i < list->n_members; i++) {
+        const Orlop__MemberInfo *m = list->members[i];
+        if (m->member && str_eq(m->member->node, name)) self = m;
+        voters += m->voter != 0;
+        learners += !m->voter && m->heard;
+        has_leader |= m->leads && m->heard;
+    }
+    if (!self || !self->member->id) return "it has not reached the leader";
+    if (!has_leader || !self->heard) return "it has not received the log from the leader";
+    return !self->voter && (voters % 2 == 0 || learners > 1) ? "it has no vote" : NULL;
+}
+
+static int query_scheduler(struct client *c, const char *name, struct arena *a, struct err *err) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    void *response;
+    int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &q.base,
+                       &orlop__member_list_answer__descriptor, a, &response, err);
+    if (r < 0) return r;
+    const char *missing = missing_step(response, name);
+    if (missing) return err_say(err, -EAGAIN, "%s", missing);
+    r = client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, a,
+                   &response, err);
+    if (r < 0) return r;
+    const Orlop__NodeListAnswer *list = response;
+    for (size_t i = 0; i < list->n_nodes; i++)
+        if (str_eq(list->nodes[i]->name, name) && list->nodes[i]->connected) return 0;
+    return err_say(err, -EAGAIN, "its agent is not connected to the leader");
+}
+
+static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
+    struct client *c;
+    int64_t deadline = clock_mono_ms() + TIMEOUT_MS;
+    int r = client_try_open(cli, TIMEOUT_MS, &c, err);
+    if (r < 0) return r;
+    client_set_patience(c, 0);
+    do {
+        struct arena a;
+        arena_init(&a, CLIENT_ARENA_MAX);
+        r = query_scheduler(c, name, &a, err);
+        arena_fini(&a);
+    } while (r < 0 && clock_mono_ms() < deadline && client_wait(c, POLL_INTERVAL_MS) == 0);
+    client_close(c);
+    return r;
+}
+
+static int check_node(const struct cli *cli, const Orlop__Members *schedulers, struct err *err) {
+    char dir[PATHS_FULL_MAX];
+    struct identity *id;
+    struct client *c = NULL;
+    int r = identity_load(paths_state(&cli->paths, "cluster", dir), &id, err);
+    if (r < 0) return r;
+    r = client_dial_any(schedulers, id, &c, err);
+    client_close(c);
+    identity_free(id);
+    return r;
+}
+
+int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted) {
+    struct err err = {0};
+    int r = role_of_name(admitted->role) == ROLE_SCHEDULER
+                ? check_scheduler(cli, admitted->name, &err)
+                : check_node(cli, admitted->members, &err);
+    if (r == 0) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "%s %s has not finished joining: %s. It keeps trying; check 'orlop node ls' on "
+                    "an existing scheduler, and the logs in %s/logs",
+                    admitted->role, admitted->name, err.text, cli->paths.run);
+}

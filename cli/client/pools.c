@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "pools.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "open.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+static const char *text(const char *s) {
+    return s ? s : "";
+}
+
+int pools_check_wish(const struct pools_wish *w, const struct usage *u) {
+    struct pools p = POOLS_FIXED;
+    struct err err = {0};
+    int r = pools_parse(text(w->networks), text(w->vips), &p, &err);
+    return r < 0 ? args_wrong(u, "%s", err.text) : 0;
+}
+
+int pools_set(struct client *c, const struct pools_wish *w) {
+    if (!w->networks && !w->vips) return 0;
+    Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct arena a;
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.networks = (char *) (uintptr_t) text(w->networks);
+    q.vips = (char *) (uintptr_t) text(w->vips);
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_call(c, ORLOP__METHOD__POOLS, &q.base, &orlop__write_answer__descriptor, &a,
+                        &answer);
+    arena_fini(&a);
+    return r;
+}
+
+int pools_set_here(struct cli *cli, const struct pools_wish *w) {
+    struct client *c = NULL;
+    if (!w->networks && !w->vips) return 0;
+    int r = client_open(cli, &c);
+    if (!r) r = pools_set(c, w);
+    client_close(c);
+    return r;
+}
+
+bool pools_read_noted(const struct paths *p, struct pools *ret) {
+    char path[PATHS_FULL_MAX];
+    auto_free char *text = NULL;
+    if (fd_read_file(AT_FDCWD, paths_run(p, "pools", path), 256, &text, NULL) < 0) return false;
+    char *vips = strchr(text, ' ');
+    if (!vips) return false;
+    *vips++ = 0;
+    vips[strcspn(vips, "\n")] = 0;
+    *ret = POOLS_FIXED;
+    return pools_parse(text, vips, ret, NULL) == 0;
+}
+
+void pools_warn(const struct pools *p) {
+    struct reaches r;
+    char sentence[POOLS_TEXT_MAX];
+    if (reach_look(&r, NULL) < 0) return; /* its agent looks, too */
+    for (size_t i = 0; i < r.n; i++)
+        if (pools_meet(p, &r.v[i], sentence)) fprintf(stderr, "orlop: this machine %s\n", sentence);
+}

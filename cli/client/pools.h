@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The address pool options of `orlop dev` and `orlop init` (see proto/model/pools.h). Functions that return int print
+ * errors and return an exit code. */
+#ifndef ORLOP_CLI_CLIENT_POOLS_H
+#define ORLOP_CLI_CLIENT_POOLS_H
+
+#include "cli/core/args.h"
+#include "client.h"
+#include "proto/model/pools.h"
+
+struct pools_wish {
+    const char *networks, *vips; /* NULL: unchanged */
+};
+
+#define POOLS_OPTIONS(wish)                                                                        \
+    {0,                                                                                            \
+     "pool",                                                                                       \
+     "CIDR",                                                                                       \
+     OPT_TEXT,                                                                                     \
+     &(wish).networks,                                                                             \
+     "address pool for networks without a `subnet` (default: automatic)"},                         \
+    {                                                                                              \
+        0, "vip-pool", "CIDR", OPT_TEXT, &(wish).vips,                                             \
+            "address pool for the virtual IPs of services"                                         \
+    }
+
+/* Validates the options. 0 or EXIT_USAGE. */
+must_use int pools_check_wish(const struct pools_wish *w, const struct usage *u);
+/* Sends the pools to the scheduler, if any were given. */
+must_use int pools_set(struct client *c, const struct pools_wish *w);
+must_use int pools_set_here(struct cli *cli, const struct pools_wish *w);
+
+/* Reads the pools that the local agent recorded; false if there are none. */
+bool pools_read_noted(const struct paths *p, struct pools *ret);
+
+/* Warns if P overlaps networks that this host can reach. */
+void pools_warn(const struct pools *p);
+
+#endif

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "route_compat.h"
+
+#include <errno.h>
+
+int routes_known(struct client *c, const Orlop__App *app, struct arena *a) {
+    static char nothing[] = "";
+    Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
+    struct err err = {0};
+    bool any = false;
+    void *answer;
+    for (size_t i = 0; i < app->n_services; i++)
+        any |= app->services[i]->n_routes || *app->services[i]->unread_labels;
+    if (!any) return 0;
+    q.app = app->name;
+    int r = client_try(c, ORLOP__METHOD__ROUTE_LIST, &q.base, &orlop__route_list_answer__descriptor,
+                       a, &answer, &err);
+    if (r == 0) return 0;
+    /* What it does not know, it also refuses a tenant. */
+    if (r != -ENOSYS && r != -EPERM) return cli_fail(cli_exit_of(r), "%s", err.text);
+    for (size_t i = 0; i < app->n_services; i++) {
+        Orlop__Service *s = app->services[i];
+        if (s->n_routes && !s->routes[0]->of_labels)
+            return cli_fail(EXIT_FAILED,
+                            "service %s: the scheduler is too old for routes: upgrade it", s->name);
+        s->n_routes = 0;
+        s->unread_labels = nothing;
+    }
+    return 0;
+}

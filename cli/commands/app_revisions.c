@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "app_revisions.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "app_changes.h"
+#include "app_snapshot.h"
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/deploy.h"
+#include "cli/operations/up/up.h"
+#include "cli/output/rows.h"
+#include "proto/base/mem.h"
+#include "proto/codec/arena.h"
+
+static const struct usage history_usage = {
+    .line = "app history [OPTIONS] [APP]",
+    .summary = "List an app's retained revisions, newest first, and what each one changed.",
+    .max = 1};
+static const struct usage rollback_usage = {
+    .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
+    .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
+               "is the revision that served before a failed update, or else the newest one that\n"
+               "differs in more than replica counts. With SERVICEs, roll back only those. Volume\n"
+               "data is unchanged unless --snapshot is given.",
+    .examples = "orlop app rollback shop\n"
+                "orlop app rollback shop api --to 3\n"
+                "orlop app rollback shop --snapshot before-upgrade",
+    .max = -1};
+
+/* REVISION 0: the newest. 0 or an exit code. */
+static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
+               const Orlop__AppSpecAnswer **ret) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = app;
+    q.revision = revision;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                        &answer);
+    if (!r) *ret = answer;
+    return r;
+}
+
+/* --- what differs ---------------------------------------------------------------------------- */
+
+static const Orlop__Service *service_of(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return app->services[i];
+    return NULL;
+}
+
+static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
+    if (!a || !b) return a == b;
+    Orlop__Service x = *a; /* shallow: packed and dropped */
+    x.replicas = b->replicas;
+    return app_changes_equal(&x.base, &b->base);
+}
+
+static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
+    Orlop__App x = *a, y = *b;
+    x.n_services = y.n_services = 0;
+    return app_changes_equal(&x.base, &y.base);
+}
+
+bool app_revisions_differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
+    for (int i = 0; i < names->n; i++)
+        if (!same_service(service_of(a, names->operands[i]), service_of(b, names->operands[i])))
+            return true;
+    if (names->n) return false;
+    for (size_t i = 0; i < a->n_services; i++)
+        if (!same_service(a->services[i], service_of(b, a->services[i]->name))) return true;
+    return a->n_services != b->n_services || !same_rest(a, b);
+}
+
+/* --- history --------------------------------------------------------------------------------- */
+
+/* "web changed, api=3, db new": from OLD (NULL: not known) to NEW. */
+static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
+    for (size_t i = 0; old && i < new->n_services; i++) {
+        const Orlop__Service *s = new->services[i], *was = service_of(old, s->name);
+        const char *comma = out->len ? ", " : "";
+        if (!was)
+            buf_printf(out, "%s%s new", comma, s->name);
+        else if (!same_service(was, s))
+            buf_printf(out, "%s%s changed", comma, s->name);
+        else if (was->replicas != s->replicas)
+            buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
+    }
+    for (size_t i = 0; old && i < old->n_services; i++)
+        if (!service_of(new, old->services[i]->name))
+            buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
+    if (old) app_changes_describe(old, new, out);
+    if (old && !out->len && !same_rest(old, new)) buf_puts(out, "app settings changed");
+}
+
+static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
+                                      {"Services", "services", NULL, COLUMN, NULL},
+                                      {"Changes", "changes", NULL, COLUMN, NULL},
+                                      {0}};
+
+static json_t *row(const Orlop__AppSpecAnswer *now, const Orlop__AppSpecAnswer *before) {
+    struct buf text;
+    buf_init(&text, 64 << 10);
+    describe(before ? before->app : NULL, now->app, &text);
+    if (!before) buf_puts(&text, "oldest retained revision");
+    json_t *j = need(json_pack("{s:I, s:I, s:s}", "revision", (json_int_t) now->revision,
+                               "services", (json_int_t) now->app->n_services, "changes",
+                               text.len ? buf_str(&text) : "retried"));
+    buf_fini(&text);
+    return j;
+}
+
+static int list(struct client *c, char *app, struct arena *a, json_t *ret) {
+    const Orlop__AppSpecAnswer *newest, *now, *before;
+    int r = get(c, app, 0, a, &newest);
+    if (r) return r;
+    now = newest;
+    for (size_t i = 1; i <= newest->n_kept && !r; i++) {
+        before = NULL;
+        if (i < newest->n_kept) r = get(c, app, newest->kept[i], a, &before);
+        if (!r) ensure(json_array_append_new(ret, row(now, before)) == 0);
+        now = before;
+    }
+    return r;
+}
+
+int app_history(struct cli *cli, int argc, char **argv) {
+    struct rows rows = {.usage = &history_usage, .fields = fields};
+    bool quiet = false;
+    struct args args;
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only revision numbers"},
+        ROWS_FORMAT(&rows.format),
+        {0}};
+    int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    json_t *all = need(json_array());
+    if (quiet) rows.only = "Revision";
+    r = rows_check(&history_usage, rows.format);
+    if (!r && !app) r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = list(c, app, &a, all);
+    if (!r) r = rows_print(&rows, json_incref(all));
+    json_decref(all);
+    client_close(c);
+    arena_fini(&a);
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- rollback -------------------------------------------------------------------------------- */
+
+uint64_t app_revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
+                            const struct args *names) {
+    uint64_t good = 0;
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        bool meant = !names->n || up_is_named(names, s->service);
+        if (s->good_revision && meant && (!good || s->good_revision < good))
+            good = s->good_revision;
+    }
+    for (size_t i = 0; i < newest->n_kept; i++)
+        if (newest->kept[i] == good) return good;
+    return 0;
+}
+
+static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
+                              const struct args *names, struct arena *a) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    void *answer;
+    q.app = app;
+    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+                       a, &answer, NULL);
+    return r < 0 ? 0 : app_revisions_good(answer, newest, names);
+}
+
+static int find(struct client *c, char *app, const struct args *names, struct arena *a,
+                const Orlop__AppSpecAnswer **ret) {
+    const Orlop__AppSpecAnswer *newest;
+    int r = get(c, app, 0, a, &newest);
+    uint64_t good = r ? 0 : good_revision(c, app, newest, names, a);
+    if (good) return get(c, app, good, a, ret);
+    for (size_t i = 1; !r && i < newest->n_kept; i++) {
+        r = get(c, app, newest->kept[i], a, ret);
+        if (!r && app_revisions_differ(newest->app, (*ret)->app, names)) return 0;
+    }
+    if (r) return r;
+    for (int i = 0; i < names->n; i++)
+        if (!service_of(newest->app, names->operands[i]))
+            return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
+    return cli_fail(EXIT_NOT_FOUND,
+                    "no retained revision of %s differs in %s; see 'orlop app history'", app,
+                    names->n ? names->operands[0] : "anything");
+}
+
+/* The first of NAMES is the app's, unless the app at hand has a service that is called so. */
+static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
+                            struct arena *a) {
+    struct compose_project *p = NULL;
+    if (!names->n || !app_changes_fetch(c, names->operands[0], 0, a)) return false;
+    bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
+    const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
+    char *own = name ? need(arena_strdup(a, name)) : NULL;
+    compose_project_free(p);
+    const Orlop__App *here = own ? app_changes_fetch(c, own, 0, a) : NULL;
+    return !here || !service_of(here, names->operands[0]);
+}
+
+static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
+                 struct arena *a, uint64_t *ret_revision) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (int i = 0; i < names->n; i++)
+        if (!service_of(old->app, names->operands[i]))
+            return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
+                            (unsigned long long) old->revision, names->operands[i]);
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = old->app;
+    q.remove_orphans = names->n == 0;
+    q.only = names->operands;
+    q.n_only = (size_t) names->n;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+                        a, &answer);
+    if (r) return r;
+    const Orlop__AppApplyAnswer *done = answer;
+    *ret_revision = done->revision;
+    fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
+            (unsigned long long) done->revision, done->changed ? "restores" : "already matches",
+            (unsigned long long) old->revision);
+    return 0;
+}
+
+/* Until SERVICES, or all that it has, are as OLD says, which is revision REVISION now. */
+static int follow(struct client *c, char *app, const Orlop__App *old, const struct args *services,
+                  uint64_t revision, uint32_t timeout_s) {
+    struct strv all = {0};
+    for (size_t i = 0; i < old->n_services && !services->n; i++)
+        ensure(strv_add(&all, old->services[i]->name) == 0);
+    int r = deploy_follow(c, &(struct deploy){.app = app,
+                                              .only = services->n ? services->operands : all.v,
+                                              .n_only = services->n ? (size_t) services->n : all.n,
+                                              .timeout_s = timeout_s,
+                                              .updates = true,
+                                              .revision = revision});
+    strv_fini(&all);
+    return r;
+}
+
+static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach,
+                       uint32_t timeout_s) {
+    uint64_t revision = 0;
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    const Orlop__AppSpecAnswer *old = NULL;
+    struct args services = args;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_open(cli, &c);
+    if (!r && begins_with_app(cli, c, &args, &a)) {
+        app = need(mem_strdup(args.operands[0]));
+        services = (struct args){.operands = args.operands + 1, .n = args.n - 1};
+    }
+    if (!r && !app) r = project_app(cli, false, &app);
+    if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
+    const Orlop__App *before = r ? NULL : app_changes_fetch(c, app, 0, &a);
+    if (!r) r = apply(c, old, &services, &a, &revision);
+    /* Not against OLD: the scheduler decides what a rollback of single services restores. */
+    if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a));
+    if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
+    client_close(c);
+    arena_fini(&a);
+    return r;
+}
+
+int app_rollback(struct cli *cli, int argc, char **argv) {
+    struct app_snapshot how = {0};
+    uint32_t to = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "to", "REVISION", OPT_NUMBER, &to, "revision to roll back to"},
+        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
+         "restore this snapshot's revision and data, replacing the current data"},
+        {0, "undo", NULL, OPT_FLAG, &how.undo,
+         "if the restored app failed to start: bring back the previous data"},
+        {0, "accept", NULL, OPT_FLAG, &how.accept,
+         "if the restored app failed to start: delete the previous data"},
+        {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "maximum time to wait"},
+        {0},
+    };
+    int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    int with_files = (how.snapshot != NULL) + how.undo + how.accept;
+    how.app = args.operands[0];
+    if (!with_files)
+        r = to_revision(cli, args, to, how.detach, how.timeout_s);
+    else if (with_files > 1 || to)
+        r = args_wrong(&rollback_usage,
+                       "--to, --snapshot, --undo and --accept are mutually exclusive");
+    else if (args.n > 1)
+        r = args_wrong(&rollback_usage, "cannot restore individual services from a snapshot");
+    else if ((how.snapshot && !*how.snapshot) || (how.app && !*how.app))
+        r = args_wrong(&rollback_usage, "a name must not be empty");
+    else
+        r = app_snapshot_rollback(cli, &how);
+    mem_free(args.operands);
+    return r;
+}

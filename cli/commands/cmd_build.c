@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/build/build.h"
+#include "cli/build/build_dir.h"
+#include "cli/build/build_sandbox.h"
+#include "cli/build/step.h"
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "proto/base/mem.h"
+
+static const struct opt others[] = {
+    {0, "push", NULL, OPT_REFUSED, NULL, "use 'orlop push IMAGE'"},
+    {0, "builder", NULL, OPT_REFUSED, NULL, "Buildah is the only builder"},
+    {0, "check", NULL, OPT_REFUSED, NULL, "errors are reported during the build"},
+    {0, "print", NULL, OPT_REFUSED, NULL, "it is for Docker Bake; use 'orlop config'"},
+    {0, "provenance", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
+    {0, "sbom", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
+    {0, "ssh", NULL, OPT_REFUSED, NULL, "set build.ssh in the Compose file"},
+    {'m', "memory", NULL, OPT_REFUSED, NULL, "build steps have no memory limit"},
+    {0}};
+
+static const struct usage usage = {
+    .line = "build [OPTIONS] [SERVICE...|DIR]",
+    .summary = "Build the images of the services that have a `build` section. With DIR, build\n"
+               "its Dockerfile, like 'docker build'. Builds run on this machine, using Buildah.\n"
+               "'orlop image prune --builds' removes the build cache.",
+    .examples = "orlop build            # the services of ./compose.yaml\n"
+                "orlop build -t site .  # ./Dockerfile",
+    .max = -1,
+    .others = others};
+
+/* Those that have none are left out, as with Docker Compose. */
+static int build_all(struct cli *cli, struct client *c, struct compose_project *p,
+                     const struct args *args, bool deps, const struct build_options *o) {
+    struct strv services = {0};
+    const char *missing;
+    int r = deps && args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
+    if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
+    for (int i = 0; !deps && i < args->n; i++) ensure(strv_add(&services, args->operands[i]) == 0);
+    if (deps || !args->n) ensure(compose_services(p, &services) == 0);
+    for (size_t i = 0; !r && i < services.n; i++) r = build_service(cli, c, p, services.v[i], o);
+    strv_fini(&services);
+    return r;
+}
+
+static enum folder_choice choose(struct cli *cli, const struct folder_options *f,
+                                 const struct args *args) {
+    struct strv services = {0};
+    if (cli->called == CALLED_COMPOSE) return FOLDER_NO;
+    enum folder_choice choice = folder_choose(f, args->operands, args->n, NULL);
+    if (choice == FOLDER_ASK) {
+        (void) project_services(cli, true, &services); /* without a file there are none */
+        choice = folder_choose(f, args->operands, args->n, &services);
+    }
+    strv_fini(&services);
+    return choice;
+}
+
+static int build_folder(struct cli *cli, const struct folder_options *f, const struct args *args,
+                        const struct build_options *o) {
+    const struct strv *files = &cli->project.files;
+    struct client *c = NULL;
+    if (args->n != 1 || files->n > 1)
+        return args_wrong(&usage,
+                          "these options require exactly one directory: 'orlop build -t NAME .'");
+    int r = client_open(cli, &c);
+    if (!r) r = folder_build(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
+    client_close(c);
+    return r;
+}
+
+static int build_services(struct cli *cli, const struct args *args, bool deps,
+                          const struct build_options *o) {
+    struct compose_options extra = {0};
+    struct compose_project *p = NULL;
+    struct client *c = NULL;
+    for (int i = 0; i < args->n; i++) ensure(strv_add(&extra.services, args->operands[i]) == 0);
+    extra.only = args->n > 0;
+    extra.alone = !deps;
+    int r = project_load(cli, &extra, &p);
+    if (r && cli->no_file && !args->n && access("Dockerfile", F_OK) == 0)
+        fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = build_all(cli, c, p, args, deps, o);
+    client_close(c);
+    compose_project_free(p);
+    strv_fini(&extra.services);
+    return r;
+}
+
+int cmd_build(struct cli *cli, int argc, char **argv) {
+    if (argc > 2 && str_eq(argv[1], ROOM_VERB)) return room_main(argc - 2, argv + 2);
+    if (argc > 2 && str_eq(argv[1], STEP_VERB)) return step_main(argc - 2, argv + 2);
+    struct strv values = {0}, done = {0};
+    struct build_options o = {.args = &values, .done = &done};
+    struct folder_options f = {0};
+    struct args args;
+    bool deps = false, so_anyway = false;
+    const char *progress = NULL;
+    const struct opt opts[] = {
+        {0, "build-arg", "NAME[=VALUE]", OPT_LIST, &values, "set a Dockerfile ARG (repeatable)"},
+        {0, "with-dependencies", NULL, OPT_FLAG, &deps, "also build the services' dependencies"},
+        {0, "no-cache", NULL, OPT_FLAG, &o.no_cache, "do not use the build cache"},
+        {0, "pull", NULL, OPT_FLAG, &o.pull, "pull newer base images"},
+        {'q', "quiet", NULL, OPT_FLAG, &o.quiet, "print output only on failure"},
+        {'t', "tag", "NAME", OPT_LIST, &f.tags,
+         "with DIR: image name (repeatable); -f selects the Dockerfile"},
+        {0, "target", "STAGE", OPT_TEXT, &f.target, "with DIR: build stage to stop at"},
+        {0, "platform", "PLATFORM", OPT_TEXT, &f.platform,
+         "with DIR: target platform; must match this machine"},
+        {0, "secret", "id=NAME,src=FILE", OPT_LIST, &f.secrets,
+         "with DIR: secret for RUN --mount=type=secret; or id=NAME,env=VARIABLE"},
+        {0, "label", "NAME=VALUE", OPT_LIST, &f.labels, "with DIR: set an image label"},
+        {0, "build-context", "NAME=DIR", OPT_LIST, &f.contexts,
+         "with DIR: context for COPY --from=NAME; or NAME=docker-image://IMAGE"},
+        {0, "add-host", "NAME:ADDRESS", OPT_LIST, &f.hosts,
+         "with DIR: add an /etc/hosts entry for build steps"},
+        {0, "network", "default|host|none", OPT_TEXT, &f.network,
+         "with DIR: network mode for build steps"},
+        {0, "load", NULL, OPT_FLAG, &so_anyway, NULL}, /* it is where it would load it */
+        {0, "rm", NULL, OPT_FLAG, &so_anyway,
+         NULL}, /* no container of a step stays, as with the next */
+        {0, "force-rm", NULL, OPT_FLAG, &so_anyway, NULL},
+        {0, "progress", "HOW", OPT_TEXT, &progress, NULL},
+        {0}};
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    enum folder_choice choice = choose(cli, &f, &args);
+    if (choice == FOLDER_BOTH)
+        fprintf(stderr,
+                "orlop: %s is a service of the Compose file; use './%s' for the directory\n",
+                args.operands[0], args.operands[0]);
+    r = choice == FOLDER_YES ? build_folder(cli, &f, &args, &o)
+                             : build_services(cli, &args, deps, &o);
+    folder_options_fini(&f);
+    strv_fini(&values);
+    strv_fini(&done);
+    mem_free(args.operands);
+    return r;
+}

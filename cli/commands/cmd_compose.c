@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop compose: runs a command in Docker Compose compatibility mode (mode.h). */
+#include <stdio.h>
+
+#include "cli/core/args.h"
+#include "cli/core/mode.h"
+#include "help.h"
+#include "proto/base/mem.h"
+
+static int help(FILE *out, enum exit_code code) {
+    fprintf(out, "usage: orlop compose [OPTIONS] COMMAND ...\n\n%s\n", help_compose);
+    return (int) code;
+}
+
+int cmd_compose(struct cli *cli, int argc, char **argv) {
+    struct args args = {0};
+    if (cli->reader) {
+        cli->reader->group(cli->reader->ctx, cli_verbs);
+        return 0;
+    }
+    cli->called = CALLED_COMPOSE;
+    int r = args_parse_global(cli, argc, argv, &args);
+    if (r == ARGS_HELP) return help(stdout, EXIT_OK);
+    if (r) return r;
+    if (!args.n) {
+        r = help(stdout, EXIT_OK);
+    } else {
+        const struct verb *v = cli_verbs;
+        while (v->name && !str_eq(v->name, args.operands[0])) v++;
+        cli->unknown_option = !v->name;
+        const char *why = mode_missing_verb(args.operands[0]);
+        r = v->name ? v->run(cli, args.n, args.operands)
+                    : cli_fail(EXIT_USAGE, "unknown command '%s'%s%s", args.operands[0],
+                               why ? ": " : "", why ? why : "");
+    }
+    mem_free(args.operands);
+    return r;
+}

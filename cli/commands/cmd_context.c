@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/client/context.h"
+#include "cli/client/docker_context.h"
+#include "cli/client/enroll.h"
+#include "cli/core/args.h"
+#include "cli/output/prompt.h"
+#include "cli/output/rows.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/members.h"
+
+static const struct usage create_usage = {
+    .line = "context create NAME --host HOST[:PORT] --token -",
+    .summary = "Create a context for a remote cluster. To get a token, run\n"
+               "'orlop token create --role admin' on a scheduler; add '--tenant NAME' for a\n"
+               "tenant.",
+    .min = 1,
+    .max = 1};
+static const struct usage use_usage = {
+    .line = "context use NAME",
+    .summary = "Set the default context. The context named 'default' is this machine.",
+    .min = 1,
+    .max = 1};
+static const struct usage ls_usage = {.line = "context ls [OPTIONS]", .summary = "List contexts."};
+static const struct usage show_usage = {.line = "context show",
+                                        .summary = "Print the current context."};
+static const struct usage rm_usage = {
+    .line = "context rm NAME...",
+    .summary = "Remove contexts. To revoke their certificates, run 'orlop ca revoke' on a\n"
+               "scheduler.",
+    .min = 1,
+    .max = -1};
+
+static const struct usage export_usage = {
+    .line = "context export [OPTIONS] NAME",
+    .summary = "Create a Docker context for the same cluster and user. The scheduler needs\n"
+               "ORLOP_DOCKER_TLS. Exporting 'default' creates a Docker context named 'orlop' for\n"
+               "the local docker.sock.",
+    .min = 1,
+    .max = 1};
+static const struct usage import_usage = {
+    .line = "context import [OPTIONS] NAME",
+    .summary = "Import a Docker context that has an Orlop cluster certificate.",
+    .min = 1,
+    .max = 1};
+
+static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+    if (context_path(name, dir)) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "cannot locate the context directory: set HOME or ORLOP_CONFIG_DIR");
+}
+
+/* --- create ---------------------------------------------------------------------------------- */
+
+/* Whose it is, for those who see the list of certificates. */
+static void own_name(char ret[static CERT_NAME_MAX + 1]) {
+    char host[CERT_NAME_MAX + 1] = "";
+    const struct passwd *user = getpwuid(geteuid());
+    (void) gethostname(host, sizeof host - 1); /* "" then */
+    snprintf(ret, CERT_NAME_MAX + 1, "%.31s@%.32s", user ? user->pw_name : "somebody", host);
+}
+
+/* By HOST it was reached from here; the addresses that schedulers have among themselves may lead nowhere. */
+static int save_members(const char *dir, const char *host, const Orlop__Members *all,
+                        struct err *err) {
+    char address[ADDRESS_MAX];
+    Orlop__Members m = *all;
+    Orlop__Member first = ORLOP__MEMBER__INIT;
+    m.members = need(mem_array(all->n_members + 1, sizeof *m.members));
+    m.members[0] = &first;
+    m.n_members = 1;
+    first.address = (char *) (uintptr_t) address_full(host, address);
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (str_eq(all->members[i]->address, address))
+            first = *all->members[i];
+        else
+            m.members[m.n_members++] = all->members[i];
+    }
+    int r = members_save(dir, &m, err);
+    mem_free(m.members);
+    return r;
+}
+
+static int save(const char *dir, const char *host, const struct admission *a) {
+    struct err err = {0};
+    enum role role = role_of_name(a->answer->role);
+    if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
+        admission_forget(dir);
+        return cli_fail(EXIT_FAILED, "this token is for nodes (role %s): use it with 'orlop join'",
+                        a->answer->role);
+    }
+    if (!a->answer->members || save_members(dir, host, a->answer->members, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    return admission_save(dir, a);
+}
+
+static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+    char file[CONTEXT_PATH_MAX + 16];
+    int r = context_check_name(name);
+    if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "the name 'default' is reserved");
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    snprintf(file, sizeof file, "%s/node.pem", dir);
+    if (access(file, F_OK) == 0)
+        return cli_fail(EXIT_FAILED, "context %s already exists; run 'orlop context rm %s' first",
+                        name, name);
+    return 0;
+}
+
+static int create(const char *name, const char *host, const char *token) {
+    char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1];
+    struct admission a;
+    int r = find_new_dir(name, dir);
+    if (r) return r;
+    own_name(who);
+    r = admission_ask(dir, host, token, who, &a);
+    if (!r) r = save(dir, host, &a);
+    if (!r)
+        printf("%s: %s, as %s\n'orlop context use %s' makes it the default; '--context %s' selects "
+               "it for one command\n",
+               name, a.answer->role, a.answer->name, name, name);
+    admission_fini(&a);
+    return r;
+}
+
+static int context_create(struct cli *cli, int argc, char **argv) {
+    const char *host = NULL, *token = NULL;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "scheduler address"},
+        {0, "token", "TOKEN", OPT_TEXT, &token,
+         "the token, or - for stdin (safer: other users can read arguments)"},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    char *own = NULL;
+    r = host && token ? ask_token(token, &own)
+                      : args_wrong(&create_usage, "--host and --token are required");
+    if (!r) r = create(args.operands[0], host, own);
+    ask_forget(own);
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- Docker's contexts ----------------------------------------------------------------------- */
+
+/* The host by which the context in DIR was made. NULL: there is no such context. */
+static char *docker_host_of(const char *dir, const char *port) {
+    char host[HOST_MAX], *ret = NULL;
+    const Orlop__Members *m;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    if (members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0) {
+        host_of(m->members[0]->address, host, NULL);
+        ret = need(mem_printf(strchr(host, ':') ? "tcp://[%s]:%s" : "tcp://%s:%s", host, port));
+    }
+    arena_fini(&a);
+    return ret;
+}
+
+static int export(struct cli *cli, const char *name, const char *as, const char *port) {
+    char dir[CONTEXT_PATH_MAX], path[PATHS_FULL_MAX];
+    bool here = str_eq(name, "default");
+    struct err err = {0};
+    if (!as) as = here ? "orlop" : name;
+    int r = context_check_name(name);
+    if (!r) r = context_check_name(as);
+    if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "Docker reserves the name 'default'");
+    if (!r) r = here ? cli_paths(cli) : find_dir(name, dir);
+    if (r) return r;
+    auto_free char *host =
+        here ? need(mem_printf("unix://%s", paths_run(&cli->paths, "docker.sock", path)))
+             : docker_host_of(dir, port);
+    if (!host) return cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
+    if (docker_context_write(as, host, here ? NULL : dir, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    printf("%s: %s\n'docker context use %s' makes it the default\n", as, host, as);
+    return 0;
+}
+
+static int context_export(struct cli *cli, int argc, char **argv) {
+    const char *as = NULL, *port = "2376";
+    uint32_t number = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "as", "NAME", OPT_TEXT, &as, "name of the Docker context"},
+        {0, "port", "PORT", OPT_TEXT, &port, "port set in ORLOP_DOCKER_TLS (default 2376)"},
+        {0}};
+    int r = args_parse(cli, &export_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = str_to_u32(port, UINT16_MAX, &number) == 0 && number
+            ? export(cli, args.operands[0], as, port)
+            : args_wrong(&export_usage, "--port must be between 1 and 65535");
+    mem_free(args.operands);
+    return r;
+}
+
+/* The cluster's own port is the usual one unless HOST says. */
+static int save_imported(const char *dir, const struct docker_context *c, const char *host,
+                         struct err *err) {
+    const Orlop__Members none = ORLOP__MEMBERS__INIT;
+    char its[HOST_MAX];
+    struct cert_info info;
+    int r = cert_look(c->cert, &info, err);
+    if (r < 0) return r;
+    if (info.role == ROLE_NONE || info.role == ROLE_NODE || info.role == ROLE_SCHEDULER)
+        return err_say(err, -EINVAL, "the Docker context has no Orlop user certificate");
+    r = fd_mkdirs(AT_FDCWD, dir, 0700);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
+    r = save_members(dir, host ? host : host_of(c->host, its, NULL), &none, err);
+    return r < 0 ? r : identity_save(dir, c->cas, c->cert, c->key, err);
+}
+
+static int import(const char *name, const char *as, const char *host) {
+    char dir[CONTEXT_PATH_MAX];
+    struct docker_context c;
+    struct err err = {0};
+    int r = find_new_dir(as, dir);
+    if (r) return r;
+    r = docker_context_read(name, &c, &err);
+    if (r == 0) r = save_imported(dir, &c, host, &err);
+    docker_context_fini(&c);
+    if (r < 0) return cli_fail(r == -ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "%s", err.text);
+    puts(as);
+    return 0;
+}
+
+static int context_import(struct cli *cli, int argc, char **argv) {
+    const char *as = NULL, *host = NULL;
+    struct args args;
+    const struct opt opts[] = {{0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
+                               {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
+                                "scheduler address (default: the Docker context's host)"},
+                               {0}};
+    int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = import(args.operands[0], as ? as : args.operands[0], host);
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- use, show ------------------------------------------------------------------------------- */
+
+static int use(const char *name) {
+    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX];
+    struct identity *id;
+    struct err err = {0};
+    int r = context_check_name(name);
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    if (!str_eq(name, "default")) {
+        if (identity_load(dir, &id, &err) < 0)
+            return cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
+        identity_free(id);
+    }
+    (void) context_chosen(file); /* there is a place: find_dir has said so */
+    *strrchr(file, '/') = 0;
+    r = fd_mkdirs(AT_FDCWD, file, 0700);
+    (void) context_chosen(file);
+    if (!r) r = fd_replace_file(AT_FDCWD, file, name, strlen(name), 0600);
+    return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", file, err_text(r)) : 0;
+}
+
+static int context_use(struct cli *cli, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, &use_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = use(args.operands[0]);
+    if (!r) puts(args.operands[0]);
+    mem_free(args.operands);
+    return r;
+}
+
+static int context_show(struct cli *cli, int argc, char **argv) {
+    char name[CONTEXT_NAME_MAX];
+    struct args args;
+    int r = args_parse(cli, &show_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    puts(context_current(cli, name) ? name : "default");
+    return 0;
+}
+
+/* --- ls, rm ---------------------------------------------------------------------------------- */
+
+static const struct field fields[] = {{"Name", "name", NULL, COLUMN_NONE, NULL},
+                                      {"Current", "current", NULL, COLUMN_NONE, ""},
+                                      {"Role", "role", NULL, COLUMN_NONE, NULL},
+                                      {"Scheduler", "scheduler", NULL, COLUMN_NONE, NULL},
+                                      {0}};
+
+static json_t *row(const char *name, bool current, const char *role, const char *scheduler) {
+    return need(json_pack("{s:s, s:b, s:s, s:s}", "name", name, "current", (int) current, "role",
+                          role, "scheduler", scheduler));
+}
+
+/* What is no context is left out. */
+static void add_context(json_t *list, const char *name, bool current) {
+    char dir[CONTEXT_PATH_MAX];
+    struct identity *id;
+    struct arena a;
+    const Orlop__Members *m;
+    if (!context_path(name, dir) || identity_load(dir, &id, NULL) < 0) return;
+    arena_init(&a, 1 << 20);
+    bool known = members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0;
+    ensure(json_array_append_new(list, row(name, current, role_name(identity_info(id)->role),
+                                           known ? m->members[0]->address : "")) == 0);
+    arena_fini(&a);
+    identity_free(id);
+}
+
+static int context_ls(struct cli *cli, int argc, char **argv) {
+    struct rows rows = {.usage = &ls_usage,
+                        .fields = fields,
+                        .table =
+                            "table {{.Name}}{{if .Current}} *{{end}}\t{{.Role}}\t{{.Scheduler}}"};
+    char dir[CONTEXT_PATH_MAX], current[CONTEXT_NAME_MAX];
+    bool quiet = false;
+    struct args args;
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"}, ROWS_FORMAT(&rows.format), {0}};
+    int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (quiet) rows.only = "Name";
+    r = rows_check(&ls_usage, rows.format);
+    if (!r) r = find_dir("", dir);
+    if (r) return r;
+    bool other = context_current(cli, current);
+    json_t *list = need(json_array());
+    ensure(json_array_append_new(list, row("default", !other, "", "this machine")) == 0);
+    struct dirent **names = NULL;
+    int n = scandir(dir, &names, NULL, alphasort);
+    for (int i = 0; i < n; i++) {
+        if (*names[i]->d_name != '.')
+            add_context(list, names[i]->d_name, other && str_eq(names[i]->d_name, current));
+        mem_free(names[i]);
+    }
+    mem_free(names);
+    return rows_print(&rows, list);
+}
+
+/* Else each command would look for it from now on. */
+/* False: it was not in use. */
+static bool unuse(const char *name) {
+    char file[CONTEXT_PATH_MAX];
+    auto_free char *chosen = NULL;
+    if (!context_chosen(file) || fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
+        return false;
+    if (!str_eq(chosen, name) || unlink(file) < 0) return false;
+    fputs("orlop: removed the current context; now using 'default' (this machine)\n", stderr);
+    return true;
+}
+
+static int forget(const char *name) {
+    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX + 16];
+    int r = context_check_name(name);
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    snprintf(file, sizeof file, "%s/node.pem", dir);
+    bool there = access(file, F_OK) == 0; /* `create` leaves a key when nobody answers it */
+    r = access(dir, F_OK) == 0 ? fd_remove_tree(AT_FDCWD, dir) : 0;
+    if (r < 0) return cli_fail(EXIT_FAILED, "remove %s: %s", dir, err_text(r));
+    if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "no such context %s", name);
+    puts(name);
+    return 0;
+}
+
+static int context_rm(struct cli *cli, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, &rm_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    for (int i = 0; i < args.n; i++) {
+        int e = forget(args.operands[i]);
+        if (e) r = e;
+    }
+    mem_free(args.operands);
+    return r;
+}
+
+static const struct verb verbs[] = {{"create", "add a remote cluster", context_create},
+                                    {"use", "set the default context", context_use},
+                                    {"ls", "list contexts", context_ls},
+                                    {"show", "print the current context", context_show},
+                                    {"rm", "remove contexts", context_rm},
+                                    {"export", "export a context to Docker", context_export},
+                                    {"import", "import a context from Docker", context_import},
+                                    {0}};
+
+int cmd_context(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

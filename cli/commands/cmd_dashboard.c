@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/dashboard.h"
+#include "cli/core/args.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .line = "dashboard [OPTIONS]",
+    .summary = "Print a single-use login link for the dashboard, valid for an hour. With\n"
+               "--tenant, the session is restricted to that tenant.",
+    .examples = "orlop dashboard\n"
+                "orlop dashboard --role viewer"};
+
+int cmd_dashboard(struct cli *cli, int argc, char **argv) {
+    struct token_wish wish = {
+        .role = "admin", .ttl_ms = DASHBOARD_LINK_MS, .kind = ORLOP__TOKEN_KIND__TOKEN_LINK};
+    struct dashboard d;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "role", "ROLE", OPT_TEXT, &wish.role, "admin (default) or viewer"}, {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (cli->tenant && !*cli->tenant) return args_wrong(&usage, "--tenant needs a name");
+    r = dashboard_open(cli, &wish, &d);
+    if (r) return r;
+    printf("%s/#login=%s\n", d.url, d.token);
+    if (d.elsewhere)
+        fputs("This address is local to the scheduler: use 'ssh -L', or set ORLOP_HTTPS there.\n",
+              stderr);
+    return EXIT_OK;
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/timex.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
+
+#include "cli/client/anchor.h"
+#include "cli/client/pools.h"
+#include "cli/core/args.h"
+#include "cli/node/doctor/doctor.h"
+#include "cli/output/render.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "doctor [OPTIONS]",
+    .summary = "Check this machine's prerequisites, and print a command to fix each problem.\n"
+               "Changes nothing. Exits with 1 if containers cannot run.",
+};
+
+struct report {
+    json_t *list; /* NULL: text */
+    bool lacks;
+};
+
+static void say(void *ctx, enum doctor_grade grade, const char *what, const char *text,
+                const char *mend) {
+    static const char *const grades[] = {"ok", "note", "lacks"};
+    struct report *r = ctx;
+    r->lacks |= grade == DOCTOR_LACKS;
+    if (r->list) {
+        json_t *j = need(json_pack("{s:s, s:s, s:s, s:s}", "check", what, "state", grades[grade],
+                                   "text", text, "mend", mend));
+        ensure(json_array_append_new(r->list, j) == 0);
+        return;
+    }
+    printf("%-6s %-9s %s\n", grades[grade], what, text);
+    if (*mend) printf("%-16s   %s\n", "", mend);
+}
+
+/* Of PATH, or of what it would be made in. */
+static void look_at_state(const char *path, struct doctor_machine *m) {
+    struct statfs fs;
+    auto_free char *at = need(mem_strdup(path));
+    while (statfs(at, &fs) < 0) {
+        char *slash = strrchr(at, '/');
+        if (!slash || slash == at) return;
+        *slash = 0;
+    }
+    if (disk_space_read(at, &m->disk) < 0) return;
+    m->state_on_overlay = fs.f_type == OVERLAYFS_SUPER_MAGIC;
+}
+
+static int look(struct cli *cli, struct report *r) {
+    struct utsname u;
+    struct timex clock = {.modes = 0};
+    int e = cli_paths(cli);
+    if (e) return e;
+    struct doctor_machine m = {.root = "", .state = cli->paths.state, .release = "?"};
+    if (uname(&u) == 0) m.release = u.release;
+    m.clock_is_set = adjtimex(&clock) >= 0 && !(clock.status & STA_UNSYNC);
+    m.orlop_runs = anchor_holder(&cli->paths, "anchor") > 0;
+    look_at_state(m.state, &m);
+    struct reaches reaches;
+    struct pools pools;
+    if (reach_look(&reaches, NULL) == 0) m.reaches = &reaches;
+    if (m.orlop_runs && pools_read_noted(&cli->paths, &pools)) m.pools = &pools;
+    doctor_look(&m, say, r);
+    return 0;
+}
+
+int cmd_doctor(struct cli *cli, int argc, char **argv) {
+    struct report report = {0};
+    const char *format = NULL;
+    bool json = false;
+    struct args args;
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    r = args_format(&usage, format, &json);
+    if (!r && json) report.list = need(json_array());
+    if (!r) r = look(cli, &report);
+    if (report.list) {
+        int e = render_json(report.list);
+        if (!r) r = e;
+    }
+    return !r && report.lacks ? EXIT_FAILED : r;
+}

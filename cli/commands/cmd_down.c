@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/dry_run.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/mode.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/deploy.h"
+#include "cli/operations/up/lifecycle.h"
+#include "cli/operations/up/orphans.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "down [OPTIONS] [SERVICE...]",
+    .summary = "Stop and remove an app, in reverse dependency order. Named volumes are kept\n"
+               "unless --volumes is given. With SERVICEs, remove only their containers.",
+    .examples = "orlop down\n"
+                "orlop down -p shop -v  # by its name, with its data",
+    .max = -1,
+};
+
+static int remove_app(struct client *c, char *app, bool volumes, bool dry_run, struct arena *a) {
+    Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    q.volumes = volumes;
+    q.leave_networks = true;
+    if (dry_run) {
+        Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+        dry.remove = &q;
+        return dry_run_ask(c, &dry);
+    }
+    void *answer;
+    struct err err = {0};
+    int r = client_try(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
+                       &answer, &err);
+    return r == -ENOENT || r == 0 ? r : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+/* Volumes and networks that other apps use are not removed. */
+static void say_kept(struct client *c, char *app, struct arena *a) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = app;
+    void *answer;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, a,
+                   &answer, NULL) < 0)
+        return;
+    const Orlop__AppStatusAnswer *status = answer;
+    if (!str_empty(status->volumes_kept)) render_say("orlop: %s", status->volumes_kept);
+}
+
+/* What a node says of a volume decides about its own copy alone. TOLD: the names of those that were removed. */
+static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct strv *told,
+                         struct arena *a) {
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.name = v->name;
+    q.node = v->node;
+    q.unless_named = true;
+    void *answer;
+    struct err err = {0};
+    int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
+                       &answer, &err);
+    if (r == 0 && !strv_has(told, v->name)) {
+        ensure(strv_add(told, v->name) == 0);
+        render_say("%s: volume %s removed", v->app, v->name);
+    }
+    if (r == -EBUSY) render_say("orlop: %s", err.text);
+    if (r < 0 && r != -EBUSY && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);
+    return EXIT_OK;
+}
+
+/* There is no such app (any more): its volumes may be there, of a `down` without -v. */
+static int remove_left_volumes(struct client *c, const char *app, struct arena *a, size_t *ret_n) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q.base,
+                        &orlop__volume_list_answer__descriptor, a, &answer);
+    if (r) return r;
+    const Orlop__VolumeListAnswer *list = answer;
+    struct strv told = {0};
+    for (size_t i = 0; i < list->n_volumes && !r; i++) {
+        if (!str_eq(list->volumes[i]->app, app)) continue;
+        r = remove_volume(c, list->volumes[i], &told, a);
+        (*ret_n)++;
+    }
+    strv_fini(&told);
+    return r;
+}
+
+/* --rmi: what the app runs, or (local) only what was built and has no name but the one made up for it. */
+static void choose_of(const Orlop__App *spec, const char *app, bool local, struct strv *ret) {
+    for (size_t i = 0; i < spec->n_services; i++) {
+        const Orlop__Service *s = spec->services[i];
+        auto_free char *made_up = need(mem_printf("%s-%s", app, s->name));
+        if ((!local || str_eq(s->image, made_up)) && !strv_has(ret, s->image))
+            ensure(strv_add(ret, s->image) == 0);
+    }
+}
+
+static bool is_there(struct client *c, char *image, struct arena *a) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    void *answer;
+    q.name = image;
+    return client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
+                      &answer, NULL) == 0;
+}
+
+/* What the file names and nothing runs: it was built only, or the app has gone already. */
+static void choose_of_file(struct cli *cli, struct client *c, const char *app, bool local,
+                           struct arena *a, struct strv *ret) {
+    struct compose_project *p = NULL;
+    struct strv named = {0};
+    Orlop__App *spec;
+    if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, a, &spec) == 0)
+        choose_of(spec, app, local, &named);
+    for (size_t i = 0; i < named.n; i++)
+        if (!strv_has(ret, named.v[i]) && is_there(c, named.v[i], a))
+            ensure(strv_add(ret, named.v[i]) == 0);
+    strv_fini(&named);
+    compose_project_free(p);
+}
+
+static int choose_images(struct cli *cli, struct client *c, char *app, bool local,
+                         struct strv *ret) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    struct arena a;
+    void *answer;
+    struct err err = {0};
+    q.app = app;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
+                       &answer, &err);
+    if (r == 0) choose_of(((const Orlop__AppSpecAnswer *) answer)->app, app, local, ret);
+    if (r == -ENOENT || (r == 0 && local)) choose_of_file(cli, c, app, local, &a, ret);
+    arena_fini(&a);
+    return r < 0 && r != -ENOENT ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
+}
+
+/* Others may use it: then it stays, and that is said. */
+static void remove_images(struct client *c, const struct strv *images) {
+    for (size_t i = 0; i < images->n; i++) {
+        Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+        struct arena a;
+        void *answer;
+        struct err err = {0};
+        q.name = images->v[i];
+        arena_init(&a, CLIENT_ARENA_MAX);
+        int r = client_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
+                           &orlop__image_remove_answer__descriptor, &a, &answer, &err);
+        if (r == 0)
+            fprintf(stderr, " Image %s  Removed\n", q.name);
+        else if (r != -ENOENT)
+            render_say("orlop: cannot remove image %s: %s", q.name, err.text);
+        arena_fini(&a);
+    }
+}
+
+struct down {
+    bool volumes, detach;
+    uint32_t wait_s;
+    const char *rmi;
+};
+
+static int remove_all(struct cli *cli, struct client *c, const struct down *d, char *app,
+                      struct arena *a) {
+    struct strv images = {0};
+    int r = d->rmi ? choose_images(cli, c, app, str_eq(d->rmi, "local"), &images) : 0;
+    if (!r) r = remove_app(c, app, d->volumes, cli->dry_run, a);
+    if (cli->dry_run) {
+        if (r == -ENOENT && images.n) r = 0;
+        for (size_t i = 0; !r && i < images.n; i++) dry_run_say("Image", images.v[i], "Removed");
+    } else if (r == -ENOENT) {
+        size_t left = 0;
+        r = d->volumes ? remove_left_volumes(c, app, a, &left) : EXIT_OK;
+        if (!r) remove_images(c, &images);
+        if (!r && !left && !images.n)
+            fprintf(stderr, "orlop: no such app %s: nothing to remove\n", app);
+    } else if (r == 0 && !d->detach) {
+        r = deploy_follow_removal(c, app, d->wait_s);
+        if (r == EXIT_OK) fprintf(stderr, "%s: removed\n", app);
+        if (r == EXIT_OK) say_kept(c, app, a);
+        if (r == EXIT_OK) remove_images(c, &images);
+    }
+    strv_fini(&images);
+    return r;
+}
+
+/* Of services alone: their containers go, the app stays. */
+static int remove_services(struct cli *cli, const struct down *d, const char *timeout,
+                           const struct args *args) {
+    const struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_REMOVE,
+                           .stop = true,
+                           .force = true,
+                           .timeout = timeout,
+                           .wait_timeout_s = d->wait_s};
+    return life_run(cli, &usage, &l, args);
+}
+
+/* Called as Docker Compose, what the file does not have stays, and all that the app shares with it.
+ * *RET_SOME: there is such, so the containers of the file's services alone were removed. */
+static int leave_orphans(struct cli *cli, const struct down *d, const char *timeout,
+                         bool *ret_some) {
+    struct strv file = {0}, orphans = {0}, own = {0};
+    struct client *c = NULL;
+    struct arena a;
+    auto_free char *app = NULL;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    void *answer;
+    if (!mode_of(cli)->by_file || !project_services(cli, true, &file)) return 0;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    q.app = app;
+    if (!r && client_try(c, ORLOP__METHOD__APP_STATUS, &q.base,
+                         &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
+        const Orlop__AppStatusAnswer *now = answer;
+        orphans_find(now, &file, &orphans);
+        for (size_t i = 0; orphans.n && i < now->n_services; i++)
+            if (strv_has(&file, now->services[i]->service))
+                ensure(strv_add(&own, now->services[i]->service) == 0);
+    }
+    client_close(c);
+    arena_fini(&a);
+    orphans_say(&orphans);
+    *ret_some = orphans.n > 0;
+    if (*ret_some && (d->volumes || d->rmi))
+        fputs("orlop: volumes and images are kept while orphan containers exist\n", stderr);
+    if (!r && own.n)
+        r = remove_services(cli, d, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
+    strv_fini(&own);
+    strv_fini(&orphans);
+    strv_fini(&file);
+    return r;
+}
+
+int cmd_down(struct cli *cli, int argc, char **argv) {
+    struct down d = {0};
+    bool orphans = false;
+    struct life stop = {.verb = ORLOP__LIFE_VERB__LIFE_STOP, .whole = true, .before_removal = true};
+    struct args args;
+    const struct opt opts[] = {
+        {'t', "timeout", "SECONDS", OPT_TEXT, &stop.timeout,
+         "time before a container is killed (default: its stop_grace_period)"},
+        {'v', "volumes", NULL, OPT_FLAG, &d.volumes,
+         "remove the named volumes too, unless another app uses them"},
+        {0, "rmi", "local|all", OPT_TEXT, &d.rmi,
+         "also remove images: all, or only built images without a custom tag"},
+        {'d', "detach", NULL, OPT_FLAG, &d.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &d.wait_s, "maximum time to wait"},
+        {0, "remove-orphans", NULL, OPT_FLAG, &orphans,
+         "also remove services not in the file (default, except in 'orlop compose')"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    bool some = args.n > 0;
+    if (d.rmi && !str_eq(d.rmi, "local") && !str_eq(d.rmi, "all"))
+        r = args_wrong(&usage, "--rmi: '%s' is neither 'local' nor 'all'", d.rmi);
+    else if (d.rmi && (d.detach || some))
+        r = args_wrong(&usage, "--rmi cannot be combined with --detach or service names");
+    else if (some)
+        r = remove_services(cli, &d, stop.timeout, &args);
+    else if (!orphans)
+        r = leave_orphans(cli, &d, stop.timeout, &some);
+    if (!r && !some && stop.timeout && !cli->dry_run) r = life_run(cli, &usage, &stop, &args);
+    mem_free(args.operands);
+    if (r || some) return r;
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (r) return r;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = remove_all(cli, c, &d, app, &a);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}

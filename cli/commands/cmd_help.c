@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/core/args.h"
+#include "cli/output/markdown.h"
+#include "cli/output/term.h"
+#include "help.h"
+#include "proto/base/mem.h"
+#include "proto/base/nearest.h"
+
+enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 128 };
+
+static const struct usage usage = {
+    .line = "help [TOPIC|COMMAND...]",
+    .summary = "Show a manual page or a command's help. Without an argument, list the pages.",
+    .examples = "orlop help cluster | less\n"
+                "orlop help node drain",
+    .max = 2,
+    .dry_run = true,
+};
+
+static size_t width(void) {
+    uint32_t rows, columns;
+    term_size(STDOUT_FILENO, &rows, &columns);
+    return !columns || columns > WIDTH_MOST ? WIDTH_MOST
+           : columns < WIDTH_LEAST          ? WIDTH_LEAST
+                                            : columns;
+}
+
+static int list_topics(void) {
+    puts("usage: orlop help TOPIC\n\nmanual (start with 'install' and 'apps'):");
+    for (const struct help_topic *t = help_topics; t->name; t++) {
+        const char *title = t->markdown + strspn(t->markdown, "# ");
+        if (t->reference && (t == help_topics || !t[-1].reference)) puts("\nreference:");
+        printf("  %-12s %.*s\n", t->name, (int) strcspn(title, "\n"), title);
+    }
+    puts("\n'orlop --help' lists the commands.");
+    return EXIT_OK;
+}
+
+static const struct verb *verb_of(const char *name) {
+    for (const struct verb *v = cli_verbs; v->name; v++)
+        if (str_eq(v->name, name)) return v;
+    return NULL;
+}
+
+static int no_topic(const char *name) {
+    const char *names[NAMES_MAX];
+    size_t n = 0;
+    for (const struct help_topic *t = help_topics; t->name && n < NAMES_MAX; t++)
+        names[n++] = t->name;
+    for (const struct verb *v = cli_verbs; v->name && n < NAMES_MAX; v++) names[n++] = v->name;
+    const char *near = nearest_name(name, names, n);
+    if (near) return cli_fail(EXIT_USAGE, "no help for '%s'; did you mean '%s'?", name, near);
+    return cli_fail(EXIT_USAGE, "no help for '%s'; 'orlop help' lists the pages", name);
+}
+
+/* --- of a verb --------------------------------------------------------------------------------- */
+
+static void no_group(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+    (void) ctx, (void) u, (void) opts, (void) n;
+}
+
+static void is_group(void *ctx, const struct verb *verbs) {
+    (void) verbs;
+    *(bool *) ctx = true;
+}
+
+/* Only a group gets the second word: `exec web --help` would run something. */
+static int show_verb(struct cli *cli, const struct verb *v, const struct args *a) {
+    bool group = false;
+    char help[] = "--help", *argv[] = {a->operands[0], NULL, NULL, NULL};
+    cli->reader = &(struct cli_reader){no_group, is_group, &group};
+    (void) v->run(cli, 1, argv); /* only says what it takes */
+    cli->reader = NULL;
+    if (a->n > 1 && !group) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
+    argv[1] = a->operands[1];
+    argv[a->n] = help;
+    return v->run(cli, a->n + 1, argv);
+}
+
+static int show(struct cli *cli, const struct args *a) {
+    const char *name = a->operands[0];
+    const struct help_topic *t = help_topic(name);
+    const struct verb *v = verb_of(name);
+    if (v && (!t || a->n > 1)) return show_verb(cli, v, a);
+    if (!t) return no_topic(name);
+    if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
+    page_print(stdout, t->markdown, width());
+    if (v) printf("\n'orlop %s --help' explains the command of this name.\n", name);
+    return EXIT_OK;
+}
+
+int cmd_help(struct cli *cli, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = args.n ? show(cli, &args) : list_topics();
+    mem_free(args.operands);
+    return r;
+}

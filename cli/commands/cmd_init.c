@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/enroll.h"
+#include "cli/client/open.h"
+#include "cli/client/pools.h"
+#include "cli/client/token_create.h"
+#include "cli/core/args.h"
+#include "proto/base/buf.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+enum { TOKENS_MS = 24 * 3600 * 1000, ROUTES_MAX = 1 << 20 };
+
+static const struct usage usage = {
+    .line = "init [OPTIONS]",
+    .summary =
+        "Make this node the first scheduler of a cluster. Its apps keep running. Prints the\n"
+        "commands to run on the other machines. See 'orlop help cluster'.",
+    .examples = "orlop init\n"
+                "orlop init --address 192.0.2.1"};
+
+/* --- the own address ------------------------------------------------------------------------- */
+
+/* The device of the default route; "": there is none. /proc/net/route: device, destination, ... */
+static void default_device(char ret[static IF_NAMESIZE]) {
+    auto_free char *text = NULL;
+    char device[IF_NAMESIZE], to[9];
+    *ret = 0;
+    if (fd_read_file(AT_FDCWD, "/proc/net/route", ROUTES_MAX, &text, NULL) < 0) return;
+    for (const char *line = text; line && !*ret; line = strchr(line, '\n')) {
+        line += *line == '\n';
+        if (sscanf(line, "%15s %8s", device, to) == 2 && str_eq(to, "00000000"))
+            memcpy(ret, device, sizeof device);
+    }
+}
+
+static bool is_candidate(const struct ifaddrs *i, int family, const char *device) {
+    if (!i->ifa_addr || i->ifa_addr->sa_family != family || !(i->ifa_flags & IFF_UP)) return false;
+    bool ours = str_starts(i->ifa_name, "ol"); /* devices of Orlop, which runs already */
+    return *device ? str_eq(i->ifa_name, device) : !(i->ifa_flags & IFF_LOOPBACK) && !ours;
+}
+
+/* The candidates of FAMILY into LIST, the first one into RET: how many there are. */
+static unsigned list_addresses(const struct ifaddrs *all, int family, const char *device,
+                               struct buf *list, char ret[static ADDRESS_MAX]) {
+    unsigned n = 0;
+    for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
+        char text[NI_MAXHOST];
+        struct host_ip ip;
+        socklen_t size =
+            family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+        if (!is_candidate(i, family, device) ||
+            getnameinfo(i->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0 ||
+            !host_to_ip(text, &ip)) /* link-local: it has its device behind it */
+            continue;
+        buf_printf(list, "%s%s", n++ ? ", " : "", text);
+        if (n == 1) snprintf(ret, ADDRESS_MAX, "%.*s", ADDRESS_MAX - 1, text);
+    }
+    return n;
+}
+
+/* On the device of the default route, or else the only one that there is; IPv6 where there is no
+ * IPv4. */
+static int own_address(char ret[static ADDRESS_MAX]) {
+    struct ifaddrs *all;
+    char device[IF_NAMESIZE];
+    struct buf list;
+    if (getifaddrs(&all) < 0)
+        return cli_fail(EXIT_FAILED, "cannot list this machine's addresses: %s", err_text(errno));
+    default_device(device);
+    buf_init(&list, 4096);
+    unsigned n = list_addresses(all, AF_INET, device, &list, ret);
+    if (n == 0) n = list_addresses(all, AF_INET6, "", &list, ret);
+    freeifaddrs(all);
+    int r = 0;
+    if (n != 1)
+        r = cli_fail(EXIT_USAGE, "use --address to specify how other nodes reach this one%s%s",
+                     n ? "; candidates: " : "", buf_str(&list));
+    buf_fini(&list);
+    return r;
+}
+
+/* --- init ------------------------------------------------------------------------------------ */
+
+static int print_command(struct client *c, const Orlop__Cluster *cluster, const char *role,
+                         const char *why) {
+    const struct token_wish wish = {.role = role, .ttl_ms = TOKENS_MS};
+    char token[TOKEN_TEXT_MAX], host[ADDRESS_MAX];
+    int r = token_make(c, cluster, &wish, token);
+    if (r) return r;
+    const char *address = cluster->n_members ? cluster->members[0]->address : "HOST";
+    printf("\n%s, run there:\n\n    orlop join %s " TOKEN_BY_STDIN "\n", why,
+           address_short(address, host), token);
+    return 0;
+}
+
+/* Behind address translation it is meant so. Mistyped, it is found by the others only when they join. */
+static void check_given(const char *address) {
+    char host[HOST_MAX];
+    if (!host_is_here(host_of(address, host, NULL)))
+        fprintf(stderr,
+                "orlop: %s is not a local address; if other nodes cannot reach this one there, "
+                "correct it with 'orlop init --address'\n",
+                host);
+}
+
+static bool has_address(const Orlop__Cluster *cluster, const char *address) {
+    for (size_t i = 0; i < cluster->n_members; i++)
+        if (str_eq(cluster->members[i]->address, address)) return true;
+    return false;
+}
+
+static int init(struct client *c, const char *address, bool given, const struct pools_wish *pools) {
+    Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
+    struct arena a;
+    void *answer = NULL;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    q.address = (char *) (uintptr_t) address;
+    q.given = given;
+    int r = pools_set(c, pools);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
+                        &answer);
+    const Orlop__Cluster *cluster = answer;
+    if (!r && cluster->was_there && given && !has_address(cluster, address))
+        fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
+                        "announced automatically\n");
+    if (!r && !cluster->was_there && given) check_given(address);
+    if (!r) {
+        puts(cluster->was_there ? "The cluster is already initialized."
+                                : "Cluster initialized. Existing apps keep running.");
+        r = print_command(c, cluster, "node", "To add a worker node");
+    }
+    if (!r)
+        r = print_command(c, cluster, "scheduler",
+                          "To add a scheduler (three tolerate one failure)");
+    if (!r) puts("\nBoth tokens are valid for 24 hours; 'orlop token create' creates more.");
+    arena_fini(&a);
+    return r;
+}
+
+int cmd_init(struct cli *cli, int argc, char **argv) {
+    const char *given = NULL;
+    char own[ADDRESS_MAX], full[ADDRESS_MAX];
+    struct client *c = NULL;
+    struct pools_wish pools = {0};
+    struct args args;
+    const struct opt opts[] = {
+        {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "address to advertise to other nodes"},
+        POOLS_OPTIONS(pools),
+        {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    r = pools_check_wish(&pools, &usage);
+    if (!r && !given) r = own_address(own);
+    if (r) return r;
+    if (!*address_full(given ? given : own, full))
+        return args_wrong(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
+    r = client_open(cli, &c);
+    if (!r) r = init(c, full, given != NULL, &pools);
+    client_close(c);
+    return r;
+}

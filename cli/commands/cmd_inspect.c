@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop inspect: shows any named object in the format of `docker inspect`. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/docker/inspect.h"
+#include "cli/output/inspect_print.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .line = "inspect [OPTIONS] CONTAINER|SERVICE|VOLUME|NETWORK|NODE...",
+    .summary = "Show containers, services, volumes, networks and nodes in the format of\n"
+               "'docker inspect'. 'orlop task inspect' and similar commands show Orlop's full\n"
+               "record.",
+    .min = 1,
+    .max = -1,
+};
+
+struct inspect {
+    struct client *client;
+    char *app; /* at hand; NULL: none */
+    struct arena *arena;
+    struct err err;
+};
+
+/* NULL: there is none; or another reason, which is in X->err. */
+static void *ask(struct inspect *x, uint32_t method, const ProtobufCMessage *q,
+                 const ProtobufCMessageDescriptor *d) {
+    struct err err = {0};
+    void *answer;
+    int r = client_try(x->client, method, q, d, x->arena, &answer, &err);
+    if (r < 0 && r != -ENOENT && r != -EPERM && !x->err.code) x->err = err;
+    return r < 0 ? NULL : answer;
+}
+
+static Orlop__NetworkListAnswer *networks(struct inspect *x, char *name) {
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    q.name = name;
+    return ask(x, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor);
+}
+
+static const Orlop__App *spec(struct inspect *x, char *app) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = app;
+    const Orlop__AppSpecAnswer *a =
+        ask(x, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor);
+    return a ? a->app : NULL;
+}
+
+static const Orlop__VolumeListAnswer *volumes(struct inspect *x) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    return ask(x, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor);
+}
+
+static json_t *container(struct inspect *x, char *name) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = name;
+    const Orlop__TaskInspectAnswer *t =
+        ask(x, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor);
+    if (!t || !t->info) return NULL;
+    struct docker_around around = {.app = spec(x, t->info->app), .volumes = volumes(x)};
+    const Orlop__NetworkListAnswer *all = networks(x, (char[]){""});
+    if (all) around.networks = all->networks, around.n_networks = all->n_networks;
+    return docker_container(t, &around);
+}
+
+static json_t *service(struct inspect *x, char *name) {
+    const Orlop__App *app = x->app ? spec(x, x->app) : NULL;
+    for (size_t i = 0; app && i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return docker_service(app, app->services[i]);
+    return NULL;
+}
+
+static json_t *volume(struct inspect *x, char *name) {
+    const Orlop__VolumeListAnswer *a = volumes(x);
+    for (size_t i = 0; a && i < a->n_volumes; i++)
+        if (str_eq(a->volumes[i]->name, name)) return docker_volume(a->volumes[i]);
+    return NULL;
+}
+
+static json_t *network(struct inspect *x, char *name) {
+    const Orlop__NetworkListAnswer *a = networks(x, name);
+    return a && a->n_networks ? docker_network(a->networks[0]) : NULL;
+}
+
+static json_t *node(struct inspect *x, char *name) {
+    Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    q.node = name;
+    const Orlop__NodeInfo *n =
+        ask(x, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor);
+    return n ? docker_node(n) : NULL;
+}
+
+static const struct {
+    const char *type;
+    json_t *(*find)(struct inspect *x, char *name);
+} kinds[] = {{"container", container},
+             {"service", service},
+             {"volume", volume},
+             {"network", network},
+             {"node", node}};
+
+/* TYPE NULL: the first kind that has NAME. */
+static json_t *find(struct inspect *x, const char *type, char *name) {
+    json_t *found = NULL;
+    for (size_t i = 0; i < array_len(kinds) && !found; i++)
+        if (!type || str_eq(type, kinds[i].type)) found = kinds[i].find(x, name);
+    return found;
+}
+
+static int check_type(const char *type) {
+    for (size_t i = 0; i < array_len(kinds); i++)
+        if (!type || str_eq(type, kinds[i].type)) return 0;
+    return args_wrong(&usage, "--type: '%s' is not container, service, volume, network or node",
+                      type);
+}
+
+static int show(struct inspect *x, const char *type, const char *format, const struct args *args) {
+    json_t *all = need(json_array());
+    int r = 0;
+    for (int i = 0; i < args->n; i++) {
+        x->err = (struct err){0};
+        json_t *found = find(x, type, args->operands[i]);
+        int e = 0;
+        if (!found && x->err.code)
+            e = cli_fail(cli_exit_of(x->err.code), "%s", x->err.text);
+        else if (!found)
+            e = cli_fail(EXIT_NOT_FOUND, "no such %s '%s'",
+                         type ? type : "container, service, volume, network or node",
+                         args->operands[i]);
+        else if (format)
+            e = inspect_print(&usage, format, json_object(), found);
+        else
+            ensure(json_array_append_new(all, found) == 0);
+        if (e) r = e;
+    }
+    int e = format ? 0 : render_json(json_incref(all));
+    json_decref(all);
+    return r ? r : e;
+}
+
+int cmd_inspect(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL, *type = NULL;
+    struct args args;
+    const struct opt opts[] = {INSPECT_FORMAT(&format),
+                               {0, "type", "container|service|volume|network|node", OPT_TEXT, &type,
+                                "match only objects of this type"},
+                               {0}};
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    struct arena a;
+    struct inspect x = {.arena = &a};
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = inspect_check(&usage, format);
+    if (format && str_eq(format, "json")) format = NULL;
+    if (!r) r = check_type(type);
+    if (!r) r = project_app(cli, true, &x.app);
+    if (!r) r = client_open(cli, &x.client);
+    if (!r) r = show(&x, type, format, &args);
+    client_close(x.client);
+    arena_fini(&a);
+    mem_free(x.app);
+    mem_free(args.operands);
+    return r;
+}

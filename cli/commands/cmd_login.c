@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/images/registry_auth.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+enum { WORD_MAX = 64 << 10 };
+
+static const struct opt others[] = {
+    {'p', "password", NULL, OPT_REFUSED, NULL,
+     "it would be visible in the process list: use --password-stdin or the prompt"},
+    {0}};
+
+static const struct usage usage = {
+    .line = "login [OPTIONS] [SERVER]",
+    .summary = "Log in to a registry (default: Docker Hub). Credentials are stored in Docker's\n"
+               "configuration (~/.docker/config.json, or DOCKER_CONFIG). 'up', 'pull', 'push'\n"
+               "and 'build' use these and Podman's credentials.",
+    .max = 1,
+    .others = others};
+
+/* All of it, but for the line's end. */
+static int read_stdin(char **ret) {
+    char *text = need(mem_zalloc(WORD_MAX));
+    ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX - 1);
+    if (n < 0) {
+        mem_free(text);
+        return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text((int) n));
+    }
+    while (n > 0 && strchr("\r\n", text[n - 1])) text[--n] = 0;
+    *ret = text;
+    return *text ? 0 : cli_fail(EXIT_USAGE, "no password on stdin");
+}
+
+/* Does the registry take it? Asked from a node: that is who will pull. */
+static int check(struct client *c, const char *key, const struct registry_login *l,
+                 struct err *err) {
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    Orlop__RegistryLogin q = ORLOP__REGISTRY_LOGIN__INIT;
+    const char *registry = str_starts(key, "https://") ? "docker.io" : key;
+    q.registry = need(arena_strdup(&a, registry));
+    if (l->refresh)
+        q.identity_token = l->secret;
+    else
+        q.password = l->secret;
+    if (!l->refresh) q.user = l->user;
+    void *answer;
+    int r = client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q.base, &orlop__empty__descriptor, &a,
+                       &answer, err);
+    arena_fini(&a);
+    return r;
+}
+
+static int ask_for(const char *key, const char *user, bool from_stdin, struct registry_login *l) {
+    static const char otherwise[] = "--username and --password-stdin";
+    int r = 0;
+    if (user)
+        l->user = need(mem_strdup(user));
+    else
+        r = ask_line("Username: ", false, otherwise, &l->user);
+    if (!r && !*l->user) r = cli_fail(EXIT_USAGE, "a user name is required for %s", key);
+    if (!r)
+        r = from_stdin ? read_stdin(&l->secret)
+                       : ask_line("Password: ", true, otherwise, &l->secret);
+    l->refresh = false;
+    return r;
+}
+
+static int keep(struct registry_auths *auths, const char *key, const struct registry_login *l) {
+    struct err err = {0};
+    bool plain;
+    const char *home = registry_auths_home(auths)->path;
+    if (registry_auths_store(auths, key, l, &plain, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (plain)
+        fprintf(stderr,
+                "orlop: the password is stored in %s, not encrypted; consider a credential helper "
+                "(credsStore)\n",
+                home);
+    const char *used = registry_auths_where(auths, key);
+    if (used && !str_eq(used, home))
+        fprintf(stderr, "orlop: warning: %s has other credentials for %s, which take precedence\n",
+                used, key);
+    puts("Login Succeeded");
+    return 0;
+}
+
+static int login(struct client *c, struct registry_auths *auths, const char *key, const char *user,
+                 bool from_stdin) {
+    struct registry_login l = {0};
+    struct err err = {0};
+    int r = 0;
+    bool known = !user && !from_stdin && registry_auths_find(auths, key, &l, &err) == 0;
+    if (known) {
+        puts("Authenticating with existing credentials...");
+        if (check(c, key, &l, &err) == 0) {
+            puts("Login Succeeded");
+            registry_login_fini(&l);
+            return 0;
+        }
+        render_say("orlop: %s", err.text);
+        registry_login_fini(&l);
+    }
+    r = ask_for(key, user, from_stdin, &l);
+    if (!r && (r = check(c, key, &l, &err)) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!r) r = keep(auths, key, &l);
+    registry_login_fini(&l);
+    return r;
+}
+
+static int run(struct cli *cli, int argc, char **argv) {
+    const char *user = NULL, *authfile = NULL;
+    bool from_stdin = false;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "authfile", "FILE", OPT_TEXT, &authfile,
+         "store credentials in this file, as Podman does"},
+        {'u', "username", "USER", OPT_TEXT, &user, "user name (default: prompt)"},
+        {0, "password-stdin", NULL, OPT_FLAG, &from_stdin, "read the password from stdin"},
+        {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    struct registry_auths auths = {0};
+    struct client *c = NULL;
+    struct err err = {0};
+    auto_free char *key = registry_key(args.n ? args.operands[0] : "");
+    if (from_stdin && !user) r = args_wrong(&usage, "--password-stdin needs --username");
+    if (authfile) (void) setenv("REGISTRY_AUTH_FILE", authfile, 1);
+    if (!r && registry_auths_open(&auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!r && !registry_auths_home(&auths)->doc) /* before somebody types a password in vain */
+        r = cli_fail(EXIT_FAILED, "%s", registry_auths_home(&auths)->flaw.text);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = login(c, &auths, key, user, from_stdin);
+    client_close(c);
+    registry_auths_close(&auths);
+    mem_free(args.operands);
+    return r;
+}
+
+/* Scripts that look for docker's 1 get it. */
+int cmd_login(struct cli *cli, int argc, char **argv) {
+    int r = run(cli, argc, argv);
+    return r == EXIT_USAGE ? EXIT_FAILED : r;
+}

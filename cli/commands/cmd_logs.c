@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/duration.h"
+#include "cli/core/mode.h"
+#include "cli/core/project.h"
+#include "cli/output/logview.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
+    .summary = "Show the logs of an app's containers.",
+    .examples = "orlop logs -f --tail 20 web\n"
+                "orlop logs --since 10m shop-api-1",
+    .max = -1,
+};
+
+struct options {
+    bool follow;
+    const char *since, *until, *tail, *format;
+    uint32_t index;
+    struct logview how;
+};
+
+static int parse_time(const char *option, const char *text, int64_t *ret) {
+    *ret = 0;
+    if (!text || duration_parse_time(text, clock_unix_ns(), ret) == 0) return 0;
+    return args_wrong(
+        &usage, "%s: '%s' is neither a duration like 10m nor a time like 2026-01-31T12:00:00Z",
+        option, text);
+}
+
+static int fill(const struct options *o, Orlop__LogsRequest *q) {
+    uint32_t tail;
+    int r = parse_time("--since", o->since, &q->since_unix_ns);
+    if (!r) r = parse_time("--until", o->until, &q->until_unix_ns);
+    if (r) return r;
+    q->follow = o->follow;
+    q->tail = LOGVIEW_ALL;
+    if (!o->tail || str_eq(o->tail, "all")) return 0;
+    if (str_to_u32(o->tail, INT32_MAX, &tail) < 0)
+        return args_wrong(&usage, "--tail: '%s' is neither a number nor 'all'", o->tail);
+    q->tail = (int32_t) tail;
+    return 0;
+}
+
+/* The container that --index means, by its name: in place of the service's. */
+static int choose_replica(struct cli *cli, uint32_t index, char *app, const struct args *args,
+                          char **ret) {
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    struct client *c = NULL;
+    struct arena a;
+    void *answer;
+    if (args->n != 1) return args_wrong(&usage, "--index requires exactly one service");
+    int r = client_open(cli, &c);
+    if (r) return r;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (app) q.app = app;
+    q.services = args->operands;
+    q.n_services = 1;
+    q.all = true;
+    r = client_call(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &a,
+                    &answer);
+    const Orlop__TaskListAnswer *list = r ? NULL : answer;
+    for (size_t i = 0; list && !*ret && i < list->n_tasks; i++)
+        if (list->tasks[i]->newest && list->tasks[i]->slot == index)
+            *ret = need(mem_strdup(list->tasks[i]->name));
+    if (!r && !*ret)
+        r = cli_fail(EXIT_NOT_FOUND, "service %s has no container %u", args->operands[0], index);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+int cmd_logs(struct cli *cli, int argc, char **argv) {
+    struct options o = {0};
+    struct args args;
+    const struct opt opts[] = {
+        {'f', "follow", NULL, OPT_FLAG, &o.follow, "follow new output until Ctrl-C"},
+        {0, "since", "TIME", OPT_TEXT, &o.since,
+         "start at a timestamp (2026-01-31T12:00:00Z) or relative time (10m)"},
+        {0, "until", "TIME", OPT_TEXT, &o.until, "stop at this time"},
+        {'n', "tail", "LINES", OPT_TEXT, &o.tail,
+         "number of lines to show per container, or 'all' (default)"},
+        {'t', "timestamps", NULL, OPT_FLAG, &o.how.stamps, "show timestamps"},
+        {0, "no-log-prefix", NULL, OPT_FLAG, &o.how.no_prefix,
+         "print raw output without container names"},
+        {0, "no-color", NULL, OPT_FLAG, &o.how.no_color, "disable colours"},
+        {0, "format", "text|json", OPT_TEXT, &o.format, "json prints one object per line"},
+        {0, "index", "NUM", OPT_NUMBER, &o.index, "show only this replica, numbered from 1"},
+        {0, "details", NULL, OPT_REFUSED, NULL, "'orlop ps --format json' has the labels"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = NULL, *replica = NULL;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    r = fill(&o, &q);
+    o.how.json = o.format && str_eq(o.format, "json");
+    if (!r && o.format && !o.how.json && !str_eq(o.format, "text"))
+        r = args_wrong(&usage, "--format: '%s' is neither text nor json", o.format);
+    if (!r) r = project_app(cli, args.n > 0, &app);
+    if (!r && o.index) r = choose_replica(cli, o.index, app, &args, &replica);
+    o.how.short_names = mode_of(cli)->attaches;
+    if (!r) {
+        if (app) q.app = app;
+        q.services = replica ? &replica : args.operands;
+        q.n_services = (size_t) args.n;
+        r = logview_run(cli, o.how, &q);
+        if (r == EXIT_NOT_FOUND && !args.n && mode_of(cli)->by_file) r = EXIT_OK; /* no app yet */
+    }
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/swap_follow.h"
+#include "proto/base/mem.h"
+#include "snapshot_api.pb-c.h"
+#include "subcommand.h"
+
+static const struct usage move_usage = {
+    .line = "move [OPTIONS] SERVICE NODE",
+    .summary = "Move a service to another node, with its volumes and container files. Data is\n"
+               "copied while the service runs; it stops only for the final sync. Services that\n"
+               "share a volume with it move too.",
+    .examples = "orlop move db m2",
+    .min = 2,
+    .max = 2};
+
+int cmd_move(struct cli *cli, int argc, char **argv) {
+    Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    uint32_t timeout_s = 0;
+    bool detach = false;
+    struct args args;
+    const struct opt opts[] = {
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
+        {0}};
+    int r = args_parse(cli, &move_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.service = args.operands[0];
+    q.node = args.operands[1];
+    mem_free(args.operands);
+    if (!*q.service || !*q.node) return args_wrong(&move_usage, "a name must not be empty");
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (r) return r;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    r = client_call(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base,
+                    &orlop__write_answer__descriptor, &a, &answer);
+    if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}

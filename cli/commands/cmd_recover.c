@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "proto/base/mem.h"
+
+enum { PATIENCE_MS = 30000 };
+
+static const struct usage usage = {
+    .line = "recover --lost NODE...",
+    .summary = "Make this the only scheduler after the quorum is permanently lost. Its state is\n"
+               "kept, containers keep running, and new schedulers can join.\n"
+               "\n"
+               "Do not use this if the other schedulers are only unreachable or will be\n"
+               "restarted: there would be two independent clusters. As a safeguard, you must\n"
+               "list all of them.",
+    .min = 0,
+    .max = -1};
+
+/* It has ended for this, and is started again. */
+static int wait_until_it_leads(struct client *c) {
+    Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    client_set_patience(c, PATIENCE_MS);
+    int r = client_call(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor,
+                        &a, &answer);
+    arena_fini(&a);
+    if (!r)
+        puts("this scheduler is now the only one, and the leader; add others with 'orlop token "
+             "create'");
+    return r;
+}
+
+static int recover(struct cli *cli, struct strv *lost) {
+    struct client *c = NULL;
+    Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
+    struct arena a;
+    void *answer;
+    q.lost = lost->v;
+    q.n_lost = lost->n;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q.base, &orlop__write_answer__descriptor,
+                        &a, &answer);
+    if (!r) r = wait_until_it_leads(c);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+int cmd_recover(struct cli *cli, int argc, char **argv) {
+    struct strv lost = {0};
+    const struct opt opts[] = {{0, "lost", "NODE", OPT_LIST, &lost,
+                                "a permanently lost scheduler; also accepted as arguments"},
+                               {0}};
+    struct args args;
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    for (int i = 0; i < args.n; i++) ensure(strv_add(&lost, args.operands[i]) == 0);
+    r = recover(cli, &lost);
+    strv_fini(&lost);
+    mem_free(args.operands);
+    return r;
+}

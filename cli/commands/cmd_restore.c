@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/output/prompt.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/identity/age.h"
+
+enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
+enum { NODES_MS = 15000, POLL_MS = 200 };
+
+static const struct usage usage = {
+    .line = "restore [OPTIONS] FILE",
+    .summary = "Restore the cluster state from the backup FILE. Apps return to their saved\n"
+               "state, and newer apps are removed. The set of schedulers is unchanged. An\n"
+               "encrypted file is fully verified first.",
+    .examples = "orlop restore --force state.backup",
+    .min = 1,
+    .max = 1};
+
+struct upload {
+    const char *data;
+    size_t len, at;
+    bool over;
+    struct err err;
+};
+
+static void pump(void *ctx, struct bus_stream *s) {
+    struct upload *u = ctx;
+    while (u->at < u->len) {
+        size_t n = u->len - u->at < CHUNK ? u->len - u->at : CHUNK;
+        if (bus_send(s, u->data + u->at, n) < 0) return; /* it comes again, or it is over */
+        u->at += n;
+    }
+    bus_end(s);
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct upload *u = ctx;
+    (void) s;
+    u->over = true;
+    u->err = *err;
+}
+
+static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
+
+/* Nodes that count as up, and have not told yet what they run. 0, too, when nobody says it. */
+static size_t count_unheard(struct client *c) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct arena a;
+    void *answer;
+    size_t n = 0;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
+                   &answer, NULL) == 0) {
+        const Orlop__NodeListAnswer *list = answer;
+        for (size_t i = 0; i < list->n_nodes; i++)
+            n += str_eq(list->nodes[i]->state, "up") && !list->nodes[i]->connected;
+    }
+    arena_fini(&a);
+    return n;
+}
+
+/* A restore ends every node's session. The next command is to find each of them back, or down. */
+static void wait_for_nodes(struct client *c) {
+    int64_t deadline = clock_mono_ms() + NODES_MS;
+    size_t n;
+    while ((n = count_unheard(c)) && clock_mono_ms() < deadline) (void) client_wait(c, POLL_MS);
+    if (n)
+        fprintf(stderr, "orlop: %zu node%s not reconnected since the restore\n", n,
+                n == 1 ? " has" : "s have");
+}
+
+static int upload(struct client *c, struct upload *u, bool force) {
+    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
+    struct bus_stream *s;
+    q.force = force;
+    int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
+    if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
+    pump(u, s);
+    while (!u->over) client_turn(c);
+    if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
+    wait_for_nodes(c);
+    puts("restored: containers start as capacity allows; 'orlop ps' shows them");
+    return EXIT_OK;
+}
+
+/* --- what is encrypted ----------------------------------------------------------------------- */
+
+struct choice {
+    const char *passphrase_file, *identity;
+};
+
+/* The private keys in FILE, as 'age-keygen' writes it: one a line, beside comments. */
+static int read_keys(const char *file, struct age_who *ret) {
+    struct err err = {0};
+    char *text, *save = NULL;
+    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, NULL);
+    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
+    for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
+        if (*l != '#') r = age_add_private(ret, l, &err);
+    ask_forget(text);
+    return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
+}
+
+static int find_key(const char *file, enum age_lock lock, const struct choice *choice,
+                    struct age_who *ret, char **ret_passphrase) {
+    if (lock == AGE_KEY && !choice->identity)
+        return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
+                        file);
+    if (lock == AGE_KEY) return read_keys(choice->identity, ret);
+    int r = ask_passphrase(choice->passphrase_file, false, ret_passphrase);
+    ret->passphrase = *ret_passphrase;
+    return r;
+}
+
+/* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
+ * for it is not given another file in its place. */
+static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
+    enum age_lock lock = age_look((const uint8_t *) *data, u->len);
+    struct age_who who = {0};
+    char *passphrase = NULL;
+    uint8_t *plain = NULL;
+    struct err err = {0};
+    if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
+    if (lock == AGE_OPEN)
+        return cli_fail(EXIT_FAILED,
+                        "%s is not encrypted, so it cannot be verified; to restore it anyway, omit "
+                        "--passphrase-file and --identity",
+                        file);
+    int r = find_key(file, lock, choice, &who, &passphrase);
+    int e = r ? 0 : age_open((const uint8_t *) *data, u->len, &who, &plain, &u->len, &err);
+    ask_forget(passphrase);
+    explicit_bzero(&who, sizeof who);
+    if (e < 0) return cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
+    if (r) return r;
+    mem_free(*data);
+    *data = (char *) plain;
+    return 0;
+}
+
+static int restore(struct cli *cli, const char *file, const struct choice *choice, bool force) {
+    auto_free char *data = NULL;
+    struct upload u = {0};
+    struct client *c = NULL;
+    int r = fd_read_file(AT_FDCWD, file, FILE_MAX, &data, &u.len);
+    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
+    r = decrypt(file, choice, &u, &data);
+    if (r) return r;
+    u.data = data;
+    r = client_open(cli, &c);
+    if (!r) r = upload(c, &u, force);
+    client_close(c);
+    return r;
+}
+
+int cmd_restore(struct cli *cli, int argc, char **argv) {
+    bool force = false;
+    struct choice choice = {0};
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force,
+         "replace existing apps, and give up data that the backup does not record"},
+        {0, "passphrase-file", "FILE", OPT_TEXT, &choice.passphrase_file,
+         "decrypt with the passphrase on the first line of FILE (- for stdin)"},
+        {0, "identity", "FILE", OPT_TEXT, &choice.identity,
+         "decrypt with the age private key in FILE"},
+        {0}};
+    struct args args;
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = restore(cli, args.operands[0], &choice, force);
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/operations/up/lifecycle.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "rm [OPTIONS] [SERVICE|CONTAINER...]",
+    .summary = "Remove stopped containers (default: the whole app), with their files and\n"
+               "anonymous volumes. The next 'up' recreates them.",
+    .max = -1,
+};
+
+/* Only for services: who names a container knows what he removes, as with `docker rm`. */
+static bool confirm(const struct life *l, const struct strv *names) {
+    char answer[16] = "";
+    printf("Going to remove ");
+    for (size_t i = 0; i < names->n; i++) printf("%s%s", i ? ", " : "", names->v[i]);
+    printf(!l->force && isatty(STDIN_FILENO) ? " (y/N) " : "\n");
+    fflush(stdout); /* what is done is told on stderr */
+    if (l->force) return true;
+    if (!fgets(answer, sizeof answer, stdin)) return false;
+    answer[strcspn(answer, "\n")] = 0;
+    return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+}
+
+int cmd_rm(struct cli *cli, int argc, char **argv) {
+    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_REMOVE,
+                     .nothing = "No stopped containers",
+                     .confirm = confirm};
+    bool volumes;
+    struct args args;
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &l.force,
+         "do not prompt; kill running containers given by container name"},
+        {'s', "stop", NULL, OPT_FLAG, &l.stop, "stop the containers first"},
+        {'v', "volumes", NULL, OPT_FLAG, &volumes, "ignored: anonymous volumes are always removed"},
+        {'a', "all", NULL, OPT_FLAG, &volumes, NULL}, /* says nothing since Compose v2 */
+        {'l', "link", NULL, OPT_REFUSED, NULL,
+         "there are no links to remove: containers find each other by name"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = life_run(cli, &usage, &l, &args);
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string.h>
+
+#include "cli/client/client.h"
+#include "cli/client/dry_run.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/deploy.h"
+#include "cli/operations/up/shared_volumes.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "scale [OPTIONS] SERVICE=NUM...",
+    .summary = "Set the replica count of services until the next 'orlop up', and wait until they\n"
+               "are ready.",
+    .examples = "orlop scale web=4 api=2",
+    .min = 1,
+    .max = -1,
+};
+
+static int parse_target(const char *text, Orlop__ScaleTo *to, struct arena *a) {
+    const char *eq = strchr(text, '=');
+    orlop__scale_to__init(to);
+    if (!eq || eq == text || str_to_u32(eq + 1, UINT32_MAX, &to->replicas) < 0)
+        return args_wrong(&usage, "'%s' is not SERVICE=NUMBER", text);
+    to->service = need(arena_strdup(a, text));
+    to->service[eq - text] = 0;
+    return 0;
+}
+
+static int scale(struct client *c, bool dry_run, char *app, Orlop__ScaleTo **targets, size_t n,
+                 struct arena *a) {
+    Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    q.services = targets;
+    q.n_services = n;
+    if (dry_run) {
+        Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+        dry.scale = &q;
+        return dry_run_ask(c, &dry);
+    }
+    void *answer;
+    return client_call(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor, a,
+                       &answer);
+}
+
+/* As it is before: who has shared a volume already knows. NULL: it is not known. */
+static const Orlop__App *look_before(struct client *c, char *app, struct arena *a) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    void *answer;
+    q.app = app;
+    return client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                      &answer, NULL) == 0
+               ? ((const Orlop__AppSpecAnswer *) answer)->app
+               : NULL;
+}
+
+static void say_shared_volumes(const Orlop__App *app, Orlop__ScaleTo *const *to, size_t n) {
+    for (size_t i = 0; app && i < n; i++)
+        for (size_t k = 0; k < app->n_services; k++)
+            if (str_eq(app->services[k]->name, to[i]->service))
+                shared_volumes_say(app, app->services[k], app->services[k]->replicas,
+                                   to[i]->replicas);
+}
+
+int cmd_scale(struct cli *cli, int argc, char **argv) {
+    bool detach = false, wait = false, no_deps;
+    uint32_t timeout_s = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
+        {0, "wait", NULL, OPT_FLAG, &wait, "wait until ready (default; overrides -d)"},
+        {0, "no-deps", NULL, OPT_FLAG, &no_deps, NULL}, /* always so: they are left as they are */
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    size_t n = (size_t) args.n;
+    Orlop__ScaleTo **targets = need(arena_alloc(&a, n * sizeof *targets));
+    char **names = need(arena_alloc(&a, n * sizeof *names));
+    uint32_t *replicas = need(arena_alloc(&a, n * sizeof *replicas));
+    for (size_t i = 0; i < n && !r; i++) {
+        targets[i] = need(arena_alloc(&a, sizeof **targets));
+        r = parse_target(args.operands[i], targets[i], &a);
+        names[i] = targets[i]->service;
+        replicas[i] = targets[i]->replicas;
+    }
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    if (!r) r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    const Orlop__App *before = r ? NULL : look_before(c, app, &a);
+    if (!r) r = scale(c, cli->dry_run, app, targets, n, &a);
+    if (!r) say_shared_volumes(before, targets, n);
+    if (!r && !cli->dry_run && (wait || !detach))
+        r = deploy_follow(c, &(struct deploy){.app = app,
+                                              .only = names,
+                                              .n_only = n,
+                                              .replicas = replicas,
+                                              .timeout_s = timeout_s});
+    client_close(c);
+    arena_fini(&a);
+    mem_free(args.operands);
+    return r;
+}

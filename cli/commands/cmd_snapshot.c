@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/output/inspect_print.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "snapshot_api.pb-c.h"
+#include "snapshot_files.h"
+#include "subcommand.h"
+
+static const struct usage create_usage = {
+    .line = "snapshot create [OPTIONS] [APP|SERVICE|CONTAINER]",
+    .summary = "Take a snapshot of an app's volumes, container files and revision, and print its\n"
+               "name. The default is the current app. 'orlop app rollback --snapshot' restores\n"
+               "it.",
+    .examples = "orlop snapshot create --name before-upgrade\n"
+                "orlop snapshot create db",
+    .max = 1};
+static const struct usage ls_usage = {.line = "snapshot ls [OPTIONS]",
+                                      .summary =
+                                          "List the snapshots of all apps, the oldest first."};
+static const struct usage inspect_usage = {
+    .line = "snapshot inspect [OPTIONS] SNAPSHOT...",
+    .summary = "Show what snapshots include and exclude, and which nodes store them.",
+    .min = 1,
+    .max = -1};
+static const struct usage rm_usage = {
+    .line = "snapshot rm SNAPSHOT...",
+    .summary = "Remove snapshots. Data that no other snapshot uses is freed within seconds.",
+    .min = 1,
+    .max = -1};
+
+static void tell_of_snapshot(const Orlop__SnapInfo *m) {
+    char all[RENDER_BYTES_MAX], added[RENDER_BYTES_MAX];
+    str_make_printable(m->name, "");
+    str_make_printable(m->app, "");
+    fprintf(stderr, "%s: %s saved%s, %s of it new; paused for %u ms\n", m->app,
+            render_bytes(m->bytes, all), m->memory ? " with memory" : "",
+            render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
+    for (size_t i = 0; i < m->n_left_out; i++) render_say("not included: %s", m->left_out[i]);
+    puts(m->name);
+}
+
+static int snapshot_create(struct cli *cli, int argc, char **argv) {
+    Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
+    Orlop__RequestId id;
+    const char *name = NULL;
+    bool memory = false;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: the app name and the time)"},
+        {0, "memory", NULL, OPT_FLAG, &memory,
+         "include memory, so that processes resume after a rollback"},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (args.n) q.subject = args.operands[0];
+    mem_free(args.operands);
+    if ((args.n && !*q.subject) || (name && !*name))
+        return args_wrong(&create_usage, "a name must not be empty");
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    r = project_app(cli, args.n > 0, &app);
+    if (!r) r = client_open(cli, &c);
+    if (r) return r;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    client_request_id(c, &id);
+    q.request = &id;
+    q.memory = memory;
+    if (app) q.app = app;
+    if (name) q.name = need(arena_strdup(&a, name));
+    r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
+                    &orlop__snap_info__descriptor, &a, &answer);
+    if (!r) tell_of_snapshot(answer);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+static json_t *show_services(json_t *list, const struct field_of *of) {
+    return json_array_size(list) ? rows_first(list, of) : json_string("all");
+}
+
+static json_t *show_memory(json_t *has, const struct field_of *of) {
+    (void) of;
+    return json_string(json_is_true(has) ? "yes" : "no");
+}
+
+static const struct field snapshot_fields[] = {
+    {"Name", "name", NULL, COLUMN, NULL},
+    {"App", "app", NULL, COLUMN, NULL},
+    {"Services", "services", show_services, COLUMN, NULL},
+    {"Revision", "revision", NULL, COLUMN, NULL},
+    {"CreatedAt", "moment_unix_ms", rows_time, COLUMN_NONE, NULL},
+    {"CreatedSince", "moment_unix_ms", rows_age, COLUMN, "CREATED"},
+    {"Size", "bytes", rows_bytes, COLUMN, NULL},
+    {"New", "new_bytes", rows_bytes, COLUMN, NULL},
+    {"Memory", "memory", show_memory, COLUMN, NULL},
+    {"Schedule", "schedule", NULL, COLUMN_NONE, NULL},
+    {"State", "state", NULL, COLUMN, NULL},
+    {0}};
+
+static int snapshot_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    const struct list_verb verb = {.usage = &ls_usage,
+                                   .method = ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST,
+                                   .request = &q.base,
+                                   .answer = &orlop__snap_list_answer__descriptor,
+                                   .fields = snapshot_fields};
+    return list_run(cli, &verb, argc, argv);
+}
+
+static int inspect_snapshot(void *ctx, struct client *c, char *name, struct arena *a) {
+    const char *const *format = ctx;
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    void *answer;
+    if (!*name) return args_wrong(&inspect_usage, "a name must not be empty");
+    q.name = name;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                        &orlop__snap_list_answer__descriptor, a, &answer);
+    const Orlop__SnapListAnswer *m = r ? NULL : answer;
+    for (size_t i = 0; !r && i < m->n_snapshots; i++) {
+        json_t *own = render_json_of(&m->snapshots[i]->base);
+        r = inspect_print(&inspect_usage, *format, own,
+                          rows_shown(&(struct rows){.fields = snapshot_fields}, own));
+    }
+    return r;
+}
+
+static int snapshot_inspect(struct cli *cli, int argc, char **argv) {
+    return inspect_run(cli, &inspect_usage, inspect_snapshot, argc, argv);
+}
+
+static int remove_snapshot(void *ctx, struct client *c, char *name, struct arena *a) {
+    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    (void) ctx;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.name = name;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
+                        &orlop__write_answer__descriptor, a, &answer);
+    if (!r) puts(name);
+    return r;
+}
+
+static int snapshot_rm(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &rm_usage, NULL, remove_snapshot, NULL, argc, argv);
+}
+
+static const struct verb verbs[] = {
+    {"create", "take a snapshot of an app", snapshot_create},
+    {"ls", "list the snapshots", snapshot_ls},
+    {"inspect", "show snapshot details", snapshot_inspect},
+    {"rm", "remove snapshots", snapshot_rm},
+    {"export", "export a snapshot to a file", snapshot_export},
+    {"import", "import a snapshot from a file", snapshot_import},
+    {"copy", "copy a snapshot to another node or to S3", snapshot_copy},
+    {0}};
+
+int cmd_snapshot(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

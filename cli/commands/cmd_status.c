@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/output/render.h"
+#include "problems.pb-c.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "status [OPTIONS]",
+    .summary = "List the current problems of the whole cluster, each with a remedy. The exit code\n"
+               "is 0 without problems, 8 with only warnings, and 9 with a critical problem.",
+    .examples = "orlop status\n"
+                "orlop status --format json",
+};
+
+static void print_summary(const Orlop__ClusterStatus *st) {
+    printf("Health:      %s\n", render_printable(st->health));
+    if (st->schedulers) {
+        printf("Schedulers:  %u of %u reachable%s%s\n", st->schedulers_up, st->schedulers,
+               *st->leader ? ", leader " : "", render_printable(st->leader));
+        if (st->has_leader)
+            printf("Nodes:       %u of %u up\n", st->nodes_up, st->nodes);
+        else
+            printf("Nodes:       %u, state unknown\n", st->nodes);
+    }
+    printf("Apps:        %u\n", st->apps);
+    if (st->critical || st->warnings)
+        printf("Problems:    %u critical, %u warning%s\n", st->critical, st->warnings,
+               st->warnings == 1 ? "" : "s");
+    else
+        printf("Problems:    %s\n", st->has_leader ? "none" : "unknown");
+    if (!st->has_leader)
+        puts("\nThe cluster has no leader, so problems of nodes and apps may be out of date.");
+}
+
+static void print_problem(const Orlop__Problem *m) {
+    char age[RENDER_AGE_MAX];
+    printf("\n%s  %s  ", render_printable(m->severity), render_printable(m->code));
+    if (*m->app)
+        printf("%s/%s", render_printable(m->app), render_printable(m->service));
+    else
+        printf("%s", *m->node ? render_printable(m->node) : "cluster");
+    if (*m->tenant) printf(" of tenant %s", render_printable(m->tenant));
+    printf("  (%s)\n  %s\n  Remedy: %s\n", render_age(m->since_unix_ms, age),
+           render_printable(m->text), render_printable(m->remedy));
+}
+
+static int print_status(const Orlop__ClusterStatus *st, bool json) {
+    size_t total = (size_t) st->critical + st->warnings;
+    if (json) {
+        int r = render_json(render_json_of(&st->base));
+        if (r) return r;
+    } else {
+        print_summary(st);
+        for (size_t i = 0; i < st->n_problems; i++) print_problem(st->problems[i]);
+        if (total > st->n_problems) printf("\n%zu more are not shown.\n", total - st->n_problems);
+    }
+    return st->critical || !st->has_leader ? EXIT_CRITICAL : st->warnings ? EXIT_WARNINGS : EXIT_OK;
+}
+
+int cmd_status(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL;
+    bool json;
+    struct args args;
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    r = args_format(&usage, format, &json);
+    if (r) return r;
+    Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
+    struct client *c = NULL;
+    struct arena a;
+    void *response;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q.base,
+                        &orlop__cluster_status__descriptor, &a, &response);
+    if (!r) r = print_status(response, json);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}

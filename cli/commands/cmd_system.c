@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/dial_stdio.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/model/disk_space.h"
+#include "runtime/linux/build_cache.h"
+
+static const struct usage df_usage = {
+    .line = "system df [OPTIONS]",
+    .summary = "Show what the nodes' state directories occupy, which command frees it, and\n"
+               "how much space and how many inodes their disks have left."};
+
+struct totals {
+    uint64_t free_bytes;
+    size_t used;
+};
+
+static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct totals *t) {
+    static const char *const head[] = {"IMAGE", "DIGEST", "SHARED", "OWN", "IN USE", "NODE"};
+    struct table_out out;
+    char shared[RENDER_BYTES_MAX], own[RENDER_BYTES_MAX];
+    bool nodes = false; /* each has a row for its own copy */
+    for (size_t i = 1; i < m->n_images; i++)
+        nodes |= !str_eq(m->images[i]->node, m->images[0]->node);
+    if (each) table_begin(&out, head, array_len(head) - !nodes);
+    for (size_t i = 0; i < m->n_images; i++) {
+        const Orlop__ImageUsage *u = m->images[i];
+        t->used += u->in_use ? 1 : 0;
+        t->free_bytes += u->in_use ? 0 : u->own_bytes;
+        if (!each) continue;
+        table_cell(&out, "%s%s", u->n_names ? u->names[0] : "<none>",
+                   u->n_names > 1 ? ", ..." : "");
+        table_cell(&out, "%.19s", u->digest);
+        table_cell(&out, "%s", render_bytes(u->shared_bytes, shared));
+        table_cell(&out, "%s", render_bytes(u->own_bytes, own));
+        table_cell(&out, "%s", u->in_use ? "yes" : "no");
+        if (nodes) table_cell(&out, "%s", u->node);
+    }
+    if (each) table_print(&out);
+    if (each) putchar('\n');
+}
+
+static struct disk_usage sum_of_type(const Orlop__ImageUsageAnswer *m, const char *type) {
+    struct disk_usage sum = {0};
+    for (size_t i = 0; i < m->n_nodes; i++)
+        for (size_t k = 0; k < m->nodes[i]->n_parts; k++) {
+            const Orlop__StateUsage__Part *p = m->nodes[i]->parts[k];
+            if (!str_eq(p->type, type)) continue;
+            sum.bytes += p->bytes;
+            sum.inodes += p->inodes;
+        }
+    return sum;
+}
+
+static void add_type(struct table_out *t, const char *type, struct disk_usage u,
+                     const char *remedy) {
+    char size[RENDER_BYTES_MAX];
+    table_cell(t, "%s", type);
+    table_cell(t, "%s", "");
+    table_cell(t, "%s", "");
+    table_cell(t, "%s", render_bytes(u.bytes, size));
+    table_cell(t, "%s", remedy);
+    table_cell(t, "%" PRIu64, u.inodes);
+}
+
+/* Without ALL, only those of disks that are running out. */
+static void print_largest(const Orlop__ImageUsageAnswer *m, bool all) {
+    static const char *const head[] = {"LARGEST VOLUMES", "SIZE", "INODES", "NODE"};
+    char size[RENDER_BYTES_MAX];
+    struct table_out t;
+    size_t rows = 0;
+    bool named = *m->nodes[0]->node;
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        const Orlop__StateUsage *n = m->nodes[i];
+        struct disk_space d = disk_space_from_pb(n->disk);
+        for (size_t k = 0; k < n->n_largest && (all || disk_level(&d) != DISK_OK); k++) {
+            if (!rows++) table_begin(&t, head, array_len(head) - !named);
+            table_cell(&t, "%s", n->largest[k]->name);
+            table_cell(&t, "%s", render_bytes(n->largest[k]->bytes, size));
+            table_cell(&t, "%" PRIu64, n->largest[k]->inodes);
+            if (named) table_cell(&t, "%s", n->node);
+        }
+    }
+    if (!rows) return;
+    putchar('\n');
+    table_print(&t);
+}
+
+static void print_disks(const Orlop__ImageUsageAnswer *m) {
+    static const char *const head[] = {"DISK", "SIZE",        "USED BY ORLOP",
+                                       "FREE", "FREE INODES", "NODE"};
+    char size[RENDER_BYTES_MAX];
+    struct table_out t;
+    bool named = *m->nodes[0]->node;
+    table_begin(&t, head, array_len(head) - !named);
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        const Orlop__StateUsage *n = m->nodes[i];
+        struct disk_space d = disk_space_from_pb(n->disk);
+        uint64_t used = 0;
+        for (size_t k = 0; k < n->n_parts; k++) used += n->parts[k]->bytes;
+        table_cell(&t, "%s", disk_level_name(disk_level(&d)));
+        table_cell(&t, "%s", render_bytes(d.bytes, size));
+        table_cell(&t, "%s%s", render_bytes(used, size), n->partial ? " or more" : "");
+        table_cell(&t, "%s", render_bytes(d.free_bytes, size));
+        if (d.inodes)
+            table_cell(&t, "%" PRIu64, d.free_inodes);
+        else
+            table_cell(&t, "unlimited");
+        if (named) table_cell(&t, "%s", n->node);
+    }
+    putchar('\n');
+    table_print(&t);
+}
+
+/* One that nothing uses frees what it has alone, and more when others go with it. */
+static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t builds) {
+    static const char *const head[] = {"TYPE", "TOTAL", "IN USE", "SIZE", "FREED BY", "INODES"};
+    static const struct {
+        const char *type, *remedy;
+    } types[] = {{"volumes", "orlop down -v, orlop volume rm"},
+                 {"snapshots", "orlop snapshot rm"},
+                 {"containers", "orlop down, orlop rm"},
+                 {"logs", "orlop down, orlop rm"},
+                 {"cluster", "-"},
+                 {"other", "-"}};
+    struct table_out t;
+    struct totals sum = {0};
+    char size[RENDER_BYTES_MAX], text[RENDER_BYTES_MAX];
+    print_images(m, each, &sum);
+    table_begin(&t, head, array_len(head));
+    table_cell(&t, "images");
+    table_cell(&t, "%zu", m->n_images);
+    table_cell(&t, "%zu", sum.used);
+    /* The directory also holds partial downloads; but nodes up to release 0.3 do not measure it. */
+    struct disk_usage images = sum_of_type(m, "images"), cache = sum_of_type(m, "builds");
+    if (images.bytes < m->bytes) images.bytes = m->bytes;
+    if (cache.bytes < builds) cache.bytes = builds;
+    table_cell(&t, "%s", render_bytes(images.bytes, size));
+    table_cell(&t, "orlop image prune --all: %s or more", render_bytes(sum.free_bytes, text));
+    table_cell(&t, "%" PRIu64, images.inodes);
+    add_type(&t, "builds", cache, "orlop image prune --builds");
+    for (size_t i = 0; m->n_nodes && i < array_len(types); i++)
+        add_type(&t, types[i].type, sum_of_type(m, types[i].type), types[i].remedy);
+    table_print(&t);
+    if (!m->n_nodes) return;
+    print_largest(m, each);
+    print_disks(m);
+}
+
+static int print_json(const Orlop__ImageUsageAnswer *m, uint64_t builds) {
+    json_t *j = render_json_of(&m->base);
+    ensure(json_object_set_new(j, "builds_bytes", json_integer((json_int_t) builds)) == 0);
+    return render_json(j);
+}
+
+static int system_df(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL;
+    bool each = false, json;
+    struct args args;
+    const struct opt opts[] = {
+        {'v', "verbose", NULL, OPT_FLAG, &each, "each image, and each node's largest volumes"},
+        {0, "format", "table|json", OPT_TEXT, &format, "output format"},
+        {0}};
+    int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    Orlop__ImageUsageRequest q = ORLOP__IMAGE_USAGE_REQUEST__INIT;
+    q.state = true;
+    struct client *c = NULL;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = args_format(&df_usage, format, &json);
+    if (!r) r = cli_paths(cli);
+    if (!r) r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
+                        &orlop__image_usage_answer__descriptor, &a, &answer);
+    uint64_t builds = r ? 0 : build_cache_bytes(&cli->paths);
+    if (!r && json)
+        r = print_json(answer, builds);
+    else if (!r)
+        print_table(answer, each, builds);
+    client_close(c);
+    arena_fini(&a);
+    return r;
+}
+
+static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
+    static const struct usage usage = {
+        .line = "system dial-stdio",
+        .summary =
+            "Connect stdin and stdout to the local docker.sock. 'docker -H ssh://HOST' runs\n"
+            "'docker system dial-stdio' on HOST, where 'docker' can be a link to 'orlop'."};
+    char path[PATHS_FULL_MAX];
+    struct err err = {0};
+    struct args args;
+    int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (cli->context || cli->tenant)
+        return args_wrong(&usage, "dial-stdio does not support --context or --tenant");
+    r = cli_paths(cli);
+    if (r) return r;
+    r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), &err);
+    if (r == -ENOENT || r == -ECONNREFUSED)
+        return cli_fail(EXIT_NOT_RUNNING, "%s: Docker's API needs ORLOP_DOCKER_API=1", err.text);
+    return r < 0 ? cli_fail(r == -EACCES ? EXIT_NOT_PERMITTED : EXIT_FAILED, "%s", err.text) : 0;
+}
+
+static const struct verb verbs[] = {
+    {"df", "show disk use", system_df},
+    {"dial-stdio", "proxy stdio to docker.sock, for Docker clients using SSH", system_dial_stdio},
+    {0}};
+
+int cmd_system(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/quantity.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "subcommand.h"
+#include "tenant_support.h"
+
+static const struct usage create_usage = {
+    .line = "tenant create [OPTIONS] NAME",
+    .summary = "Create a tenant for untrusted users. Its apps, networks, volumes and secrets are\n"
+               "isolated. It cannot use privileges, devices, bind mounts or host namespaces.\n"
+               "Quotas cover all of its apps combined; 0 means unlimited. Add users with\n"
+               "'orlop token create --tenant NAME'. See 'orlop help tenants'.",
+    .examples = "orlop tenant create acme --cpus 4 --memory 8g --tasks 20",
+    .min = 1,
+    .max = 1};
+static const struct usage update_usage = {
+    .line = "tenant update [OPTIONS] NAME",
+    .summary = "Change a tenant's quotas. Running containers are kept; later changes must fit.",
+    .min = 1,
+    .max = 1};
+static const struct usage ls_usage = {.line = "tenant ls [OPTIONS]",
+                                      .summary = "List tenants with their usage and quotas."};
+static const struct usage inspect_usage = {.line = "tenant inspect NAME...",
+                                           .summary =
+                                               "Show tenants with their apps and users, as JSON.",
+                                           .min = 1,
+                                           .max = -1};
+static const struct usage rm_usage = {
+    .line = "tenant rm NAME...",
+    .summary = "Remove tenants and revoke their users' certificates. A tenant must have no apps,\n"
+               "networks or secrets.",
+    .min = 1,
+    .max = -1};
+
+/* --- create, update -------------------------------------------------------------------------- */
+
+/* Of what has a limit unless somebody says otherwise: 0 in a message is that one. */
+#define WITHOUT_LIMIT UINT32_MAX
+
+struct wish {
+    const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
+        *bandwidth, *disk_rate, *cpuset; /* NULL: as it is */
+    struct strv hosts;
+};
+
+static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
+    const struct {
+        const char *option, *text;
+        uint32_t *to;
+    } counts[] = {{"tasks", w->tasks, &t->tasks},
+                  {"volumes", w->volumes, &t->volumes},
+                  {"ports", w->ports, &t->ports},
+                  {"requests", w->requests, &t->requests},
+                  {"connections", w->connections, &t->connections}};
+    if (w->isolation)
+        t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
+    if (w->cpuset && !*w->cpuset) return args_wrong(u, "--cpuset needs a list (0-2,5) or 'all'");
+    if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
+    if (w->hosts.n) {
+        t->hosts = w->hosts.v;
+        t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
+    }
+    if (w->cpus && amount_cpus(w->cpus, &t->cpu_millis) < 0)
+        return args_wrong(u, "--cpus: invalid number '%s' (examples: 2, 0.5)", w->cpus);
+    if (w->memory && amount_bytes(w->memory, &t->memory_bytes) < 0)
+        return args_wrong(u, "--memory: invalid size '%s' (examples: 512m, 4g)", w->memory);
+    if (w->disk && amount_bytes(w->disk, &t->disk_bytes) < 0)
+        return args_wrong(u, "--disk: invalid size '%s' (examples: 500m, 20g)", w->disk);
+    if (w->bandwidth && amount_bytes(w->bandwidth, &t->link_bytes) < 0)
+        return args_wrong(u, "--bandwidth: invalid size '%s' (examples: 10m, 1g)", w->bandwidth);
+    if (w->disk_rate && amount_bytes(w->disk_rate, &t->device_bytes) < 0)
+        return args_wrong(u, "--disk-rate: invalid size '%s' (examples: 50m, 1g)", w->disk_rate);
+    for (size_t i = 0; i < array_len(counts); i++)
+        if (counts[i].text && str_to_u32(counts[i].text, UINT32_MAX, counts[i].to) < 0)
+            return args_wrong(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
+    if (w->requests && !t->requests) t->requests = WITHOUT_LIMIT;
+    if (w->connections && !t->connections) t->connections = WITHOUT_LIMIT;
+    return 0;
+}
+
+static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
+    Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
+    void *answer;
+    if (!*name)
+        return cli_fail(EXIT_USAGE, "a name must not be empty"); /* that would ask for all */
+    q.name = name;
+    int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q.base,
+                        &orlop__tenant_list_answer__descriptor, a, &answer);
+    const Orlop__TenantListAnswer *m = answer;
+    if (!r && !m->n_tenants) r = cli_fail(EXIT_NOT_FOUND, "no such tenant %s", name);
+    if (!r) *ret = m->tenants[0];
+    return r;
+}
+
+/* Asked after the change: no app comes in between. */
+static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
+    Orlop__TenantInfo *m = NULL;
+    int r = find(c, name, a, &m);
+    for (size_t i = 0; m && i < m->n_apps_on_shared_kernel; i++)
+        fprintf(stderr,
+                "orlop: containers of app %s keep sharing their node's kernel, even after a "
+                "restart, until the app's next `orlop up`\n",
+                m->apps_on_shared_kernel[i]);
+    return r;
+}
+
+static int set(struct cli *cli, const struct usage *u, const struct wish *w, char *name,
+               bool create) {
+    Orlop__Tenant fresh = ORLOP__TENANT__INIT;
+    Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__TenantInfo *old = NULL;
+    Orlop__RequestId id;
+    struct client *c = NULL;
+    struct tenant_offers offers = {0};
+    static char microvm[] = "microvm";
+    struct arena a;
+    void *answer;
+    fresh.name = name;
+    q.wanted = &fresh;
+    q.create = create;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = create ? fill(u, w, &fresh) : 0; /* wrong usage needs no connection */
+    if (!r) r = client_open(cli, &c);
+    if (!r && !create) r = find(c, name, &a, &old);
+    if (old) q.wanted = old->wanted;
+    if (!r && !create) r = fill(u, w, q.wanted);
+    if (!r && (create || w->disk || w->cpuset)) tenant_offers_look(c, q.wanted, &offers);
+    if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
+    if (!r) {
+        client_request_id(c, &id);
+        q.request = &id;
+        r = client_call(c, ORLOP__METHOD__TENANT_SET, &q.base, &orlop__write_answer__descriptor, &a,
+                        &answer);
+    }
+    if (!r) puts(name);
+    if (!r && create) tenant_offers_say(&offers, &fresh, w->isolation != NULL);
+    if (!r && !create) tenant_offers_say_refusals(&offers, q.wanted);
+    if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+static bool is_empty(const struct wish *w) {
+    return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
+           !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
+           !w->cpuset && !w->hosts.n;
+}
+
+static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
+    struct wish w = {0};
+    struct args args;
+    const struct opt opts[] = {
+        {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
+         "microvm (default if nodes support it), container or any"},
+        {0, "cpus", "N", OPT_TEXT, &w.cpus, "total of container CPU limits"},
+        {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
+         "CPUs that new containers can use on each node: 0-2,5, or all"},
+        {0, "memory", "SIZE", OPT_TEXT, &w.memory, "total of container memory limits: 512m, 4g"},
+        {0, "disk", "SIZE", OPT_TEXT, &w.disk,
+         "total of disk size limits; each root and volume defaults to 1g"},
+        {0, "tasks", "N", OPT_TEXT, &w.tasks, "maximum number of containers"},
+        {0, "volumes", "N", OPT_TEXT, &w.volumes, "maximum number of named and anonymous volumes"},
+        {0, "ports", "N", OPT_TEXT, &w.ports, "maximum number of published ports"},
+        {0, "requests", "N", OPT_TEXT, &w.requests,
+         "scheduler requests per second (default 100); a write counts as 10"},
+        {0, "connections", "N", OPT_TEXT, &w.connections,
+         "open container connections per node (default 8192)"},
+        {0, "bandwidth", "SIZE", OPT_TEXT, &w.bandwidth,
+         "network bytes per second for each new container, each way: 10m"},
+        {0, "disk-rate", "SIZE", OPT_TEXT, &w.disk_rate,
+         "disk bytes per second for each new container, read and write"},
+        {0, "host", "NAME", OPT_LIST, &w.hosts,
+         "host allowed in routes (repeatable): shop.example.org, '*.example.org', or 'none'"},
+        {0}};
+    int r = args_parse(cli, u, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (!create && is_empty(&w))
+        r = args_wrong(u, "nothing to update: specify at least one option, such as --cpus");
+    else
+        r = set(cli, u, &w, args.operands[0], create);
+    mem_free(args.operands);
+    strv_fini(&w.hosts);
+    return r;
+}
+
+static int tenant_create(struct cli *cli, int argc, char **argv) {
+    return run_set(cli, &create_usage, true, argc, argv);
+}
+
+static int tenant_update(struct cli *cli, int argc, char **argv) {
+    return run_set(cli, &update_usage, false, argc, argv);
+}
+
+/* --- ls, inspect, rm ------------------------------------------------------------------------- */
+
+typedef const char *(*number_text)(json_int_t n, char buf[static RENDER_BYTES_MAX]);
+
+/* "2/8": what is used of what there may be, if there is a limit. */
+static json_t *pair(json_t *used, json_int_t may, number_text text) {
+    char a[RENDER_BYTES_MAX], b[RENDER_BYTES_MAX];
+    text(json_integer_value(used), a);
+    return need(may ? json_sprintf("%s/%s", a, text(may, b)) : json_string(a));
+}
+
+static json_t *share(json_t *used, const struct field_of *of, number_text text) {
+    const char *key = strchr(of->field->key, '.') + 1;
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), key);
+    return pair(used, json_integer_value(may), text);
+}
+
+static const char *count_text(json_int_t n, char buf[static RENDER_BYTES_MAX]) {
+    snprintf(buf, RENDER_BYTES_MAX, "%lld", (long long) n);
+    return buf;
+}
+
+static const char *cpu_text(json_int_t millis, char buf[static RENDER_BYTES_MAX]) {
+    snprintf(buf, RENDER_BYTES_MAX, "%g", (double) millis / 1000);
+    return buf;
+}
+
+static const char *bytes_text(json_int_t n, char buf[static RENDER_BYTES_MAX]) {
+    return render_bytes((uint64_t) n, buf);
+}
+
+static json_t *counts(json_t *used, const struct field_of *of) {
+    return share(used, of, count_text);
+}
+
+static json_t *cpus(json_t *used, const struct field_of *of) {
+    return share(used, of, cpu_text);
+}
+
+static json_t *disk(json_t *used, const struct field_of *of) {
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
+    return json_integer_value(may) ? share(used, of, bytes_text) : need(json_string("no limit"));
+}
+
+/* They may take as much again as the quota of disk, on each node. */
+static json_t *images(json_t *used, const struct field_of *of) {
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
+    return pair(used, json_integer_value(may), bytes_text);
+}
+
+static json_t *memory(json_t *used, const struct field_of *of) {
+    return share(used, of, bytes_text);
+}
+
+static json_t *requests(json_t *used, const struct field_of *of) {
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "requests");
+    json_int_t n = json_integer_value(may);
+    return n && n < WITHOUT_LIMIT ? share(used, of, count_text) : need(json_string("no limit"));
+}
+
+static json_t *isolation(json_t *value, const struct field_of *of) {
+    (void) of;
+    return need(json_string(json_string_length(value) ? json_string_value(value) : "any"));
+}
+
+static json_t *apps(json_t *value, const struct field_of *of) {
+    (void) of;
+    return need(json_integer((json_int_t) json_array_size(value)));
+}
+
+static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL},
+                                      {"Isolation", "wanted.isolation", isolation, COLUMN, NULL},
+                                      {"Apps", "apps", apps, COLUMN, NULL},
+                                      {"Tasks", "used.tasks", counts, COLUMN, NULL},
+                                      {"CPUs", "used.cpu_millis", cpus, COLUMN, "CPUS"},
+                                      {"Memory", "used.memory_bytes", memory, COLUMN, NULL},
+                                      {"Disk", "used.disk_bytes", disk, COLUMN, NULL},
+                                      {"Volumes", "used.volumes", counts, COLUMN, NULL},
+                                      {"Ports", "used.ports", counts, COLUMN, NULL},
+                                      {"Requests", "used.requests", requests, COLUMN, "REQUESTS/S"},
+                                      {"Images", "image_bytes", images, COLUMN, NULL},
+                                      {0}};
+
+static int tenant_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
+    const struct list_verb verb = {
+        .usage = &ls_usage,
+        .method = ORLOP__METHOD__TENANT_LIST,
+        .request = &q.base,
+        .answer = &orlop__tenant_list_answer__descriptor,
+        .fields = fields,
+    };
+    return list_run(cli, &verb, argc, argv);
+}
+
+static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    Orlop__TenantInfo *m;
+    (void) ctx;
+    int r = find(c, name, a, &m);
+    return r ? r : render_json(render_json_of(&m->base));
+}
+
+static int tenant_inspect(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &inspect_usage, NULL, inspect_one, NULL, argc, argv);
+}
+
+static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    (void) ctx;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.name = name;
+    int r = client_call(c, ORLOP__METHOD__TENANT_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                        a, &answer);
+    if (!r) puts(name);
+    return r;
+}
+
+static int tenant_rm(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
+}
+
+static const struct verb verbs[] = {{"create", "create a tenant", tenant_create},
+                                    {"ls", "list tenants and their usage", tenant_ls},
+                                    {"inspect", "show tenant details", tenant_inspect},
+                                    {"update", "change a tenant's quotas", tenant_update},
+                                    {"rm", "remove them", tenant_rm},
+                                    {0}};
+
+int cmd_tenant(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/container.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/deploy.h"
+#include "proto/base/mem.h"
+
+static const struct usage usage = {
+    .line = "wait [OPTIONS] SERVICE|CONTAINER...",
+    .summary = "Wait until containers exit, print their exit codes, and return the last one.",
+    .min = 1,
+    .max = -1,
+};
+
+/* A start that follows by a restart policy is an end, too. */
+static int wait_for(struct client *c, const char *id, const char *name, int *ret_code) {
+    uint64_t seen = 0;
+    uint32_t attempt = 0;
+    for (;;) {
+        struct arena a;
+        struct err err = {0};
+        const Orlop__TaskInspectAnswer *t;
+        arena_init(&a, CLIENT_ARENA_MAX);
+        int r = container_step(c, id, &seen, &a, &t, &err);
+        bool over = false;
+        if (r == 0) {
+            const Orlop__TaskStatus *s = t->info->status;
+            over = container_has_ended(t->info) || (attempt && s->attempt > attempt);
+            if (!attempt) attempt = s->attempt;
+            if (over) *ret_code = s->exit_code;
+        }
+        arena_fini(&a);
+        if (r == -EINTR) return EXIT_INTERRUPTED;
+        if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "container %s was removed", name);
+        if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+        if (!over) continue;
+        printf("container \"%s\" exited with status code %d\n", name, *ret_code);
+        fflush(stdout);
+        return 0;
+    }
+}
+
+static int list(struct client *c, const Orlop__TaskListRequest *q, struct arena *a,
+                const Orlop__TaskListAnswer **ret) {
+    void *answer = NULL;
+    int r = client_call(c, ORLOP__METHOD__TASK_LIST, &q->base, &orlop__task_list_answer__descriptor,
+                        a, &answer);
+    *ret = answer;
+    return r;
+}
+
+/* Of the tasks of one container the newest, where it is listed. */
+static bool is_meant(const Orlop__TaskListAnswer *all, const Orlop__TaskInfo *t) {
+    for (size_t i = 0; i < all->n_tasks; i++)
+        if (all->tasks[i]->newest && str_eq(all->tasks[i]->name, t->name))
+            return all->tasks[i] == t;
+    return true;
+}
+
+static int wait_all(struct client *c, char *app, const struct args *args, struct arena *a,
+                    int *ret_code) {
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    if (app) q.app = app;
+    q.services = args->operands;
+    q.n_services = (size_t) args->n;
+    const Orlop__TaskListAnswer *tasks;
+    int r = list(c, &q, a, &tasks);
+    if (!r && !tasks->n_tasks) {
+        q.all = true; /* what is short has ended before anybody can wait for it */
+        r = list(c, &q, a, &tasks);
+    }
+    if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "no containers to wait for");
+    for (size_t i = 0; !r && i < tasks->n_tasks; i++)
+        if (is_meant(tasks, tasks->tasks[i]))
+            r = wait_for(c, tasks->tasks[i]->task, tasks->tasks[i]->name, ret_code);
+    return r;
+}
+
+static int remove_app(struct client *c, char *app, struct arena *a) {
+    Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    q.leave_networks = true;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
+                        &answer);
+    return r ? r : deploy_follow_removal(c, app, 0);
+}
+
+int cmd_wait(struct cli *cli, int argc, char **argv) {
+    bool down = false;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "down-project", NULL, OPT_FLAG, &down, "then remove the app, as 'orlop down' does"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    struct arena a;
+    int code = 0;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = project_app(cli, !down, &app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) client_catch_interrupt(c);
+    if (!r) r = wait_all(c, app, &args, &a, &code);
+    if (!r && down) r = remove_app(c, app, &a);
+    client_close(c);
+    arena_fini(&a);
+    mem_free(args.operands);
+    if (r) return r;
+    cli->code_is_the_commands = true;
+    return code;
+}

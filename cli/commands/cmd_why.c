@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/client.h"
+#include "cli/client/context.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/project.h"
+#include "cli/node/migrate/journal.h"
+#include "cli/output/exit_logs.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "why [OPTIONS] [SERVICE|CONTAINER]",
+    .summary = "Explain why a service or container is not running, root cause first. CONTAINER\n"
+               "is an ID or a name such as shop-api-1. The default is the whole app.",
+    .examples = "orlop why\n"
+                "orlop why -p shop api",
+    .max = 1,
+};
+
+static int explain(struct client *c, char *app, char *subject, struct arena *a, void **ret) {
+    Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
+    if (app) q.app = app;
+    if (subject) q.subject = subject;
+    return client_call(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, a, ret);
+}
+
+/* `orlop migrate` makes the containers stopped, and only its journal on this machine knows that. The scheduler's
+ * advice would start them on half a copy. */
+static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct arena *a) {
+    for (size_t i = 0; i < why->n_lines; i++) {
+        const char *line = why->lines[i], *advice = strstr(line, ": stopped by `orlop stop`");
+        if (!advice || !str_starts(line, app) || line[strlen(app)] != '-') continue;
+        auto_free char *text = need(
+            mem_printf("%.*s: `orlop migrate` has not copied all volumes yet: do not start it. If "
+                       "it was interrupted, run `orlop migrate %s` again, or with --undo",
+                       (int) (advice - line), line, app));
+        why->lines[i] = need(arena_strdup(a, text));
+        why->healthy = false;
+    }
+}
+
+/* APP: NULL = any. */
+static void correct_for_moves(const struct cli *cli, const char *app, Orlop__WhyAnswer *why,
+                              struct arena *a) {
+    char context[CONTEXT_NAME_MAX];
+    const char *name;
+    json_t *phase;
+    if (cli->tenant || context_current(cli, context)) return;
+    json_t *moves = journal_all(&cli->paths);
+    json_object_foreach(moves, name, phase) {
+        const char *word = json_string_value(phase);
+        bool early =
+            str_eq(word, journal_word(PHASE_STOPPING)) || str_eq(word, journal_word(PHASE_COPYING));
+        if (early && (!app || str_eq(app, name))) correct_for_move(why, name, a);
+    }
+    json_decref(moves);
+}
+
+int cmd_why(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL;
+    bool json;
+    struct args args;
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    char *subject = args.operands[0];
+    mem_free(args.operands);
+    r = args_format(&usage, format, &json);
+    if (r) return r;
+    auto_free char *app = NULL;
+    r = project_app(cli, subject != NULL, &app);
+    if (r) return r;
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    void *answer;
+    r = client_open(cli, &c);
+    if (!r) r = explain(c, app, subject, &a, &answer);
+    if (!r) correct_for_moves(cli, app, answer, &a);
+    if (!r) last_words_add(c, answer, &a);
+    if (!r && json) {
+        r = render_json(render_json_of(answer));
+    } else if (!r) {
+        const Orlop__WhyAnswer *why = answer;
+        for (size_t i = 0; i < why->n_lines; i++) {
+            str_make_printable(why->lines[i], "");
+            puts(why->lines[i]);
+        }
+    }
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "complete.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "cli/core/args.h"
+#include "proto/base/mem.h"
+
+struct walk {
+    struct cli *cli;
+    struct cli_reader reader;
+    char **words;
+    int n; /* of those that are whole; words[n] is being typed */
+    int at;
+    struct complete_found *found;
+};
+
+static void add(struct walk *w, const char *word, const char *about) {
+    if (!str_starts(word, w->words[w->n])) return;
+    /* The first line, as far as it is a name for it. */
+    int len = about ? (int) strcspn(about, "\n") : 0;
+    ensure(strv_take(&w->found->list, need(mem_printf(len ? "%s\t%.*s" : "%s", word, len,
+                                                      about ? about : ""))) == 0);
+}
+
+/* --- options ---------------------------------------------------------------------------------- */
+
+static const struct opt *option(const struct opt *opts, int n, const char *word) {
+    const char *name = word + 2;
+    size_t len = strcspn(name, "=");
+    for (int i = 0; i < n; i++) {
+        const struct opt *o = &opts[i];
+        if (word[1] != '-' ? o->letter && o->letter == word[strlen(word) - 1]
+                           : o->name && strlen(o->name) == len && memcmp(o->name, name, len) == 0)
+            return o;
+    }
+    return NULL;
+}
+
+/* Which app is meant decides which names there are. */
+static void note(struct cli *cli, const struct opt *o, const char *value) {
+    if (o->to == &cli->project.files)
+        ensure(strv_add(&cli->project.files, value) == 0);
+    else if (o->to == &cli->project.name || o->to == &cli->project.directory ||
+             o->to == &cli->context || o->to == &cli->run_dir || o->to == &cli->state_dir)
+        *(const char **) o->to = value;
+}
+
+/* Go behind options. Returns how many operands there were; *ret_open: an option that waits for the word that is being
+ * typed. */
+static int skip(struct walk *w, const struct usage *u, const struct opt *opts, int n,
+                const struct opt **ret_open) {
+    int operands = 0;
+    *ret_open = NULL;
+    while (w->at < w->n) {
+        char *word = w->words[w->at++];
+        if (word[0] != '-' || !word[1]) {
+            operands++;
+            if (u->stop_at_operand) break;
+            continue;
+        }
+        const struct opt *o = option(opts, n, word);
+        const char *eq = strchr(word, '=');
+        if (!o || !args_takes_value(o)) continue;
+        if (eq)
+            note(w->cli, o, eq + 1);
+        else if (w->at == w->n)
+            *ret_open = o;
+        else
+            note(w->cli, o, w->words[w->at++]);
+    }
+    return operands;
+}
+
+static void add_options(struct walk *w, const struct opt *opts, int n) {
+    for (int i = 0; i < n; i++) {
+        if (!args_is_shown(&opts[i]) || !opts[i].name) continue;
+        auto_free char *word = need(mem_printf("--%s", opts[i].name));
+        add(w, word, opts[i].help);
+    }
+}
+
+/* A node may have made it up, and bash puts it into the line as it is. */
+static bool means_nothing_to_a_shell(const char *name) {
+    for (const char *c = name; *c; c++)
+        if (!isalnum((unsigned char) *c) && !strchr("_.-:/@+", *c)) return false;
+    return true;
+}
+
+static void add_names(struct walk *w, const char *what) {
+    struct complete_found names = {0};
+    complete_names(w->cli, what, &names);
+    for (size_t i = 0; i < names.list.n; i++)
+        if (means_nothing_to_a_shell(names.list.v[i])) add(w, names.list.v[i], NULL);
+    w->found->files |= names.files;
+    strv_fini(&names.list);
+}
+
+/* A name is one of these, whatever option it belongs to. */
+static void add_values(struct walk *w, const struct opt *o) {
+    const struct cli *cli = w->cli;
+    add_names(w, o->to == &cli->project.name       ? "APP"
+                 : o->to == &cli->project.profiles ? "PROFILE"
+                 : o->to == &cli->context          ? "CONTEXT"
+                                                   : o->value);
+}
+
+/* --- verbs ------------------------------------------------------------------------------------ */
+
+/* The operand of LINE that has this place: "exec [OPTIONS] SERVICE|CONTAINER COMMAND [ARG...]". */
+static char *operand(const char *line, int place) {
+    char *last = NULL;
+    bool options = false;
+    for (const char *p = line; *p && *p != '\n'; p += strspn(p, " ")) {
+        size_t len = strcspn(p, " \n");
+        const char *word = p;
+        p += len;
+        while (len && *word == '[') word++, len--;
+        while (len && strchr("].", word[len - 1])) len--;
+        bool literal = len && *word >= 'a' && *word <= 'z' && !memchr(word, '|', len);
+        if (!len || literal || *word == '-') { /* the verb itself; an option that must be there */
+            options = *word == '-';
+            continue;
+        }
+        bool value = options;
+        options = false;
+        if (value || (len == 7 && memcmp(word, "OPTIONS", len) == 0)) continue;
+        mem_free(last);
+        last = need(mem_strndup(word, len));
+        if (place-- == 0) break;
+    }
+    return last; /* the last one goes on for ever */
+}
+
+static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+    struct walk *w = ctx;
+    const struct opt *open;
+    int operands = skip(w, u, opts, n, &open);
+    bool passed = u->stop_at_operand && operands && w->at <= w->n;
+    if (open) {
+        add_values(w, open);
+    } else if (w->words[w->n][0] == '-' && !passed) {
+        add_options(w, opts, n);
+    } else if (passed) { /* a command of the container */
+        w->found->files = true;
+    } else if (u->max != 0 && (u->max < 0 || operands < u->max)) {
+        auto_free char *what = operand(u->line, operands);
+        if (what) add_names(w, what);
+    }
+}
+
+static void on_group(void *ctx, const struct verb *verbs) {
+    struct walk *w = ctx;
+    const char *name = w->at < w->n ? w->words[w->at++] : NULL;
+    for (const struct verb *v = verbs; v->name; v++) {
+        if (!name) add(w, v->name, v->summary);
+        if (!name || !str_eq(v->name, name)) continue;
+        char *argv[] = {w->words[w->at - 1], NULL};
+        (void) v->run(w->cli, 1, argv); /* only says what it takes */
+        return;
+    }
+}
+
+/* What stands before the verb. */
+static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+    struct walk *w = ctx;
+    const struct opt *open;
+    int operands = skip(w, u, opts, n, &open);
+    if (open) {
+        add_values(w, open);
+    } else if (!operands && w->words[w->n][0] == '-') {
+        add_options(w, opts, n);
+    } else {
+        if (operands) w->at--;
+        w->reader.verb = on_verb;
+        on_group(w, cli_verbs);
+    }
+}
+
+void complete(struct cli *cli, int n, char **words, struct complete_found *ret) {
+    struct args none;
+    struct walk w = {.cli = cli, .words = words, .n = n - 1, .found = ret};
+    char *argv[] = {words[0], NULL};
+    w.reader = (struct cli_reader){on_global, on_group, &w};
+    if (n < 1) return;
+    cli->reader = &w.reader;
+    (void) !args_parse_global(cli, 1, argv, &none);
+    cli->reader = NULL;
+    strv_sort(&ret->list);
+}

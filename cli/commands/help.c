@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "help.h"
+
+#include "cli/core/args.h"
+#include "cli/output/markdown.h"
+
+enum { WIDTH = 100, CODE_COLUMN = 7 };
+
+const char help_about[] =
+    "Orlop runs the services of a Compose file on one machine or on a cluster, without Docker.";
+
+const char help_examples[] =
+    "orlop dev --detach        # start Orlop here, if no service runs it\n"
+    "orlop up                  # deploy ./compose.yaml, and wait until it is ready\n"
+    "orlop logs -f web         # follow what a service prints\n"
+    "orlop why web             # why does it not run?\n"
+    "orlop down                # remove the app";
+
+const char help_compose[] =
+    "Behave like 'docker compose', with its arguments, output and exit codes, for use\n"
+    "in scripts. A link to orlop named 'docker-compose' does the same. See\n"
+    "'orlop --help' for commands and options, and 'orlop help scripts' for the\n"
+    "differences.";
+
+const struct help_topic *help_topic(const char *name) {
+    for (const struct help_topic *t = help_topics; t->name; t++)
+        if (str_eq(t->name, name)) return t;
+    return NULL;
+}
+
+static void print_options(void *out, const struct usage *u, const struct opt *opts, int n) {
+    (void) u;
+    args_print_options(out, opts, n);
+}
+
+static void print_code(void *out, const struct page_part *part) {
+    char lead[CODE_COLUMN];
+    snprintf(lead, sizeof lead, "  %.3s", part->lead);
+    if (part->kind == PAGE_ROW) page_wrap(out, lead, CODE_COLUMN, part->text, WIDTH);
+}
+
+void help_print(struct cli *cli, FILE *out) {
+    struct args none;
+    char *argv[] = {(char[]){"orlop"}, NULL};
+    fprintf(out, "usage: orlop [OPTIONS] COMMAND ...\n\n%s\n", help_about);
+    for (const struct verb *v = cli_verbs; v->name; v++) {
+        if (help_heading(v)) fprintf(out, "\n%s:\n", help_heading(v));
+        fprintf(out, "  %-10s %s\n", v->name, v->summary);
+    }
+    cli->reader = &(struct cli_reader){.verb = print_options, .ctx = out};
+    (void) !args_parse_global(cli, 1, argv, &none);
+    cli->reader = NULL;
+    args_print_examples(out, help_examples);
+    fputs("\nexit codes ('orlop help exit-codes' has the exceptions):\n", out);
+    page_read(need(help_topic("exit-codes"))->markdown, print_code, out);
+    fputs("\n'orlop COMMAND --help' explains a command. 'orlop help' lists the manual pages.\n",
+          out);
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The top-level text of `orlop --help`, `orlop help` and `man orlop`. The manual is compiled in (topics.cmake), and
+ * is the only source for exit codes and environment variables. Options come from the tables of args.h, commands from
+ * table.c. */
+#ifndef ORLOP_CLI_COMMANDS_HELP_H
+#define ORLOP_CLI_COMMANDS_HELP_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "cli/core/cli.h"
+
+struct help_topic {
+    const char *name, *markdown;
+    bool reference; /* reference pages are listed last */
+};
+
+extern const struct help_topic help_topics[]; /* ends with a NULL name */
+extern const char help_about[], help_examples[], help_compose[];
+
+const struct help_topic *help_topic(const char *name); /* NULL if not found */
+/* The heading of the command group that starts at V, an element of cli_verbs; NULL if none starts there. */
+const char *help_heading(const struct verb *v);
+
+/* `orlop --help` */
+void help_print(struct cli *cli, FILE *out);
+
+#endif

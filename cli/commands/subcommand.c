@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "subcommand.h"
+
+#include <regex.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/client/open.h"
+#include "cli/output/inspect_print.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+
+/* The answer's repeated messages, whatever their type. */
+static size_t items_of(const ProtobufCMessage *answer, ProtobufCMessage ***ret) {
+    const ProtobufCFieldDescriptor *list = &answer->descriptor->fields[0];
+    const char *at = (const char *) answer;
+    size_t n;
+    ensure(list->label == PROTOBUF_C_LABEL_REPEATED && list->type == PROTOBUF_C_TYPE_MESSAGE);
+    memcpy(&n, at + list->quantifier_offset, sizeof n);
+    memcpy(ret, at + list->offset, sizeof *ret);
+    return n;
+}
+
+static const char *name_of(const ProtobufCMessage *item) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(item->descriptor, "name");
+    const char *name;
+    ensure(f && f->type == PROTOBUF_C_TYPE_STRING);
+    memcpy(&name, (const char *) item + f->offset, sizeof name);
+    return name;
+}
+
+void list_names(const void *answer, struct strv *ret) {
+    ProtobufCMessage **items;
+    size_t n = items_of(answer, &items);
+    for (size_t i = 0; i < n; i++) ensure(strv_add(ret, name_of(items[i])) == 0);
+}
+
+/* --- which names ----------------------------------------------------------------------------- */
+
+enum { FILTERS_MAX = 16 };
+
+struct filters {
+    regex_t names[FILTERS_MAX];
+    size_t n;
+};
+
+/* "name=EXPRESSION", as `docker ... ls` has it: it may match a part. */
+static int add_filter(const struct usage *u, struct filters *f, const char *text) {
+    if (!str_starts(text, "name="))
+        return args_wrong(u, "--filter '%s': only name=EXPRESSION is supported", text);
+    if (f->n == FILTERS_MAX) return args_wrong(u, "too many filters (limit %d)", FILTERS_MAX);
+    if (regcomp(&f->names[f->n], text + 5, REG_EXTENDED | REG_NOSUB) != 0)
+        return args_wrong(u, "--filter: invalid regular expression '%s'", text + 5);
+    f->n++;
+    return 0;
+}
+
+static void filters_fini(struct filters *f) {
+    while (f->n) regfree(&f->names[--f->n]);
+}
+
+static bool is_wanted(const struct filters *f, const char *name) {
+    bool any = f->n == 0;
+    for (size_t i = 0; i < f->n && !any; i++) any = regexec(&f->names[i], name, 0, NULL, 0) == 0;
+    return any;
+}
+
+/* --- ls -------------------------------------------------------------------------------------- */
+
+struct list_options {
+    const char *format;
+    struct strv filter_texts;
+    struct filters filters;
+    bool quiet;
+};
+
+static int parse_list(struct cli *cli, const struct list_verb *verb, int argc, char **argv,
+                      struct list_options *o) {
+    struct args args;
+    bool all = false;
+    const struct opt opts[] = {ROWS_FORMAT(&o->format),
+                               {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
+                               {'f', "filter",
+                                verb->filter ? verb->filter_words : "name=EXPRESSION", OPT_LIST,
+                                &o->filter_texts, "filter the list"},
+                               {'a', "all", NULL, verb->all ? OPT_FLAG : 0, &all, verb->all},
+                               {0}};
+    int r = args_parse(cli, verb->usage, opts, false, argc, argv, &args);
+    if (r) return r;
+    mem_free(args.operands);
+    if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
+    for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
+        r = add_filter(verb->usage, &o->filters, o->filter_texts.v[i]);
+    return r ? r : rows_check(verb->usage, o->format);
+}
+
+/* Those whose name, as people see it, is wanted. */
+static json_t *filter(const struct rows *rows, const char *key, const struct filters *f,
+                      json_t *list) {
+    json_t *kept = need(json_array()), *row;
+    size_t i;
+    json_array_foreach(list, i, row) {
+        json_t *shown = rows_shown(rows, row), *name = json_object_get(shown, "Name");
+        if (is_wanted(f, json_string_value(name ? name : json_object_get(shown, key))))
+            ensure(json_array_append(kept, row) == 0);
+        json_decref(shown);
+    }
+    json_decref(list);
+    return kept;
+}
+
+static int by_name(const void *a, const void *b) {
+    return strcmp(name_of(*(ProtobufCMessage *const *) a), name_of(*(ProtobufCMessage *const *) b));
+}
+
+static int print_list(const struct list_verb *verb, const struct list_options *o,
+                      const ProtobufCMessage *answer) {
+    ProtobufCMessage **items;
+    size_t n = items_of(answer, &items);
+    const char *key = verb->key ? verb->key : "Name";
+    const struct rows rows = {.usage = verb->usage,
+                              .fields = verb->fields,
+                              .format = o->format,
+                              .only = o->quiet ? key : NULL,
+                              .several = verb->several && verb->several(answer)};
+    if (verb->sorted && n) qsort(items, n, sizeof *items, by_name);
+    json_t *list = render_json_list(n, items);
+    if (verb->spread && (o->quiet || !rows_is_json(o->format))) list = verb->spread(list);
+    if (o->filters.n) list = filter(&rows, key, &o->filters, list);
+    int r = rows_print(&rows, list);
+    if (!r && verb->after && !o->format && !o->quiet) verb->after(answer);
+    return r;
+}
+
+void verb_say_down(struct client *c, struct arena *a) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err = {0};
+    void *answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, a,
+                   &answer, &err) < 0)
+        return;
+    const Orlop__NodeListAnswer *list = answer;
+    fflush(stdout);
+    for (size_t i = 0; i < list->n_nodes; i++) {
+        if (!str_eq(list->nodes[i]->state, "down")) continue;
+        str_make_printable(list->nodes[i]->name, "");
+        fprintf(stderr, "orlop: node %s is down, so the list may be incomplete\n",
+                list->nodes[i]->name);
+    }
+}
+
+static int list_items(struct cli *cli, const struct list_verb *verb, const struct list_options *o) {
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    void *answer;
+    int r = client_open(cli, &c);
+    if (!r) r = client_call(c, verb->method, verb->request, verb->answer, &a, &answer);
+    if (!r && verb->filter) r = verb->filter(verb->usage, &o->filter_texts, answer);
+    if (!r) r = print_list(verb, o, answer);
+    if (!r && verb->of_nodes) verb_say_down(c, &a);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+int list_run(struct cli *cli, const struct list_verb *verb, int argc, char **argv) {
+    struct list_options o = {0};
+    int r = parse_list(cli, verb, argc, argv, &o);
+    if (!r) r = list_items(cli, verb, &o);
+    filters_fini(&o.filters);
+    strv_fini(&o.filter_texts);
+    return args_exit(r);
+}
+
+typedef int (*each_cb)(void *ctx, struct client *c, char *name, struct arena *a);
+
+static int each(struct cli *cli, const struct args *args, each_cb one, void *ctx) {
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = client_open(cli, &c);
+    for (int i = 0; c && i < args->n && r != EXIT_INTERRUPTED; i++) {
+        int e = one(ctx, c, args->operands[i], &a);
+        if (e) r = e;
+    }
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts, each_cb one,
+             void *ctx, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = each(cli, &args, one, ctx);
+    mem_free(args.operands);
+    return r;
+}
+
+int inspect_run(struct cli *cli, const struct usage *usage, each_cb one, int argc, char **argv) {
+    const char *format = NULL;
+    const struct opt opts[] = {INSPECT_FORMAT(&format), {0}};
+    struct args args;
+    int r = args_parse(cli, usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = inspect_check(usage, format);
+    if (!r) r = each(cli, &args, one, &format);
+    mem_free(args.operands);
+    return r;
+}
+
+Orlop__KeyValue **verb_pairs(const struct strv *texts, struct arena *a) {
+    Orlop__KeyValue **list = need(arena_alloc(a, (texts->n + 1) * sizeof *list));
+    for (size_t i = 0; i < texts->n; i++) {
+        list[i] = need(arena_alloc(a, sizeof *list[i]));
+        orlop__key_value__init(list[i]);
+        list[i]->key = need(arena_strdup(a, texts->v[i]));
+        char *eq = strchr(list[i]->key, '=');
+        if (eq) *eq++ = 0;
+        if (eq) list[i]->value = eq;
+    }
+    return list;
+}
+
+bool verb_confirm(const char *what) {
+    char line[8] = "";
+    fprintf(stderr, "This removes %s.\nContinue? [y/N] ", what);
+    fflush(stderr);
+    return fgets(line, sizeof line, stdin) && (*line == 'y' || *line == 'Y');
+}

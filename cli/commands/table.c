@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The command table, ordered and grouped as in `orlop --help`. */
+#include "cli/core/cli.h"
+#include "help.h"
+#include "proto/base/mem.h"
+
+const struct verb cli_verbs[] = {
+    {"up", "deploy a Compose file and wait until the app is ready", cmd_up},
+    {"down", "remove an app", cmd_down},
+    {"scale", "set the number of replicas of a service", cmd_scale},
+    {"watch", "copy changed files into running containers while you edit", cmd_watch},
+    {"config", "validate a Compose file and print it resolved", cmd_config},
+    {"create", "create an app's containers without starting them", cmd_create},
+    {"ls", "list the running apps and their Compose files", cmd_ls},
+    {"app", "list apps, show their history, roll one back", cmd_app},
+    {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
+    {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},
+    {"clone", "run a copy of an app, with its data", cmd_clone},
+    {"move", "move a service to another node, with its volumes", cmd_move},
+    {"route", "manage HTTP routes and the reverse proxy", cmd_route},
+    {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},
+    {"migrate", "migrate an app and its data from Docker Compose or Swarm", cmd_migrate},
+
+    {"ps", "list containers", cmd_ps},
+    {"status", "list the current problems of the whole cluster", cmd_status},
+    {"why", "explain why something does not run", cmd_why},
+    {"logs", "show container logs", cmd_logs},
+    {"events", "stream events", cmd_events},
+    {"dashboard", "print a login link for the web dashboard", cmd_dashboard},
+    {"stats", "show the CPU and memory use of containers", cmd_stats},
+    {"top", "list the processes in containers", cmd_top},
+    {"port", "show where a container's port is published", cmd_port},
+    {"inspect", "show details, as 'docker inspect' does", cmd_inspect},
+    {"task", "list and inspect tasks, including replaced containers", cmd_task},
+
+    {"exec", "run a command in a running container", cmd_exec},
+    {"run", "run a command in a new container of a service", cmd_run},
+    {"attach", "connect to a container's main process", cmd_attach},
+    {"cp", "copy files from or to a container", cmd_cp},
+    {"port-forward", "reach a port of a container that is not published", cmd_port_forward},
+    {"stop", "stop containers; they keep their files", cmd_stop},
+    {"start", "start stopped containers", cmd_start},
+    {"restart", "restart containers", cmd_restart},
+    {"kill", "send a signal to containers", cmd_kill},
+    {"pause", "pause containers", cmd_pause},
+    {"unpause", "resume paused containers", cmd_unpause},
+    {"wait", "wait until containers exit, and print their exit codes", cmd_wait},
+    {"rm", "remove stopped containers", cmd_rm},
+
+    {"build", "build images from Dockerfiles", cmd_build},
+    {"pull", "pull images from a registry", cmd_pull},
+    {"push", "push images to a registry", cmd_push},
+    {"login", "log in to a registry", cmd_login},
+    {"logout", "log out of a registry", cmd_logout},
+    {"image", "list, import, save, tag and remove images", cmd_image},
+    {"images", "list the images of an app's containers", cmd_images},
+    {"commit", "create an image from a container's files", cmd_commit},
+    {"export", "export a container's files as a tar archive", cmd_export},
+
+    {"volume", "create, list and remove volumes", cmd_volume},
+    {"volumes", "list the volumes of an app", cmd_volumes},
+    {"network", "create, list and remove shared networks", cmd_network},
+    {"secret", "create, list and remove external secrets and configs", cmd_secret},
+
+    {"init", "create a cluster with this node as its first scheduler", cmd_init},
+    {"join", "add this machine to a cluster", cmd_join},
+    {"node", "list, drain, label and remove nodes", cmd_node},
+    {"token", "manage join and API tokens", cmd_token},
+    {"context", "use a cluster from another computer", cmd_context},
+    {"tenant", "manage tenants and their quotas", cmd_tenant},
+    {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
+    {"webhook", "send events to a URL", cmd_webhook},
+    {"backup", "save the cluster's state to a file, without volumes", cmd_backup},
+    {"restore", "restore the cluster's state from a backup", cmd_restore},
+    {"recover", "recover from a permanent loss of quorum", cmd_recover},
+    {"sim", "simulate placement and node failures", cmd_sim},
+
+    {"dev", "start or stop Orlop without systemd, or a local test cluster", cmd_dev},
+    {"doctor", "check this machine's prerequisites", cmd_doctor},
+    {"system", "show disk use", cmd_system},
+    {"completion", "print completions for a shell, or write the man pages", cmd_completion},
+    {"version", "show the version", cmd_version},
+    {"help", "show a page of the manual", cmd_help},
+    {0},
+};
+
+const char *help_heading(const struct verb *v) {
+    static const struct {
+        const char *first, *heading;
+    } groups[] = {
+        {"up", "apps"},
+        {"ps", "monitoring"},
+        {"exec", "containers"},
+        {"build", "images"},
+        {"volume", "volumes, networks, secrets"},
+        {"init", "cluster"},
+        {"dev", "this machine"},
+    };
+    for (size_t i = 0; i < array_len(groups); i++)
+        if (str_eq(groups[i].first, v->name)) return groups[i].heading;
+    return NULL;
+}

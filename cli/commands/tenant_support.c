@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tenant_support.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/output/render.h"
+#include "proto/base/str.h"
+#include "proto/model/value.h"
+
+static void add_name(char *list, size_t size, const char *name) {
+    size_t len = strlen(list);
+    snprintf(list + len, size - len, "%s%s", len ? ", " : "", name);
+}
+
+/* A node says only how many it has: they are taken to be the first ones. */
+static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
+    char all[32];
+    snprintf(all, sizeof all, "0-%llu", (unsigned long long) (has->cpu_millis / 1000 - 1));
+    return *cpuset && value_cpuset_is_within(all, all) && !value_cpuset_is_within(cpuset, all);
+}
+
+static void add_node(struct tenant_offers *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
+    static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
+    const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
+    o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
+    if (!*o->no_microvms) snprintf(o->no_microvms, sizeof o->no_microvms, "%s", has->no_microvms);
+    if (!has->limits_disk) add_name(o->no_disk, sizeof o->no_disk, n->name);
+    if (lacks_cpus(has, t->cpuset)) add_name(o->no_cpus, sizeof o->no_cpus, n->name);
+}
+
+void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_offers *ret) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err = {0};
+    struct arena a;
+    void *answer;
+    *ret = (struct tenant_offers){0};
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
+                   &answer, &err) == 0) {
+        const Orlop__NodeListAnswer *list = answer;
+        for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, t, list->nodes[i]);
+    }
+    arena_fini(&a);
+}
+
+void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bool chosen) {
+    if (!chosen && o->microvms)
+        fprintf(stderr,
+                "orlop: each container of %s runs in a micro-VM; `orlop tenant update --isolation "
+                "any %s` lets its Compose files choose\n",
+                t->name, t->name);
+    else if (!chosen)
+        render_say("orlop: containers of %s share the kernel of their node, so a kernel exploit "
+                   "exposes every container there. No node runs micro-VMs%s%s",
+                   t->name, *o->no_microvms ? ": " : "", o->no_microvms);
+    if (!t->disk_bytes)
+        fprintf(stderr, "orlop: tenant %s has no disk quota; set one with --disk\n", t->name);
+    tenant_offers_say_refusals(o, t);
+}
+
+void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t) {
+    if (t->disk_bytes && *o->no_disk)
+        fprintf(stderr,
+                "orlop: %s cannot enforce disk quotas, and will reject containers of %s except "
+                "micro-VMs: the state directory must be on xfs, or on ext4 made with -O "
+                "quota,project, mounted with prjquota\n",
+                o->no_disk, t->name);
+    if (*o->no_cpus)
+        fprintf(stderr,
+                "orlop: some of the CPUs %s are missing on %s: containers of %s cannot start or "
+                "restart there; `orlop tenant update --cpuset all %s` removes the restriction\n",
+                t->cpuset, o->no_cpus, t->name, t->name);
+}

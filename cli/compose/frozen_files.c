@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Freezes project files that containers can write, so that unattended reloads ignore their changes. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "load.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+
+struct held_file {
+    char *text;
+    size_t len;
+    bool piped;   /* it can be read only once */
+    bool exposed; /* for good: a link that is put on its way later does not end that */
+};
+
+struct compose_held {
+    struct map files;    /* path -> struct held_file, as it was read last */
+    struct strv folders; /* that containers write; each also without its links */
+    bool begun;          /* the first load is over */
+};
+
+/* --- what containers can write ------------------------------------------------------------------ */
+
+static bool is_in_folders(const struct compose_held *h, const char *path) {
+    for (size_t i = 0; i < h->folders.n; i++) {
+        const char *folder = h->folders.v[i];
+        size_t n = strlen(folder);
+        if (str_starts(path, folder) && (n == 1 || !path[n] || path[n] == '/')) return true;
+    }
+    return false;
+}
+
+/* The file, or a folder on the way to it. */
+static bool is_exposed(const struct compose_held *h, const char *path) {
+    for (const char *end = path; *end;) {
+        end = strchrnul(end + 1, '/');
+        auto_free char *part = mem_strndup(path, (size_t) (end - path));
+        auto_free char *real = part ? realpath(part, NULL) : NULL;
+        if (!part || (real && is_in_folders(h, real))) return true;
+    }
+    return is_in_folders(h, path);
+}
+
+static void add_folder(struct compose_project *c, const char *written) {
+    const char *path = written ? cf_path_expand(c, written) : NULL;
+    struct strv *all = &c->held->folders;
+    char *real = path ? realpath(path, NULL) : NULL;
+    int r = path && !strv_has(all, path) ? strv_add(all, path) : 0;
+    if (!r && real && !strv_has(all, real)) r = strv_add(all, real);
+    mem_free(real);
+    if (r < 0) cf_no_memory(c);
+}
+
+void cf_held_note_mounts(struct compose_project *c, const struct cf_node *model) {
+    const struct cf_node *services = cf_get(model, "services"), *all = cf_get(model, "volumes");
+    for (uint32_t i = 0; i < services->n; i++) {
+        const struct cf_node *mounts = cf_get(services->entries[i].value, "volumes");
+        for (uint32_t k = 0; mounts && k < mounts->n; k++) {
+            const struct cf_node *m = mounts->items[k];
+            const char *source = cf_get_str(m, "source");
+            if (!source || cf_get_bool(m, "read_only")) continue;
+            bool bind = str_eq(cf_get_str(m, "type"), "bind");
+            add_folder(c, bind ? source : cf_volume_device(c, cf_get(all, source)));
+        }
+    }
+    const char *path;
+    void *file;
+    for (size_t i = 0; map_next(&c->held->files, &i, &path, &file);)
+        ((struct held_file *) file)->exposed |= is_exposed(c->held, path);
+}
+
+/* --- files -------------------------------------------------------------------------------------- */
+
+static void forget(struct held_file *f) {
+    if (!f) return;
+    explicit_bzero(f->text, f->len);
+    mem_free(f->text);
+    mem_free(f);
+}
+
+static int remember(struct compose_project *c, const char *path, size_t max,
+                    struct held_file **ret) {
+    struct held_file *before = map_get(&c->held->files, path);
+    auto_free struct held_file *f = mem_zalloc(sizeof *f);
+    int r = f ? fd_read_file(AT_FDCWD, path, max, &f->text, &f->len) : -ENOMEM;
+    if (r < 0) return r;
+    struct stat st;
+    f->piped = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
+    f->exposed = is_exposed(c->held, path);
+    r = map_set(&c->held->files, path, f);
+    if (r < 0) {
+        forget(steal_ptr(&f));
+        return r;
+    }
+    forget(before);
+    *ret = steal_ptr(&f);
+    return 0;
+}
+
+static bool has_changed(const char *path, const struct held_file *f) {
+    char *now = NULL;
+    size_t len = 0;
+    if (f->piped) return false;
+    if (fd_read_file(AT_FDCWD, path, f->len, &now, &len) < 0) return true;
+    bool same = len == f->len && memcmp(now, f->text, len) == 0;
+    explicit_bzero(now, len);
+    mem_free(now);
+    return !same;
+}
+
+bool cf_is_held(const struct compose_project *c, const char *path) {
+    const struct held_file *f = c->held ? map_get(&c->held->files, path) : NULL;
+    return f && (f->exposed || f->piped);
+}
+
+int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
+                  size_t *ret_len) {
+    struct held_file *f = map_get(&c->held->files, path);
+    bool held = cf_is_held(c, path);
+    if (held ? has_changed(path, f) : c->held->begun && is_exposed(c->held, path)) {
+        cf_warn(c, NULL, "held",
+                "%.300s %s, and is ignored because a container can write it: review it, then "
+                "restart the watch",
+                path, held ? "has changed" : "is new");
+        if (!held) return -EPERM;
+    }
+    int r = held ? 0 : remember(c, path, max, &f);
+    if (r < 0) return r;
+    if (f->len > max) return -EFBIG;
+    if (!(*ret = mem_zalloc(f->len + 1))) return -ENOMEM;
+    memcpy(*ret, f->text, f->len);
+    *ret_len = f->len;
+    return 0;
+}
+
+/* --- the whole ---------------------------------------------------------------------------------- */
+
+/* What is wrong with the files is said by the next load. Secrets are read for the manifest. */
+struct compose_held *compose_hold(const struct compose_options *o) {
+    struct compose_options first = *o;
+    struct compose_project *p = NULL;
+    if (!(first.held = mem_zalloc(sizeof *first.held))) return NULL;
+    if (compose_load(&first, &p) == 0) (void) compose_foresee(p);
+    compose_project_free(p);
+    first.held->begun = true;
+    return first.held;
+}
+
+void compose_held_free(struct compose_held *h) {
+    void *file;
+    if (!h) return;
+    for (size_t i = 0; map_next(&h->files, &i, NULL, &file);) forget(file);
+    map_fini(&h->files);
+    strv_fini(&h->folders);
+    mem_free(h);
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ip_batch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/platform/program.h"
+
+enum { IP_MS = 30000, IP_OUTPUT = 1024 };
+
+/* In a child, as the namespace is the whole process's. */
+static void run_ip(pid_t pid, const char *text) {
+    static const char program[] = "/sbin/ip";
+    char path[64], output[IP_OUTPUT];
+    char *argv[] = {(char[]){"ip"}, (char[]){"-batch"}, (char[]){"-"}, NULL};
+    snprintf(path, sizeof path, "/proc/%d/ns/net", (int) pid);
+    if (pid) {
+        auto_fd int ns = open(path, O_RDONLY | O_CLOEXEC);
+        if (ns < 0 || setns(ns, CLONE_NEWNET) < 0)
+            _exit(cli_fail(EXIT_FAILED, "cannot enter a network namespace: %s", err_text(errno)));
+    }
+    int r = program_run(program, argv, text, IP_MS, output, sizeof output);
+    if (r == -ENOENT) _exit(cli_fail(EXIT_FAILED, "%s is missing: install iproute2", program));
+    if (r) _exit(cli_fail(EXIT_FAILED, "%s failed: %s", program, r < 0 ? err_text(r) : output));
+    _exit(0);
+}
+
+int ip_batch(pid_t pid, const char *text) {
+    fflush(NULL);
+    pid_t child = fork();
+    if (child < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
+    if (child == 0) run_ip(pid, text);
+    return program_wait(child) == 0 ? 0 : EXIT_FAILED;
+}

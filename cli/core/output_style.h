@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Process-wide output style (--ansi and --progress), set before the command runs. */
+#ifndef ORLOP_CLI_CORE_OUTPUT_STYLE_H
+#define ORLOP_CLI_CORE_OUTPUT_STYLE_H
+
+#include <stdbool.h>
+
+#include "proto/base/err.h"
+
+/* NULL means auto-detect. Returns -EINVAL for an unknown value. */
+must_use int looks_set(const char *ansi, const char *progress, struct err *err);
+bool looks_colored(int fd);
+bool looks_redrawn(int fd); /* progress is redrawn in place */
+bool looks_quiet(void);     /* progress is hidden */
+
+#endif

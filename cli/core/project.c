@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "project.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "proto/base/mem.h"
+
+static struct compose_options options_of(struct cli *cli, const struct compose_options *extra) {
+    struct compose_options o = extra ? *extra : (struct compose_options){0};
+    o.files = cli->project.files;
+    o.env_files = cli->project.env_files;
+    o.profiles = cli->project.profiles;
+    o.project_name = cli->project.name;
+    o.project_directory = cli->project.directory;
+    o.environ = environ;
+    o.held = cli->held;
+    return o;
+}
+
+void project_hold(struct cli *cli, const struct strv *services) {
+    struct compose_options o = options_of(cli, &(struct compose_options){.services = *services});
+    if (!cli->held) cli->held = need(compose_hold(&o));
+}
+
+/* The one finding is that there is no file at all. */
+static bool lacks_file(const struct compose_project *p) {
+    const struct compose_issue *issues = NULL, *one = NULL;
+    for (size_t i = 0, n = p ? compose_issues(p, &issues) : 0; i < n; i++) {
+        if (str_eq(issues[i].kind, "owner")) continue; /* as if it were not there */
+        if (one) return false;
+        one = &issues[i];
+    }
+    return one && one->line == 0 && str_eq(one->kind, "io") &&
+           (str_empty(one->file) || access(one->file, F_OK) < 0);
+}
+
+int project_load(struct cli *cli, const struct compose_options *extra,
+                 struct compose_project **ret) {
+    struct compose_options o = options_of(cli, extra);
+    *ret = NULL;
+    int r = compose_load(&o, ret);
+    cli->no_file = r < 0 && lacks_file(*ret);
+    if (*ret) compose_print_issues(*ret, stderr);
+    if (!*ret) (void) cli_fail(EXIT_MANIFEST, "cannot read the Compose file: %s", err_text(r));
+    return r == 0 ? 0 : EXIT_MANIFEST;
+}
+
+int project_load_quietly(struct cli *cli, const struct compose_options *extra,
+                         struct compose_project **ret) {
+    struct compose_options o = options_of(cli, extra);
+    *ret = NULL;
+    return compose_load(&o, ret);
+}
+
+bool project_services(struct cli *cli, bool all, struct strv *ret) {
+    struct compose_project *p = NULL;
+    bool there = project_load_quietly(cli, NULL, &p) == 0;
+    if (there) ensure(compose_services(p, ret) == 0);
+    if (there && all) ensure(compose_inactive(p, ret) == 0);
+    compose_project_free(p);
+    return there;
+}
+
+/* Says nothing when there is simply no file. */
+static int load_for_name(struct cli *cli, bool any, struct compose_project **ret) {
+    struct compose_options o = options_of(cli, NULL);
+    o.no_consistency = true;
+    o.no_env_resolution = true;
+    o.permissive = true;
+    int r = compose_load(&o, ret);
+    if (r == 0) return 0;
+    cli->no_file = lacks_file(*ret);
+    bool absent = cli->no_file && !cli->project.files.n;
+    if (absent && any) return 0;
+    if (*ret && !absent) compose_print_issues(*ret, stderr);
+    return cli_fail(absent ? EXIT_USAGE : EXIT_MANIFEST,
+                    absent ? "no compose.yaml here or above; name the app with -p"
+                           : "invalid Compose file; fix it, or name the app with -p");
+}
+
+int project_app(struct cli *cli, bool any, char **ret_name) {
+    const char *env = getenv("COMPOSE_PROJECT_NAME");
+    const char *given = cli->project.name ? cli->project.name : str_empty(env) ? NULL : env;
+    *ret_name = NULL;
+    if (given) {
+        *ret_name = need(mem_strdup(given));
+        return 0;
+    }
+    struct compose_project *p = NULL;
+    int r = load_for_name(cli, any, &p);
+    const char *name = r == 0 && p ? compose_name(p) : NULL;
+    if (!str_empty(name)) *ret_name = need(mem_strdup(name));
+    compose_project_free(p);
+    return r;
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Loads the Compose project, or only its name, from options such as -f and -p. */
+#ifndef ORLOP_CLI_CORE_PROJECT_H
+#define ORLOP_CLI_CORE_PROJECT_H
+
+#include <stdbool.h>
+
+#include "cli.h"
+#include "cli/compose/compose.h"
+
+/* Prints all issues; returns 0 or EXIT_MANIFEST. The caller always frees *ret, which after a failure holds only
+ * issues, or is NULL. */
+must_use int project_load(struct cli *cli, const struct compose_options *extra,
+                          struct compose_project **ret);
+
+/* Prints nothing. Returns 0 or a negative errno. */
+must_use int project_load_quietly(struct cli *cli, const struct compose_options *extra,
+                                  struct compose_project **ret);
+
+/* Freezes the files that containers can write (compose_hold). A command that redeploys automatically calls this
+ * before its first load. The command's caller frees cli->held. */
+void project_hold(struct cli *cli, const struct strv *services);
+
+/* Lists the active services, or ALL. False if no file can be read. */
+bool project_services(struct cli *cli, bool all, struct strv *ret);
+
+/* The app's name: -p, COMPOSE_PROJECT_NAME, or that of the Compose file. With ANY, no Compose file
+ * means NULL: all apps. *ret_name is the caller's (mem_free). 0 or an exit code. */
+must_use int project_app(struct cli *cli, bool any, char **ret_name);
+
+#endif

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A container's full inspect response: adds image defaults, the client's original values, and the fields that
+ * clients assume exist. */
+#include <string.h>
+
+#include "cli/core/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "network.h"
+#include "proto/base/mem.h"
+
+/* OTHERS, JSON, where TO has none of that name. */
+static void add_missing(json_t *to, const char *others) {
+    json_t *more = need(json_loads(others, 0, NULL));
+    ensure(json_object_update_missing(to, more) == 0);
+    json_decref(more);
+}
+
+/* --- Config ------------------------------------------------------------------------------------ */
+
+/* False: NAMES had the name of VARIABLE already. */
+static bool add_name(json_t *names, const json_t *variable) {
+    const char *text = json_string_value(variable);
+    size_t n = strcspn(text, "="), before = json_object_size(names);
+    ensure(json_object_setn_new(names, text, n + (text[n] != 0), json_true()) == 0);
+    return json_object_size(names) > before;
+}
+
+static void inherit(json_t *config, json_t *image, const char *key) {
+    json_t *own = json_object_get(config, key), *its = json_object_get(image, key);
+    if (create_is_default(own) && !create_is_default(its))
+        create_set(config, key, json_deep_copy(its));
+    else if (json_is_object(own) && json_is_object(its))
+        ensure(json_object_update_missing(own, its) == 0);
+}
+
+static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
+    static const char *const keys[] = {"User",    "WorkingDir",   "StopSignal", "Entrypoint",
+                                       "Volumes", "ExposedPorts", "Labels"},
+                             *const lists[] = {"Cmd", "Entrypoint", "Volumes"};
+    json_t *env = json_object_get(config, "Env"), *names = need(json_object()), *each;
+    size_t i;
+    json_array_foreach(env, i, each) {
+        (void) add_name(names, each);
+    }
+    json_array_foreach(json_object_get(image, "Env"), i, each) {
+        if (json_is_string(each) && add_name(names, each)) create_push(env, json_incref(each));
+    }
+    json_decref(names);
+    for (i = 0; i < array_len(keys); i++) inherit(config, image, keys[i]);
+    if (!s->has_command && !s->has_entrypoint) inherit(config, image, "Cmd");
+    if (!s->healthcheck) inherit(config, image, "Healthcheck");
+    for (i = 0; i < array_len(lists); i++)
+        if (create_is_default(json_object_get(config, lists[i])))
+            create_set(config, lists[i], json_null());
+}
+
+/* Before the image's are added. */
+static void finish_variables(json_t *config, const Orlop__Service *s) {
+    json_t *env = json_object_get(config, "Env"), *linked = docker_note(s, DOCKER_NOTE_LINKED),
+           *unset = docker_note(s, DOCKER_NOTE_UNSET), *each;
+    size_t i;
+    for (json_int_t n = json_integer_value(linked); n > 0 && json_array_size(env); n--)
+        (void) json_array_remove(env, json_array_size(env) - 1);
+    json_array_foreach(unset, i, each) {
+        if (json_is_string(each)) create_push(env, json_incref(each));
+    }
+    json_decref(linked);
+    json_decref(unset);
+}
+
+static void add_command(json_t *to, const json_t *config) {
+    json_t *words = need(json_array()), *entry = json_object_get(config, "Entrypoint");
+    if (json_string_length(json_array_get(entry, 0))) (void) json_array_extend(words, entry);
+    (void) json_array_extend(words, json_object_get(config, "Cmd"));
+    create_set(to, "Path",
+               json_array_size(words) ? json_incref(json_array_get(words, 0)) : json_string(""));
+    (void) json_array_remove(words, 0);
+    create_set(to, "Args", words);
+}
+
+/* --- HostConfig -------------------------------------------------------------------------------- */
+
+static void add_sent(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *s) {
+    json_t *host = json_object_get(j, "HostConfig"), *sent = docker_sent(s);
+    for (size_t i = 0; i < s->n_annotations; i++)
+        if (str_starts(s->annotations[i]->key, DOCKER_MADE))
+            (void) json_object_del(json_object_get(host, "Annotations"), s->annotations[i]->key);
+    if (!json_object_size(json_object_get(host, "Annotations")))
+        (void) json_object_del(host, "Annotations");
+    if (!sent) return;
+    for (const char *const *key = docker_sent_members; *key; key++)
+        (void) json_object_del(host, *key);
+    ensure(json_object_update(host, sent) == 0);
+    create_set(host, "Links", docker_shown_links(json_object_get(sent, "Links"), s, t->name));
+    json_decref(sent);
+}
+
+/* "MODE" of "SOURCE:TARGET:MODE" among BINDS. */
+static const char *mode_of(const json_t *binds, const char *target) {
+    auto_free char *middle = need(mem_printf(":%s:", target));
+    json_t *each;
+    size_t i;
+    json_array_foreach(binds, i, each) {
+        const char *at = strstr(json_string_value(each), middle);
+        if (at) return at + strlen(middle);
+    }
+    return "";
+}
+
+static void finish_mounts(json_t *j, const Orlop__Service *s, const Orlop__App *app) {
+    json_t *host = json_object_get(j, "HostConfig"), *unnamed = need(json_object()), *each,
+           *config = json_object_get(j, "Config");
+    size_t i;
+    json_array_foreach(json_object_get(j, "Mounts"), i, each) {
+        const Orlop__Mount *m = s->mounts[i];
+        bool bind = m->kind == ORLOP__MOUNT__KIND__BIND;
+        create_set(each, "Mode", json_string(mode_of(json_object_get(host, "Binds"), m->target)));
+        create_set(each, "Propagation",
+                   json_string(bind && !*m->propagation ? "rprivate" : m->propagation));
+        for (size_t k = 0; app && k < app->n_volumes; k++)
+            if (str_eq(app->volumes[k]->key, m->source) && docker_is_anonymous(app->volumes[k]))
+                create_set(unnamed, m->target, json_object());
+    }
+    if (json_object_size(unnamed)) create_set(config, "Volumes", json_incref(unnamed));
+    json_decref(unnamed);
+}
+
+/* --- NetworkSettings --------------------------------------------------------------------------- */
+
+static json_t *links_of(const Orlop__Service *s) {
+    json_t *list = s->n_external_links ? need(json_array()) : json_null();
+    for (size_t i = 0; i < s->n_external_links; i++)
+        create_push(list,
+                    json_sprintf("%s:%s", s->external_links[i]->value, s->external_links[i]->key));
+    return list;
+}
+
+/* Unless people have chosen one, a node makes it of the address. */
+static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
+    uint32_t a;
+    if (*n->mac_address || str_to_ipv4(address, &a) < 0) return json_string(n->mac_address);
+    return json_sprintf("02:4f:%02x:%02x:%02x:%02x", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
+}
+
+static void add_options(json_t *to, const Orlop__Service *s, const char *network) {
+    json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS), *own = json_object_get(all, network);
+    create_set(to, "DriverOpts", json_is_object(own) ? json_incref(own) : json_null());
+    json_decref(all);
+}
+
+static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
+                            const Orlop__ServiceNetwork *n, const char *network) {
+    json_t *aliases = docker_texts(n->aliases, n->n_aliases),
+           *names = need(json_pack("[s]", t->name));
+    char id[DOCKER_ID_MAX];
+    if (!docker_made(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
+        create_push(aliases, json_string(t->service));
+    ensure(json_array_extend(names, aliases) == 0);
+    create_set(to, "DNSNames", names);
+    create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
+    create_set(to, "Links", links_of(s));
+    create_set(to, "MacAddress", mac_of(n, shape_text(to, "IPAddress")));
+    add_options(to, s, n->network);
+    if (*shape_text(to, "IPAddress"))
+        create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
+    if (*n->ipv4_address)
+        create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
+    add_missing(to, "{\"IPAMConfig\": null, \"IPv6Gateway\": \"\","
+                    "\"GlobalIPv6Address\": \"\", \"GlobalIPv6PrefixLen\": 0}");
+    json_decref(aliases);
+}
+
+static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
+                            const Orlop__App *app) {
+    json_t *all = json_object_get(to, "Networks"), *bridge = json_object_get(all, CREATE_BRIDGE);
+    for (size_t i = 0; i < s->n_networks; i++) {
+        const char *name = docker_network_of_key(app, s->networks[i]->network);
+        json_t *one = json_object_get(all, name);
+        if (one) finish_endpoint(one, t, s, s->networks[i], name);
+    }
+    add_missing(to, "{\"Bridge\": \"\", \"SandboxID\": \"\", \"SandboxKey\": \"\", \"Gateway\": "
+                    "\"\", \"IPPrefixLen\": 0, \"MacAddress\": \"\", \"EndpointID\": \"\", "
+                    "\"GlobalIPv6Address\": \"\"}");
+    if (bridge) ensure(json_object_update_existing(to, bridge) == 0);
+}
+
+/* --- all of it --------------------------------------------------------------------------------- */
+
+static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
+    if (json_is_null(json_object_get(state, "Health"))) (void) json_object_del(state, "Health");
+    if (t->status && t->status->state >= ORLOP__TASK_STATE__COMPLETE && !t->status->started_unix_ms)
+        create_set(state, "Error", json_string(t->status->reason));
+    if (!t->status || t->status->state != ORLOP__TASK_STATE__SHUTDOWN || t->status->started_unix_ms)
+        return;
+    create_set(state, "Error", json_string("")); /* it is made, and nothing has happened yet */
+    create_set(state, "FinishedAt", docker_stamp(0));
+}
+
+json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct docker_around *x,
+                               json_t *image) {
+    static const Orlop__Service none = ORLOP__SERVICE__INIT;
+    const Orlop__Service *s = a->spec ? a->spec : &none;
+    json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
+           *network = json_object_get(j, "NetworkSettings"), *state = json_object_get(j, "State");
+    add_sent(j, a->info, s);
+    finish_variables(config, s);
+    finish_mounts(j, s, x->app);
+    add_image(config, s, image);
+    add_command(j, config);
+    finish_networks(network, a->info, s, x->app);
+    finish_state(state, a->info);
+    if (!shape_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
+    add_missing(json_object_get(j, "HostConfig"),
+                "{\"Binds\": null, \"Links\": null, \"VolumesFrom\": null, \"PortBindings\": {},"
+                "\"CapAdd\": null, \"CapDrop\": null, \"SecurityOpt\": null, \"GroupAdd\": null,"
+                "\"ExtraHosts\": null, \"NanoCpus\": 0, \"CpuQuota\": 0, \"CpuPeriod\": 0,"
+                "\"CpusetMems\": \"\", \"CgroupParent\": \"\", \"VolumeDriver\": \"\","
+                "\"Isolation\": \"\", \"Runtime\": \"runc\", \"ContainerIDFile\": \"\","
+                "\"IpcMode\": \"private\", \"UsernsMode\": \"\", \"Cgroup\": \"\","
+                "\"BlkioWeightDevice\": [], \"BlkioDeviceReadBps\": [],"
+                "\"BlkioDeviceWriteBps\": [], \"BlkioDeviceReadIOps\": [],"
+                "\"BlkioDeviceWriteIOps\": [], \"CpuRealtimePeriod\": 0, \"CpuCount\": 0,"
+                "\"CpuRealtimeRuntime\": 0, \"CpuPercent\": 0, \"IOMaximumIOps\": 0,"
+                "\"IOMaximumBandwidth\": 0, \"ConsoleSize\": [0, 0],"
+                "\"LogConfig\": {\"Type\": \"json-file\", \"Config\": {}}}");
+    add_missing(j, "{\"Driver\": \"overlay2\", \"Platform\": \"linux\", \"ExecIDs\": null,"
+                   "\"GraphDriver\": {\"Name\": \"overlay2\", \"Data\": null}, \"LogPath\": \"\","
+                   "\"ResolvConfPath\": \"\", \"HostnamePath\": \"\", \"HostsPath\": \"\","
+                   "\"MountLabel\": \"\", \"ProcessLabel\": \"\"}");
+    create_set(j, "AppArmorProfile", json_string(s->apparmor));
+    return j;
+}

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "list_entry.h"
+
+#include "cli/client/container.h"
+#include "cli/output/render.h"
+#include "id.h"
+#include "inspect.h"
+#include "labels.h"
+#include "proto/base/mem.h"
+#include "proto/model/shared_ns.h"
+
+enum { STATUS_MAX = 64 << 10 };
+
+const Orlop__TaskPlaces *docker_places(const Orlop__TaskInfo *t) {
+    static const Orlop__TaskPlaces none = ORLOP__TASK_PLACES__INIT;
+    return t->places ? t->places : &none;
+}
+
+bool docker_lists_port(const Orlop__TaskInfo *t, const Orlop__Port *p) {
+    return (!p || !p->slot || p->slot == t->slot) && str_eq(render_container_state(t), "running");
+}
+
+/* BEFORE is JSON, and opens the string that TEXT is in. */
+static inline void text(struct dump *d, const char *before, const char *text) {
+    dump_raw(d, before);
+    dump_escaped(d, text);
+}
+
+static inline void number(struct dump *d, const char *before, uint64_t n) {
+    dump_raw(d, before);
+    dump_number(d, n);
+}
+
+static void next(struct dump *d, size_t *n) {
+    if ((*n)++) dump_raw(d, ",");
+}
+
+static void write_ports(struct dump *d, const Orlop__TaskInfo *t) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    size_t n = 0;
+    for (size_t i = 0; i < t->n_ports; i++) {
+        const Orlop__Port *p = t->ports[i];
+        if (!docker_lists_port(t, p)) continue;
+        next(d, &n);
+        number(d, "{\"PrivatePort\":", p->target);
+        if (p->published) number(d, ",\"PublicPort\":", p->published);
+        text(d, ",\"Type\":\"", docker_protocol(p->protocol));
+        if (p->published) text(d, "\",\"IP\":\"", *p->host_ip ? p->host_ip : "0.0.0.0");
+        dump_raw(d, "\"}");
+    }
+    for (size_t i = 0; i < at->n_expose && docker_lists_port(t, NULL); i++) {
+        next(d, &n);
+        number(d, "{\"PrivatePort\":", at->expose[i]->port);
+        text(d, ",\"Type\":\"", docker_protocol(at->expose[i]->protocol));
+        dump_raw(d, "\"}");
+    }
+}
+
+static void write_label(struct dump *d, size_t *n, const char *key, const char *value) {
+    next(d, n);
+    text(d, "\"", key);
+    text(d, "\":\"", value);
+    dump_raw(d, "\"");
+}
+
+static void write_labels(struct dump *d, const Orlop__TaskInfo *t) {
+    struct docker_labels l;
+    size_t n = 0;
+    docker_labels_init(&l, t);
+    for (size_t i = 0; i < t->n_labels; i++)
+        if (!docker_labels_added(&l, t->labels[i]->key))
+            write_label(d, &n, t->labels[i]->key, t->labels[i]->value);
+    for (size_t i = 0; i < l.n_added; i++) write_label(d, &n, l.added[i].key, l.added[i].value);
+}
+
+static void write_status(struct dump *d, const Orlop__TaskInfo *t) {
+    struct buf status;
+    buf_init(&status, STATUS_MAX);
+    render_status(t, &status);
+    dump_escaped(d, buf_str(&status));
+    buf_fini(&status);
+}
+
+static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    if (*at->network_mode || !*at->network_of) {
+        dump_escaped(d, *at->network_mode ? at->network_mode
+                        : at->n_networks  ? at->networks[0]
+                                          : "default");
+        return;
+    }
+    text(d, JOIN_CONTAINER, t->app);
+    text(d, "-", at->network_of);
+    number(d, "-", t->slot);
+}
+
+/* IN NULL: it has no address there. */
+static void write_network(struct dump *d, size_t *n, const char *name,
+                          const struct docker_subnet *in, uint32_t address) {
+    char id[DOCKER_ID_MAX], quad[STR_IPV4_MAX];
+    next(d, n);
+    text(d, "\"", name);
+    dump_raw(d, "\":{\"NetworkID\":\"");
+    dump_raw(d, docker_id_of(name, id));
+    text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(address, quad) : "");
+    text(d, "\",\"Gateway\":\"", in ? in->network->gateway : "");
+    number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
+    dump_raw(d, ",\"MacAddress\":\"\"}");
+}
+
+static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    size_t n = 0;
+    for (size_t i = 0; i < t->n_addresses; i++) {
+        const struct docker_subnet *in = docker_index_subnet(x, t->addresses[i]->address);
+        if (in) write_network(d, &n, in->network->name, in, t->addresses[i]->address);
+    }
+    for (size_t i = 0; !t->n_addresses && i < at->n_networks; i++)
+        write_network(d, &n, at->networks[i], NULL, 0);
+    if (*at->network_mode && !join_container(at->network_mode))
+        write_network(d, &n, at->network_mode, NULL, 0);
+}
+
+static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    for (size_t n = 0; n < at->n_mounts;) {
+        const Orlop__Mount *m = at->mounts[n];
+        bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
+        const Orlop__VolumeInfo *v = volume ? docker_index_volume(x, t->node, m->source) : NULL;
+        next(d, &n);
+        text(d, "{\"Type\":\"", docker_mount_type(m));
+        if (volume && *m->source) text(d, "\",\"Name\":\"", m->source);
+        if (volume) dump_raw(d, "\",\"Driver\":\"local");
+        text(d, "\",\"Source\":\"", v ? v->path : volume ? "" : m->source);
+        text(d, "\",\"Destination\":\"", m->target);
+        dump_raw(d, m->read_only ? "\",\"RW\":false}" : "\",\"RW\":true}");
+    }
+}
+
+void docker_write_listed(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
+    text(d, "\"Id\":\"", container_id(t->container, t->task));
+    text(d, "\",\"Names\":[\"/", t->name);
+    text(d, "\"],\"Image\":\"", t->image);
+    text(d, "\",\"ImageID\":\"", t->image_digest);
+    text(d, "\",\"Command\":\"", t->command);
+    number(d, "\",\"Created\":", (uint64_t) docker_created_ms(t) / 1000);
+    dump_raw(d, ",\"Ports\":[");
+    write_ports(d, t);
+    dump_raw(d, "],\"Labels\":{");
+    write_labels(d, t);
+    text(d, "},\"State\":\"", render_container_state(t));
+    dump_raw(d, "\",\"Status\":\"");
+    write_status(d, t);
+    dump_raw(d, "\",\"HostConfig\":{\"NetworkMode\":\"");
+    write_network_mode(d, t);
+    dump_raw(d, "\"},\"NetworkSettings\":{\"Networks\":{");
+    write_networks(d, t, x);
+    dump_raw(d, "}},\"Mounts\":[");
+    write_mounts(d, t, x);
+    dump_raw(d, "]");
+}

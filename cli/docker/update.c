@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "update.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/core/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "proto/base/mem.h"
+
+const struct shape docker_update_shape[] = {{"Memory MemoryReservation MemorySwap NanoCpus "
+                                             "CpuShares CpuQuota CpuPeriod PidsLimit BlkioWeight",
+                                             SHAPE_INTEGER, NULL},
+                                            {"CpusetCpus", SHAPE_TEXT, NULL},
+                                            {"RestartPolicy", SHAPE_OBJECT, create_restart_shape},
+                                            {0}};
+const struct shape docker_connect_shape[] = {
+    {"Container", SHAPE_TEXT, NULL}, {"EndpointConfig", SHAPE_OBJECT, create_endpoint_shape}, {0}};
+const struct shape docker_disconnect_shape[] = {
+    {"Container", SHAPE_TEXT, NULL}, {"Force", SHAPE_FLAG, NULL}, {0}};
+
+/* What `create` would make of BODY, which is taken, in the place of APP. */
+static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop__App **ret,
+                     struct err *err) {
+    const struct docker_wish wish = {.container = app->services[0]->name, .app = app->name};
+    json_t *warnings = need(json_array());
+    create_set(need(body), "Image", json_string(app->services[0]->image));
+    int r = docker_create(body, &wish, a, ret, warnings, err);
+    json_decref(warnings);
+    json_decref(body);
+    return r;
+}
+
+/* The share of the processors is said in one way or the other: in that of FROM, if it says any. */
+static void take_cpus(json_t *to, const json_t *from) {
+    static const char *const keys[] = {"NanoCpus", "CpuQuota", "CpuPeriod"};
+    if (shape_integer(from, "CpuQuota")) (void) json_object_del(to, "NanoCpus");
+    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuQuota");
+    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuPeriod");
+    for (size_t i = 0; i < array_len(keys); i++)
+        if (shape_integer(from, keys[i]))
+            create_set(to, keys[i], json_integer(shape_integer(from, keys[i])));
+}
+
+int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__App *made = NULL;
+    json_t *host = need(json_object()), *sent = docker_sent(s), *v;
+    const char *key;
+    docker_add_limits(host, s->resources);
+    take_cpus(host, sent);
+    take_cpus(host, body);
+    if (sent) take_cpus(sent, body);
+    if (sent) docker_keep_sent(s, sent, a);
+    json_decref(sent);
+    json_object_foreach(body, key, v) {
+        if (!create_is_default(v)) create_set(host, key, json_incref(v));
+    }
+    int r = make_like(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
+    if (r < 0) return r;
+    s->resources = made->services[0]->resources;
+    if (*shape_text(json_object_get(body, "RestartPolicy"), "Name"))
+        s->restart = made->services[0]->restart;
+    if (app->remove_ended && s->restart &&
+        s->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO)
+        return err_say(err, -EEXIST,
+                       "Restart policy cannot be updated because AutoRemove is enabled");
+    return 0;
+}
+
+/* NULL: APP is not in that one. */
+static Orlop__Network **find(Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (str_eq(app->networks[i]->name, name)) return &app->networks[i];
+    return NULL;
+}
+
+static void *longer(struct arena *a, const void *list, size_t n) {
+    void *more = need(arena_alloc(a, (n + 1) * sizeof(void *)));
+    return n ? memcpy(more, list, n * sizeof(void *)) : more;
+}
+
+static bool has_link(const Orlop__Service *s, const char *name) {
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (str_eq(s->networks[i]->interface_name, name)) return true;
+    return false;
+}
+
+/* A link that is there keeps its name, whichever others come and go. */
+static void name_links(Orlop__Service *s, struct arena *a) {
+    char name[16];
+    for (size_t i = 0; i < s->n_networks; i++)
+        for (unsigned k = 0; !*s->networks[i]->interface_name; k++) {
+            snprintf(name, sizeof name, "eth%u", k);
+            if (!has_link(s, name)) s->networks[i]->interface_name = need(arena_strdup(a, name));
+        }
+}
+
+int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint, struct arena *a,
+                         struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__App *made = NULL;
+    if (*s->network_mode && !str_eq(s->network_mode, "none"))
+        return err_say(err, -EINVAL, "container %s has network mode %s and cannot join a network",
+                       s->container_name, s->network_mode);
+    if (find(app, network))
+        return err_say(err, -EEXIST, "endpoint with name %s already exists in network %s",
+                       s->container_name, network);
+    if (!str_is_utf8(network, strlen(network)))
+        return err_say(err, -ENOENT, "invalid network name");
+    int r = make_like(app,
+                      json_pack("{s:{s:s}, s:{s:{s:O?}}}", "HostConfig", "NetworkMode", network,
+                                "NetworkingConfig", "EndpointsConfig", network, endpoint),
+                      a, &made, err);
+    if (r < 0) return r;
+    if (!made->n_networks)
+        return err_say(err, -EINVAL, "cannot connect a container to network %s", network);
+    app->networks = longer(a, app->networks, app->n_networks);
+    app->networks[app->n_networks++] = made->networks[0];
+    s->networks = longer(a, s->networks, s->n_networks);
+    s->networks[s->n_networks++] = made->services[0]->networks[0];
+    s->network_mode = made->services[0]->network_mode;
+    for (size_t i = 0; i < made->services[0]->n_external_links; i++) {
+        const Orlop__KeyValue *link = made->services[0]->external_links[i];
+        size_t k = 0;
+        while (k < s->n_external_links && !str_eq(s->external_links[k]->key, link->key)) k++;
+        if (k < s->n_external_links)
+            s->external_links[k]->value = link->value;
+        else
+            create_add_pair(&s->external_links, &s->n_external_links, link->key, link->value, a);
+    }
+    docker_keep_options(s, made->networks[0]->key, endpoint, a);
+    name_links(s, a);
+    return 0;
+}
+
+int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *a,
+                            struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__Network **at = find(app, network);
+    size_t n = 0;
+    if (!at)
+        return err_say(err, -EINVAL, "container %s is not connected to network %s",
+                       s->container_name, network);
+    name_links(s, a);
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
+    s->n_networks = n;
+    docker_keep_options(s, (*at)->key, NULL, a);
+    *at = app->networks[--app->n_networks];
+    if (!n) s->network_mode = need(arena_strdup(a, "none"));
+    return 0;
+}
+
+int docker_amend_unlink(Orlop__App *app, const char *alias, struct err *err) {
+    Orlop__Service *s = app->services[0];
+    for (size_t i = 0; i < s->n_external_links; i++) {
+        if (!str_eq(s->external_links[i]->key, alias)) continue;
+        s->external_links[i] = s->external_links[--s->n_external_links];
+        return 0;
+    }
+    return err_say(err, -ENOENT, "container %s has no link %.64s", s->container_name, alias);
+}

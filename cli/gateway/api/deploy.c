@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop up --detach` for uploaded files. The Compose loader can read no other files.
+ * authorize -> load -> pin image digests -> read the current app -> dry run or write
+ * Nothing is built or pulled here: a registry resolves each tag, and the nodes pull. */
+#include <errno.h>
+
+#include "bus.pb-c.h"
+#include "cli/compose/compose.h"
+#include "cli/operations/up/up.h"
+#include "cli/output/render.h"
+#include "handlers.h"
+#include "proto/base/image_name.h"
+#include "reply.h"
+
+enum {
+    DEPLOY_FILES_MAX = 1000,
+    DEPLOY_BYTES = 16 << 20, /* of a manifest */
+    DEPLOYS_MAX = 8,         /* at a time: each keeps its project */
+    DEPLOYS_OF_TENANTS_MAX = 4,
+    DEPLOY_TENANT_MS = 1000, /* of the processor, for its files: nobody else is served meanwhile */
+    DEPLOY_ISSUES_MAX = 400, /* then no more images are looked for */
+};
+
+struct deploying {
+    struct list link; /* in `under_way`, once it is let in */
+    const Orlop__DeployRequest *wish;
+    const Orlop__TokenInfo *who;
+    struct compose_project *project;
+    struct arena arena;
+    Orlop__App *app;
+    json_t *issues;
+    struct strv pulls;
+
+    size_t service, place; /* the image at hand: the service's own (0), or that of a mount */
+    char path[256], *image, **digest;
+    struct compose_pull policy;
+    const Orlop__ImageInfo *found;
+    struct err why;
+
+    const Orlop__AppStatusAnswer *before;
+    const Orlop__DryRunAnswer *foreseen;
+    const Orlop__AppApplyAnswer *applied;
+};
+
+static struct list under_way = {&under_way, &under_way};
+
+/* --- what is said ------------------------------------------------------------------------------ */
+
+/* Not in the call's arena, which answers may have filled. */
+static void add_issue(struct call *c, const struct compose_issue *issue) {
+    Orlop__DeployIssue m = ORLOP__DEPLOY_ISSUE__INIT;
+    auto_free char *file = need(mem_strdup(issue->file)), *path = need(mem_strdup(issue->path)),
+                   *text = need(mem_strdup(issue->text));
+    char *const texts[] = {m.file = file, m.path = path, m.text = text};
+    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(texts[i], "");
+    m.line = issue->line;
+    m.column = issue->column;
+    m.warning = issue->warning;
+    ensure(json_array_append_new(((struct deploying *) c->data)->issues, render_json_of(&m.base)) ==
+           0);
+}
+
+/* For a message or an issue that is only read. */
+static char *lent(const char *text) {
+    return (char *) (uintptr_t) text;
+}
+
+/* What the loader has not found by itself gets its place in the file like all else. */
+static void add_issue_at(struct call *c, const char *path, const char *text, bool warning) {
+    struct compose_issue issue = {.path = lent(path), .text = lent(text), .warning = warning};
+    const char *file = "";
+    if (*path)
+        (void) compose_locate(((struct deploying *) c->data)->project, path, &file, &issue.line,
+                              &issue.column);
+    issue.file = lent(file);
+    add_issue(c, &issue);
+}
+
+/* False: all are warnings. */
+static bool refuse_if_wrong(struct call *c) {
+    const struct deploying *d = c->data;
+    struct err err = {0};
+    json_t *issue;
+    size_t i;
+    json_array_foreach(d->issues, i, issue) {
+        const char *file = shape_text(issue, "file"), *text = shape_text(issue, "text");
+        long long line = json_integer_value(json_object_get(issue, "line")),
+                  column = json_integer_value(json_object_get(issue, "column"));
+        if (json_is_true(json_object_get(issue, "warning"))) continue;
+        (void) (line ? err_say(&err, -EINVAL, "%s:%lld:%lld: %s", file, line, column, text)
+                     : err_say(&err, -EINVAL, "%s", text));
+        json_t *answer = reply_error(&err);
+        ensure(json_object_set(answer, "issues", d->issues) == 0);
+        call_answer(c, 422, answer);
+        return true;
+    }
+    return false;
+}
+
+static void refuse_write(struct call *c) {
+    static const char lead[] = "service ";
+    const struct deploying *d = c->data;
+    char path[256] = "";
+    if (d->why.code != -EINVAL) {
+        call_fail(c, &d->why);
+        return;
+    }
+    const char *name = d->why.text + strlen(lead);
+    if (str_starts(d->why.text, lead))
+        snprintf(path, sizeof path, "services.%.*s", (int) strcspn(name, ": "), name);
+    add_issue_at(c, path, d->why.text, false);
+    (void) refuse_if_wrong(c);
+}
+
+static void tell_deployed(struct call *c) {
+    const struct deploying *d = c->data;
+    Orlop__DeployAnswer m = ORLOP__DEPLOY_ANSWER__INIT;
+    if (d->why.code) {
+        refuse_write(c);
+        return;
+    }
+    m.app = d->app->name;
+    m.dry_run = d->wish->dry_run;
+    m.pulls = d->pulls.v;
+    m.n_pulls = d->pulls.n;
+    if (d->foreseen) {
+        m.changes = d->foreseen->changes;
+        m.n_changes = d->foreseen->n_changes;
+        m.revision = d->before->revision;
+        for (size_t i = 0; i < m.n_changes; i++)
+            m.changed |= m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
+    } else {
+        m.revision = d->applied->revision;
+        m.changed = d->applied->changed;
+        for (size_t i = 0; i < d->applied->n_warnings; i++)
+            add_issue_at(c, "", d->applied->warnings[i], true);
+    }
+    json_t *answer = render_json_of(&m.base);
+    ensure(json_object_set(answer, "issues", d->issues) == 0);
+    call_answer(c, 200, answer);
+}
+
+/* --- the write --------------------------------------------------------------------------------- */
+
+static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
+    struct deploying *d = c->data;
+    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+    dry.apply = q;
+    if (d->wish->dry_run)
+        call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor,
+                 &d->foreseen, &d->why);
+    else
+        call_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
+                 &d->applied, &d->why);
+    call_then(c, tell_deployed);
+}
+
+static void write_app(struct call *c) {
+    const struct deploying *d = c->data;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct strv only = {0}, keep = {0}, ranked = {0}, failed = {0}, orphans = {0};
+    Orlop__RequestId id;
+    if (d->before->removing_volumes) { /* taken back, the app would go on with its old data */
+        reply_status(c, 409, -EBUSY,
+                     "%s is being removed with its volumes; retry when the removal is complete",
+                     d->app->name);
+        return;
+    }
+    ensure(compose_inactive(d->project, &keep) == 0 && compose_ranked(d->project, &ranked) == 0);
+    up_find_failed(d->before, d->app, &only, &failed);
+    if (!d->wish->remove_orphans) up_leave_orphans(d->before, d->app, &keep, &only, &orphans);
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = d->app;
+    q.files = lent("-");
+    q.remove_orphans = d->wish->remove_orphans;
+    q.only = only.v, q.n_only = only.n;
+    q.keep = keep.v, q.n_keep = keep.n;
+    q.ranked = ranked.v, q.n_ranked = ranked.n;
+    q.force_recreate = failed.v, q.n_force_recreate = failed.n;
+    q.only_failed = q.start = true;
+    if (orphans.n)
+        add_issue_at(
+            c, "",
+            "the app has services that are not in the file; set `remove_orphans` to remove them",
+            true);
+    send_write(c, &q);
+    struct strv *const all[] = {&only, &keep, &ranked, &failed, &orphans};
+    for (size_t i = 0; i < array_len(all); i++) strv_fini(all[i]);
+}
+
+static void look_at_app(struct call *c) {
+    struct deploying *d = c->data;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    if (refuse_if_wrong(c)) return;
+    q.app = d->app->name;
+    call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+             &d->before);
+    call_then(c, write_app);
+}
+
+/* --- images ------------------------------------------------------------------------------------ */
+
+/* False: there is none left. */
+static bool choose_next_image(struct deploying *d) {
+    for (; d->service < d->app->n_services; d->service++, d->place = 0) {
+        Orlop__Service *s = d->app->services[d->service];
+        d->policy = compose_pull_of(d->project, s->name);
+        if (d->policy.built || d->policy.when == COMPOSE_PULL_BUILD)
+            d->policy.when = COMPOSE_PULL_NEVER;
+        while (d->place <= s->n_mounts) {
+            Orlop__Mount *m = d->place++ ? s->mounts[d->place - 2] : NULL;
+            if (m && m->kind != ORLOP__MOUNT__KIND__IMAGE) continue;
+            if (m)
+                snprintf(d->path, sizeof d->path, "services.%s.volumes[%zu].source", s->name,
+                         d->place - 2);
+            else
+                snprintf(d->path, sizeof d->path, "services.%s.%s", s->name,
+                         d->policy.built ? "build" : "image");
+            d->image = m ? m->source : s->image;
+            d->digest = m ? &m->image_digest : &s->image_digest;
+            return true;
+        }
+    }
+    return false;
+}
+
+static Orlop__RegistryLogin *login_for(const struct deploying *d) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    if (image_name_parse(d->image, &full, hex, NULL) < 0) return NULL; /* said elsewhere */
+    full[strcspn(full, "/")] = 0;
+    for (size_t i = 0; i < d->wish->n_logins; i++)
+        if (str_eq(d->wish->logins[i]->registry, full)) return d->wish->logins[i];
+    return NULL;
+}
+
+static void resolve_image(struct call *c, Orlop__ImageRef__Ask ask, void (*next)(struct call *c)) {
+    struct deploying *d = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = d->image;
+    q.ask = ask;
+    q.known = true;
+    q.stale_ms = d->policy.stale_ms;
+    q.platform = lent(d->policy.platform);
+    if (ask != ORLOP__IMAGE_REF__ASK__NEVER) q.login = login_for(d);
+    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &d->found,
+             &d->why);
+    call_then(c, next);
+}
+
+static void pin_images(struct call *c);
+
+static void note_pull(struct deploying *d) {
+    if (!strv_has(&d->pulls, d->image)) ensure(strv_add(&d->pulls, d->image) == 0);
+}
+
+static void note_missing(struct call *c, const char *why) {
+    const struct deploying *d = c->data;
+    auto_free char *text = need(mem_printf("image '%s' not found on any node: %s", d->image, why));
+    add_issue_at(c, d->path, text, false);
+}
+
+static void on_registry_answered(struct call *c) {
+    struct deploying *d = c->data;
+    if (d->found) *d->digest = d->found->digest;
+    if (d->found && d->found->remote) note_pull(d);
+    if (!d->found) add_issue_at(c, d->path, d->why.text, false);
+    pin_images(c);
+}
+
+/* By its digest a registry gives what a node that is away had, whatever the tag means now. */
+static void on_nodes_answered(struct call *c) {
+    struct deploying *d = c->data;
+    const Orlop__ImageInfo *m = d->found;
+    bool never = d->policy.when == COMPOSE_PULL_NEVER;
+    if (d->why.code && d->why.code != -ENOENT) {
+        call_fail(c, &d->why);
+        return;
+    }
+    if (m && (!m->remote ||
+              (*m->lost_on && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && !never))) {
+        *d->digest = m->digest;
+    } else if (never) {
+        note_missing(c, d->policy.built ? "the API does not build images; run 'orlop build'"
+                                        : "its `pull_policy` does not allow a pull");
+    } else if (d->wish->dry_run) {
+        note_pull(d);
+    } else {
+        resolve_image(c, ORLOP__IMAGE_REF__ASK__MISSING, on_registry_answered);
+        return;
+    }
+    pin_images(c);
+}
+
+static void pin_images(struct call *c) {
+    struct deploying *d = c->data;
+    if (json_array_size(d->issues) >= DEPLOY_ISSUES_MAX || !choose_next_image(d))
+        look_at_app(c);
+    else if (d->policy.when == COMPOSE_PULL_ALWAYS && !d->wish->dry_run)
+        resolve_image(c, ORLOP__IMAGE_REF__ASK__ALWAYS, on_registry_answered);
+    else if (d->policy.when == COMPOSE_PULL_STALE && !d->wish->dry_run)
+        resolve_image(c, ORLOP__IMAGE_REF__ASK__STALE, on_registry_answered);
+    else
+        resolve_image(c, ORLOP__IMAGE_REF__ASK__NEVER, on_nodes_answered);
+}
+
+/* --- the files --------------------------------------------------------------------------------- */
+
+static int load_sent(struct call *c) {
+    struct deploying *d = c->data;
+    const Orlop__DeployRequest *wish = d->wish;
+    struct compose_sent *sent = need(arena_alloc(&c->arena, (wish->n_files + 1) * sizeof *sent));
+    for (size_t i = 0; i < wish->n_files; i++)
+        sent[i] = (struct compose_sent){wish->files[i]->key, wish->files[i]->value};
+    const struct compose_options o = {.sent = sent,
+                                      .n_sent = wish->n_files,
+                                      .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,
+                                      .project_name = wish->name,
+                                      .files = {.v = wish->compose, .n = wish->n_compose},
+                                      .profiles = {.v = wish->profiles, .n = wish->n_profiles}};
+    int r = compose_load(&o, &d->project);
+    if (!r) r = compose_to_manifest(d->project, &d->arena, &d->app);
+    const struct compose_issue *issues;
+    for (size_t i = 0, n = compose_issues(d->project, &issues); i < n; i++)
+        add_issue(c, &issues[i]);
+    return r;
+}
+
+static bool has_place(const struct deploying *d) {
+    size_t all = 0, of_tenants = 0, own = 0;
+    list_each (it, &under_way) {
+        const char *tenant = list_entry(it, struct deploying, link)->who->tenant;
+        all++;
+        of_tenants += *tenant != 0;
+        own += str_eq(tenant, d->who->tenant);
+    }
+    return all < DEPLOYS_MAX && (!*d->who->tenant || (!own && of_tenants < DEPLOYS_OF_TENANTS_MAX));
+}
+
+/* The scheduler would refuse a viewer's write, too: it is spared the reading. */
+static void read_files(struct call *c) {
+    struct deploying *d = c->data;
+    enum role role = role_of_name(d->who->role);
+    if (role != ROLE_ADMIN && role != ROLE_TENANT) {
+        reply_status(c, 403, -EPERM, "token %s has the role %s; this needs admin", d->who->id,
+                     d->who->role);
+        return;
+    }
+    if (!has_place(d)) {
+        call_fail(c,
+                  &(struct err){.code = -EAGAIN, .text = "too many concurrent deployments; retry"});
+        return;
+    }
+    list_add_tail(&under_way, &d->link);
+    int r = load_sent(c);
+    if (refuse_if_wrong(c)) return;
+    if (r < 0) {
+        call_fail(c, &(struct err){.code = r});
+        return;
+    }
+    d->app->logins = d->wish->logins;
+    d->app->n_logins = d->wish->n_logins;
+    pin_images(c);
+}
+
+static void end_deploying(struct call *c) {
+    struct deploying *d = c->data;
+    list_del(&d->link);
+    compose_project_free(d->project);
+    arena_fini(&d->arena);
+    json_decref(d->issues);
+    strv_fini(&d->pulls);
+}
+
+void deploy_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    const Orlop__DeployRequest *wish = (void *) request;
+    (void) what;
+    if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins > DEPLOY_FILES_MAX) {
+        reply_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",
+                     DEPLOY_FILES_MAX);
+        return;
+    }
+    struct deploying *d = c->data = need(arena_alloc(&c->arena, sizeof *d));
+    d->wish = need(arena_copy(&c->arena, request));
+    d->issues = need(json_array());
+    arena_init(&d->arena, DEPLOY_BYTES);
+    c->fini = end_deploying;
+    session_ask(c, &d->who);
+    call_then(c, read_files);
+}

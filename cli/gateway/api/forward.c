@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Forwards unary, upload and download methods to the scheduler. */
+#include <errno.h>
+
+#include "cli/core/cli.h"
+#include "handlers.h"
+#include "reply.h"
+
+struct relayed {
+    const struct api_call *what;
+    const ProtobufCMessage *answer;
+};
+
+static struct relayed *begin_relay(struct call *c, const struct api_call *what) {
+    struct relayed *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
+    r->what = what;
+    return r;
+}
+
+/* Who gives an id of its own can ask again without fear; else the worker does that while it waits. */
+static void fill_request_id(struct call *c, ProtobufCMessage *m, Orlop__RequestId *id) {
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+        Orlop__RequestId **at = (void *) ((char *) m + f->offset);
+        if (f->descriptor != &orlop__request_id__descriptor || *at) continue;
+        call_request_id(c, id);
+        *at = id;
+    }
+}
+
+static void give_answer(struct call *c) {
+    reply_message(c, ((struct relayed *) c->data)->answer);
+}
+
+void relay_one(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    Orlop__RequestId id;
+    fill_request_id(c, request, &id);
+    call_ask(c, what->method, request, what->answer, &begin_relay(c, what)->answer);
+    call_then(c, give_answer);
+}
+
+static void keep_answer(struct call *c, const uint8_t *body, size_t len) {
+    struct relayed *r = c->data;
+    r->answer = arena_unpack(&c->arena, r->what->answer, body, len);
+    call_send_end(c); /* it has all that it needs */
+}
+
+static void on_uploaded(struct call *c, const struct err *err) {
+    const struct relayed *r = c->data;
+    if (err->code)
+        call_fail(c, err);
+    else if (r->answer)
+        reply_message(c, r->answer);
+    else
+        reply_status(c, 502, -EBADMSG, "malformed response from the scheduler");
+}
+
+void relay_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    Orlop__RequestId id;
+    fill_request_id(c, request, &id);
+    (void) begin_relay(c, what);
+    call_feed(c, what->method, request, keep_answer, on_uploaded);
+    c->writable(c); /* serve.c has called call_upload */
+}
+
+static void on_download(struct call *c, const uint8_t *body, size_t len) {
+    if (!http_is_answered(c->http)) call_stream(c, "application/octet-stream");
+    http_write(c->http, body, len);
+}
+
+static void on_downloaded(struct call *c, const struct err *err) {
+    if (err->code) {
+        call_fail(c, err);
+        return;
+    }
+    on_download(c, NULL, 0);
+    http_end(c->http);
+}
+
+void relay_download(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    call_feed(c, what->method, request, on_download, on_downloaded);
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The handlers that serve.c dispatches to, on the event loop. REQUEST has type WHAT->request and is valid until the
+ * handler returns. It is NULL for a WebSocket, which sends it as the first message. */
+#ifndef ORLOP_CLI_GATEWAY_API_HANDLERS_H
+#define ORLOP_CLI_GATEWAY_API_HANDLERS_H
+
+#include "calls.h"
+#include "cli/gateway/server/call.h"
+#include "http.pb-c.h"
+
+typedef void api_handler(struct call *c, const struct api_call *what, ProtobufCMessage *request);
+
+/* The scheduler's methods, by their flow. */
+api_handler relay_one, relay_upload, relay_download; /* forward.c */
+api_handler scrape_metrics, scrape_targets;          /* scrape.c */
+api_handler sse_begin;
+api_handler talk_begin;
+
+/* Operations that the CLI implements on the client side. */
+api_handler deploy_begin, rollback_begin;
+
+/* session.c */
+api_handler session_login, session_logout, session_whoami, session_make_token;
+/* Looks up the call's token, like call_ask. */
+void session_ask(struct call *c, const Orlop__TokenInfo **ret);
+
+#endif

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop app rollback`, without the waiting: an older revision is applied again. */
+#include <errno.h>
+
+#include "bus.pb-c.h"
+#include "cli/commands/app_revisions.h"
+#include "cli/core/args.h"
+#include "cli/operations/up/up.h"
+#include "handlers.h"
+#include "reply.h"
+
+enum { ROLLBACK_NAMES_MAX = 1000 };
+
+struct rollback {
+    const Orlop__RollbackRequest *wish;
+    struct args names;
+    const Orlop__AppStatusAnswer *status;
+    const Orlop__AppSpecAnswer *newest, *old;
+    size_t tried; /* of newest->kept */
+    const Orlop__AppApplyAnswer *applied;
+};
+
+static void ask_revision(struct call *c, uint64_t revision, const Orlop__AppSpecAnswer **ret,
+                         void (*next)(struct call *c)) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = ((struct rollback *) c->data)->wish->app;
+    q.revision = revision;
+    call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, ret);
+    call_then(c, next);
+}
+
+static void tell_rolled_back(struct call *c) {
+    const struct rollback *r = c->data;
+    Orlop__RollbackAnswer m = ORLOP__ROLLBACK_ANSWER__INIT;
+    m.app = r->wish->app;
+    m.revision = r->applied->revision;
+    m.changed = r->applied->changed;
+    m.as_revision = r->old->revision;
+    reply_message(c, &m.base);
+}
+
+static void apply_old(struct call *c) {
+    struct rollback *r = c->data;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (size_t i = 0; i < r->wish->n_services; i++) {
+        const char *name = r->wish->services[i];
+        if (up_find_service(r->old->app, name, strlen(name))) continue;
+        reply_status(c, 404, -ENOENT, "revision %llu has no service %s",
+                     (unsigned long long) r->old->revision, name);
+        return;
+    }
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = r->old->app;
+    q.remove_orphans = !r->wish->n_services;
+    q.only = r->wish->services;
+    q.n_only = r->wish->n_services;
+    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &r->applied);
+    call_then(c, tell_rolled_back);
+}
+
+static void try_older(struct call *c) {
+    struct rollback *r = c->data;
+    if (r->old && app_revisions_differ(r->newest->app, r->old->app, &r->names))
+        apply_old(c);
+    else if (++r->tried < r->newest->n_kept)
+        ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);
+    else
+        reply_status(c, 404, -ENOENT, "no stored revision of %s differs from the current one in %s",
+                     r->wish->app, r->wish->n_services ? r->wish->services[0] : "anything");
+}
+
+static void choose_revision(struct call *c) {
+    struct rollback *r = c->data;
+    uint64_t good = app_revisions_good(r->status, r->newest, &r->names);
+    if (good)
+        ask_revision(c, good, &r->old, apply_old);
+    else
+        try_older(c);
+}
+
+void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    const Orlop__RollbackRequest *wish = (void *) request;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    (void) what;
+    if (wish->n_services > ROLLBACK_NAMES_MAX) { /* before the copy, which outlasts this turn */
+        reply_status(c, 413, -E2BIG, "too many service names (at most %d)", ROLLBACK_NAMES_MAX);
+        return;
+    }
+    struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
+    r->wish = need(arena_copy(&c->arena, request));
+    r->names = (struct args){.operands = r->wish->services, .n = (int) r->wish->n_services};
+    if (r->wish->to) {
+        ask_revision(c, r->wish->to, &r->old, apply_old);
+    } else {
+        q.app = r->wish->app;
+        call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+                 &r->status);
+        ask_revision(c, 0, &r->newest, choose_revision);
+    }
+}

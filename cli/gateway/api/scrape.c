@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The Prometheus endpoint /metrics. The scheduler generates the text. */
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "handlers.h"
+
+static void on_scraped_text(struct call *c, const uint8_t *body, size_t len) {
+    if (!http_is_answered(c->http)) call_stream(c, "text/plain; version=0.0.4; charset=utf-8");
+    http_write(c->http, body, len);
+}
+
+static void on_scraped(struct call *c, const struct err *err) {
+    if (err->code) {
+        call_fail(c, err);
+        return;
+    }
+    on_scraped_text(c, NULL, 0);
+    http_end(c->http);
+}
+
+void scrape_metrics(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    (void) what;
+    call_feed(c, ORLOP__METHOD__METRICS, request, on_scraped_text, on_scraped);
+}
+
+/* Prometheus comes back the way that it has come, and tells targets apart by INSTANCE. */
+static void add_target(json_t *all, const char *host, const char *instance, const char *parameter,
+                       const char *value) {
+    json_t *one = json_pack("{s:[s], s:{s:s, s:s}}", "targets", host, "labels", "instance",
+                            instance, parameter, value);
+    ensure(json_array_append_new(all, one) == 0);
+}
+
+static void give_targets(struct call *c) {
+    const Orlop__NodeListAnswer *m = c->data;
+    const char *said = http_header(c->http, "Host");
+    const char *host = said && str_is_utf8(said, strlen(said)) ? said : "";
+    json_t *all = need(json_array());
+    add_target(all, host, host, "__param_cluster", "true");
+    for (size_t i = 0; i < m->n_nodes; i++)
+        add_target(all, host, m->nodes[i]->name, "__param_node", m->nodes[i]->name);
+    call_answer(c, 200, all);
+}
+
+void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    (void) what;
+    call_ask(c, ORLOP__METHOD__NODE_LIST, request, &orlop__node_list_answer__descriptor, &c->data);
+    call_then(c, give_targets);
+}

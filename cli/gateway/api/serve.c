@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Dashboard files and the OpenAPI document need no token. For other requests:
+ * check Host and Origin -> verify the token (once per connection) -> parse the body -> handler
+ * This verification only protects the parsers and connection slots. The scheduler authorizes every request. */
+#include "serve.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+#include "cli/compose/zone_file.h"
+#include "cli/core/cli.h"
+#include "cli/docker/dump.h"
+#include "cli/gateway/server/http_rate_limit.h"
+#include "handlers.h"
+#include "http_auth.h"
+#include "message.h"
+#include "metrics.pb-c.h"
+#include "openapi.h"
+#include "proto/base/clock.h"
+#include "reply.h"
+#include "token_recheck.h"
+#include "www.h"
+
+struct endpoint {
+    struct api_call
+        call; /* a name that begins with "/" is the whole path, and not in the description */
+    api_handler *handler;
+    bool open; /* it needs no token */
+};
+
+static api_handler give_description;
+
+/* What is no method of the scheduler. Name, 0, flow; writes, viewers, tenants; request, answer. */
+static const struct endpoint own[] = {
+    {{"/metrics", 0, FLOW_DOWNLOAD, false, true, true, &orlop__metrics_request__descriptor, NULL},
+     scrape_metrics,
+     false},
+    {{"/metrics/targets", 0, FLOW_ONE, false, true, false, &orlop__empty__descriptor, NULL},
+     scrape_targets,
+     false},
+    {{API_ROOT "openapi.json", 0, FLOW_ONE, false, true, true, &orlop__empty__descriptor, NULL},
+     give_description,
+     true},
+    {{"login", 0, FLOW_ONE, true, true, true, &orlop__login_request__descriptor,
+      &orlop__token_answer__descriptor},
+     session_login,
+     true},
+    {{"deploy", 0, FLOW_ONE, true, false, true, &orlop__deploy_request__descriptor,
+      &orlop__deploy_answer__descriptor},
+     deploy_begin,
+     false},
+    {{"rollback", 0, FLOW_ONE, true, false, true, &orlop__rollback_request__descriptor,
+      &orlop__rollback_answer__descriptor},
+     rollback_begin,
+     false},
+    {{"logout", 0, FLOW_ONE, true, true, true, &orlop__empty__descriptor,
+      &orlop__empty__descriptor},
+     session_logout,
+     false},
+    {{"whoami", 0, FLOW_ONE, false, true, true, &orlop__empty__descriptor,
+      &orlop__token_info__descriptor},
+     session_whoami,
+     false},
+    {{"token-make", 0, FLOW_ONE, true, false, false, &orlop__token_make_request__descriptor,
+      &orlop__token_answer__descriptor},
+     session_make_token,
+     false},
+};
+
+static bool secure;
+
+void serve_prepare(int listener) {
+    int family = AF_INET;
+    (void) getsockopt(listener, SOL_SOCKET, SO_DOMAIN, &family,
+                      &(socklen_t){sizeof family}); /* else the stricter one */
+    secure = family == AF_UNIX;
+    www_load();
+    zone_file_keep_all();
+}
+
+/* --- what is asked for ------------------------------------------------------------------------- */
+
+static bool is_at(const struct api_call *call, const char *path) {
+    if (*call->name == '/') return str_eq(call->name, path);
+    return str_starts(path, API_ROOT) && str_eq(call->name, path + strlen(API_ROOT));
+}
+
+/* *RET: its handler, and whether it is open. NULL: there is none. */
+static const struct api_call *find_call(const char *path, struct endpoint *ret) {
+    static api_handler *const by_flow[] = {
+        [FLOW_ONE] = relay_one,       [FLOW_MANY] = sse_begin,          [FLOW_TALK] = talk_begin,
+        [FLOW_UPLOAD] = relay_upload, [FLOW_DOWNLOAD] = relay_download, [FLOW_PIPE] = talk_begin};
+    for (size_t i = 0; i < array_len(own); i++) {
+        *ret = own[i];
+        if (is_at(&own[i].call, path)) return &own[i].call;
+    }
+    for (const struct api_call *call = api_calls; call->name; call++) {
+        *ret = (struct endpoint){.handler = by_flow[call->flow]};
+        if (is_at(call, path)) return call;
+    }
+    return NULL;
+}
+
+static void give_description(struct call *c, const struct api_call *what,
+                             ProtobufCMessage *request) {
+    static struct buf text; /* anybody may ask */
+    (void) what, (void) request;
+    if (!text.len) {
+        json_t *document = openapi_new();
+        for (size_t i = 0; i < array_len(own); i++)
+            if (*own[i].call.name != '/') openapi_add(document, &own[i].call, own[i].open);
+        for (const struct api_call *call = api_calls; call->name; call++)
+            openapi_add(document, call, false);
+        buf_init(&text, HTTP_ANSWER_MAX);
+        dump_json(document, &text);
+        json_decref(document);
+    }
+    call_answer_text(c, 200, "application/json", buf_str(&text));
+}
+
+/* --- the way of a request ---------------------------------------------------------------------- */
+
+struct admission {
+    const struct api_call *what;
+    api_handler *handler;
+    const Orlop__TokenInfo *who;
+};
+
+static ProtobufCMessage *read_request(struct call *c, const struct api_call *what, struct arena *a,
+                                      struct err *err) {
+    struct strv query = {0};
+    size_t len = http_body_len(c->http);
+    bool in_query = !str_eq(http_method(c->http), "POST") || what->flow == FLOW_UPLOAD;
+    ProtobufCMessage *m = NULL;
+    http_query_all(c->http, &query);
+    if (in_query ? len : query.n)
+        (void) err_say(err, -EINVAL,
+                       "send fields in the query for GET and uploads, otherwise in the body");
+    else if (in_query)
+        m = message_of_query(what->request, &query, a, err);
+    else
+        m = message_of_text(what->request, http_body(c->http), len, a, err);
+    strv_fini(&query);
+    return m;
+}
+
+/* Viewers may read without limit. But to parse what all their connections can send at once would take many seconds. */
+static const char *payer_of(const struct call *c, bool socket) {
+    const char *group = http_group(c->http);
+    bool small = !socket && http_body_len(c->http) <= SERVE_SMALL_BODY;
+    return small && str_eq(group, PACE_VIEWERS) ? "" : group;
+}
+
+static void call_handler(struct call *c) {
+    const struct admission *in = c->data;
+    bool socket = api_call_is_socket(in->what);
+    struct err err = {0};
+    struct arena a;
+    struct pace_work work;
+    c->data = NULL;
+    snprintf(c->group, sizeof c->group, "%s", payer_of(c, socket));
+    if (pace_admit(c->group, clock_mono_ns(), &err) < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    pace_begin(&work, c->group);
+    arena_init(&a, MESSAGE_BYTES);
+    ProtobufCMessage *m = socket ? NULL : read_request(c, in->what, &a, &err);
+    if (m || socket)
+        in->handler(c, in->what, m);
+    else
+        call_fail(c, &err);
+    arena_fini(&a);
+    pace_end(&work);
+}
+
+static void give_place(struct call *c) {
+    const Orlop__TokenInfo *who = ((struct admission *) c->data)->who;
+    bool admin = role_of_name(who->role) == ROLE_ADMIN;
+    unsigned most = admin          ? HTTP_CONNECTIONS_MAX
+                    : *who->tenant ? SERVE_OF_TENANT
+                                   : SERVE_OF_VIEWERS;
+    if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : PACE_VIEWERS, most)) {
+        call_fail(c, &(struct err){.code = -EMFILE,
+                                   .text = "too many open connections for this tenant or role"});
+        return;
+    }
+    bearers_add(c);
+    call_handler(c);
+}
+
+static void admit(struct call *c, const struct gate_headers *h, const struct api_call *what,
+                  const struct endpoint *e) {
+    struct admission *in = c->data = need(arena_alloc(&c->arena, sizeof *in));
+    struct err err = {0};
+    *in = (struct admission){.what = what, .handler = e->handler};
+    if (!e->open)
+        (void) !gate_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
+    else if (http_body_len(c->http) > SERVE_LOGIN_MAX)
+        (void) err_say(&err, -E2BIG, "the request body is too large");
+    if (err.code) {
+        call_fail(c, &err);
+        return;
+    }
+    c->bearer.is = !e->open;
+    if (what->flow == FLOW_UPLOAD) call_upload(c, true);
+    bool known = e->open || http_is_vouched(c->http);
+    if (!known) session_ask(c, &in->who);
+    call_then(c, known ? call_handler : give_place);
+}
+
+static void begin_request(struct call *c) {
+    const struct http_request *r = c->http;
+    const struct gate_headers h = {
+        http_header(r, "Host"),           http_header(r, "Origin"),
+        http_header(r, "Sec-Fetch-Site"), http_header(r, "Authorization"),
+        http_header(r, "Orlop-Tenant"),   http_header(r, "Sec-WebSocket-Protocol")};
+    bool get = str_eq(http_method(r), "GET"), post = str_eq(http_method(r), "POST");
+    struct endpoint e;
+    const struct api_call *what = find_call(http_path(r), &e);
+    c->arena.budget = REPLY_ARENA_BYTES;
+    if (!secure && !gate_is_loopback(h.host)) {
+        reply_status(c, 403, -EPERM, "without TLS, the Host header must be 127.0.0.1 or localhost");
+    } else if (!what && (get || str_eq(http_method(r), "HEAD"))) {
+        www_serve(c); /* a link to the page may stand anywhere */
+    } else if (!gate_is_own_site(&h, secure)) {
+        reply_status(c, 403, -EPERM, "requests from other sites are refused");
+    } else if (!what) {
+        reply_status(c, 404, -ENOENT, "no such endpoint");
+    } else if (get ? !api_call_takes_get(what) : !post || api_call_is_socket(what)) {
+        const char *allowed = api_call_is_socket(what)   ? "GET"
+                              : api_call_takes_get(what) ? "GET, POST"
+                                                         : "POST";
+        http_set_header(c->http, "Allow", allowed);
+        reply_status(c, 405, -EINVAL, "%s accepts only %s", what->name, allowed);
+    } else {
+        http_set_header(c->http, "Cache-Control", "no-store");
+        admit(c, &h, what, &e);
+    }
+}
+
+static void on_api_request(void *ctx, struct http_request *http) {
+    struct orlop *o = ctx;
+    o->refuse = reply_refuse;
+    call_begin(o, http, "", begin_request);
+}
+
+static bool is_upload(const char *method, const char *path) {
+    struct endpoint e;
+    const struct api_call *what = find_call(path, &e);
+    return what && what->flow == FLOW_UPLOAD && str_eq(method, "POST");
+}
+
+static const char *const guards[][2] = {
+    {"Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src "
+                                "'self'; font-src 'self'; connect-src 'self'; "
+                                "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+                                "require-trusted-types-for 'script'"},
+    {"X-Content-Type-Options", "nosniff"},
+    {"Referrer-Policy", "no-referrer"},
+    {"Cross-Origin-Opener-Policy", "same-origin"},
+    {"Cross-Origin-Resource-Policy", "same-origin"},
+    {NULL, NULL},
+};
+
+const struct http_ops serve_ops = {.request = on_api_request,
+                                   .streams = is_upload,
+                                   .headers = guards,
+                                   .strangers = true,
+                                   .complain = reply_complain};

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Dispatches requests for Orlop's HTTP API and dashboard. Each tenant may have SERVE_OF_TENANT connections, and all
+ * viewers together SERVE_OF_VIEWERS. Event loop only. */
+#ifndef ORLOP_CLI_GATEWAY_API_SERVE_H
+#define ORLOP_CLI_GATEWAY_API_SERVE_H
+
+#include "cli/gateway/server/server.h"
+
+enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 1024 };
+enum { SERVE_SMALL_BODY = 4096 }; /* viewers' larger bodies are rate-limited */
+
+/* Call before dropping privileges. Clients of a non-TCP LISTENER have arrived through TLS. */
+void serve_prepare(int listener);
+
+extern const struct http_ops serve_ops; /* ctx: struct orlop */
+
+#endif

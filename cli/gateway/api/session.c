@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Endpoints for whoami, login links, logout and token creation. Secrets are generated here; the scheduler stores
+ * hashes. */
+#include <errno.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "handlers.h"
+#include "reply.h"
+
+struct session {
+    struct token fresh;
+    uint8_t hash[TOKEN_HASH_LEN];
+    const Orlop__TokenInfo *info;
+    const Orlop__WriteAnswer *written;
+};
+
+static struct session *begin_session(struct call *c) {
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct session)));
+}
+
+static Orlop__OwnTokenRequest own_token(struct call *c) {
+    Orlop__OwnTokenRequest q = ORLOP__OWN_TOKEN_REQUEST__INIT;
+    q.secret = (ProtobufCBinaryData){sizeof c->bearer.secret, c->bearer.secret};
+    return q;
+}
+
+void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
+    Orlop__OwnTokenRequest q = own_token(c);
+    call_ask(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, &orlop__token_info__descriptor, ret);
+}
+
+static void give_info(struct call *c) {
+    reply_message(c, &((struct session *) c->data)->info->base);
+}
+
+void session_whoami(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    (void) what, (void) request;
+    session_ask(c, &begin_session(c)->info);
+    call_then(c, give_info);
+}
+
+/* The hash of a new secret. */
+static ProtobufCBinaryData make_secret(struct session *s) {
+    ensure(token_new(&s->fresh, NULL) == 0); /* so few bytes never come short */
+    token_api_hash(s->fresh.secret, s->hash);
+    return (ProtobufCBinaryData){sizeof s->hash, s->hash};
+}
+
+static void give_token(struct call *c) {
+    const struct session *s = c->data;
+    Orlop__TokenAnswer m = ORLOP__TOKEN_ANSWER__INIT;
+    char text[TOKEN_TEXT_MAX], id[TOKEN_ID_MAX];
+    token_api_print(s->fresh.secret, text);
+    (void) token_id(s->hash, id);
+    m.token = text;
+    m.id = id;
+    reply_message(c, &m.base);
+}
+
+void session_login(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    const Orlop__LoginRequest *login = (void *) request;
+    Orlop__OwnTokenRequest q = own_token(c);
+    Orlop__RequestId id;
+    (void) what;
+    if (token_api_parse(login->link, c->bearer.secret) < 0) {
+        call_fail(c,
+                  &(struct err){.code = -ENOKEY,
+                                .text = "invalid login link: run 'orlop dashboard' for a new one"});
+        return;
+    }
+    struct session *s = begin_session(c);
+    call_request_id(c, &id);
+    q.request = &id;
+    q.hash = make_secret(s);
+    call_ask(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &orlop__write_answer__descriptor,
+             &s->written);
+    call_then(c, give_token);
+}
+
+static void give_nothing(struct call *c) {
+    http_disown(c->http);
+    call_answer(c, 200, json_object());
+}
+
+void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    Orlop__OwnTokenRequest q = own_token(c);
+    Orlop__RequestId id;
+    (void) what, (void) request;
+    call_request_id(c, &id);
+    q.request = &id;
+    call_ask(c, ORLOP__METHOD__TOKEN_END, &q.base, &orlop__write_answer__descriptor,
+             &begin_session(c)->written);
+    call_then(c, give_nothing);
+}
+
+void session_make_token(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    const Orlop__TokenMakeRequest *wish = (void *) request;
+    Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct session *s = begin_session(c);
+    (void) what;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
+    q.role = wish->role;
+    q.ttl_ms = wish->ttl_ms;
+    q.hash = make_secret(s);
+    call_ask(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
+             &s->written);
+    call_then(c, give_token);
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Sends response streams as server-sent events. JSON is several times larger than protobuf, so pending messages stay
+ * packed, bounded by each stream's flow-control window. */
+#include <errno.h>
+
+#include "cli/core/cli.h"
+#include "cli/docker/dump.h"
+#include "cli/gateway/server/http_rate_limit.h"
+#include "handlers.h"
+#include "reply.h"
+
+enum {
+    SSE_BEGIN_MS = 500, /* a refusal within this is one of HTTP */
+    SSE_BEAT_MS = 10000,
+};
+
+struct sse {
+    struct call *call;
+    const ProtobufCMessageDescriptor *answer;
+    uv_timer_t beat;
+    struct buf waiting; /* each with its length before it */
+    struct err end;
+    bool over, ended;
+};
+
+static void on_sse_drained(void *ctx);
+
+static void begin_events(struct sse *s) {
+    if (!http_is_answered(s->call->http))
+        http_stream(s->call->http, 200, "text/event-stream", on_sse_drained);
+}
+
+/* B is taken. */
+static void write_event(struct sse *s, struct buf *b, bool whole) {
+    buf_puts(b, "\n\n");
+    if (!whole || buf_error(b))
+        http_break(s->call->http);
+    else
+        http_write(s->call->http, b->data, b->len);
+    buf_fini(b);
+}
+
+static void write_message(struct sse *s, const void *body, size_t len) {
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_puts(&b, "data: ");
+    write_event(s, &b, reply_add_packed(&b, s->answer, body, len));
+}
+
+static void write_end(struct sse *s) {
+    json_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_printf(&b, "event: %s\ndata: ", s->end.code ? "error" : "end");
+    dump_json(data, &b);
+    json_decref(data);
+    write_event(s, &b, true);
+}
+
+static void write_waiting(struct sse *s) {
+    size_t at = 0, len;
+    for (; at < s->waiting.len && http_waiting(s->call->http) <= CALL_AHEAD;
+         at += sizeof len + len) {
+        memcpy(&len, s->waiting.data + at, sizeof len);
+        write_message(s, s->waiting.data + at + sizeof len, len);
+    }
+    if (at) buf_consume(&s->waiting, at);
+    if (!s->waiting.len) buf_fini(&s->waiting); /* a page needs much only at first */
+    http_keeps(s->call->http, s->waiting.cap);
+    if (s->waiting.len || !s->over || s->ended) return;
+    s->ended = true;
+    write_end(s);
+    http_end(s->call->http);
+}
+
+static void on_sse_drained(void *ctx) {
+    struct call *c = ctx;
+    struct sse *s = c->data;
+    struct pace_work work;
+    pace_begin(&work, c->group);
+    write_waiting(s);
+    pace_end(&work);
+    if (!s->waiting.len) call_drained(c);
+}
+
+static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
+    struct sse *s = c->data;
+    begin_events(s);
+    (void) buf_add(&s->waiting, &len, sizeof len);
+    if (buf_add(&s->waiting, body, len) == 0) {
+        write_waiting(s);
+        return;
+    }
+    buf_reset(&s->waiting);
+    call_feed_stop(c);
+    http_break(c->http);
+}
+
+static void on_sse_over(struct call *c, const struct err *err) {
+    struct sse *s = c->data;
+    (void) uv_timer_stop(&s->beat);
+    if (err->code && !http_is_answered(c->http)) {
+        call_fail(c, err);
+        return;
+    }
+    if (err->code == -ENOKEY) http_disown(c->http);
+    begin_events(s);
+    s->over = true;
+    s->end = *err;
+    write_waiting(s);
+}
+
+/* Proxies end what is silent, and a page learns that its link is dead. */
+static void on_beat(uv_timer_t *t) {
+    static const char comment[] = ": \n\n";
+    struct sse *s = t->data;
+    begin_events(s);
+    if (!http_waiting(s->call->http)) http_write(s->call->http, comment, strlen(comment));
+}
+
+static void on_beat_closed(uv_handle_t *h) {
+    struct sse *s = h->data;
+    buf_fini(&s->waiting);
+    mem_free(s);
+}
+
+static void end_sse(struct call *c) {
+    uv_close((uv_handle_t *) &((struct sse *) c->data)->beat, on_beat_closed);
+}
+
+void sse_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    struct sse *s = c->data = need(mem_zalloc(sizeof *s));
+    s->call = c;
+    s->answer = what->answer;
+    buf_init(&s->waiting, CALL_BYTES);
+    ensure(uv_timer_init(c->orlop->loop, &s->beat) == 0);
+    s->beat.data = s;
+    c->fini = end_sse;
+    (void) uv_timer_start(&s->beat, on_beat, SSE_BEGIN_MS, SSE_BEAT_MS);
+    call_feed(c, what->method, request, on_sse_message, on_sse_over);
+}

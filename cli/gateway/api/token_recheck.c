@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "token_recheck.h"
+
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <string.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "http.pb-c.h"
+#include "proto/base/mem.h"
+
+struct bearer {
+    struct list link;
+    struct orlop *orlop;
+    uint8_t secret[TOKEN_SECRET_LEN];
+    bool asked; /* and not answered yet */
+};
+
+static struct list bearers = {&bearers, &bearers};
+
+static void on_bearer_shown(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct bearer *b = ctx;
+    (void) s;
+    b->asked = false;
+    if (err->code == -ENOKEY) http_server_disown(b->orlop->server, b);
+}
+
+static void ask_for_bearer(struct bearer *b) {
+    static const struct bus_stream_ops ops = {.closed = on_bearer_shown};
+    Orlop__OwnTokenRequest q = ORLOP__OWN_TOKEN_REQUEST__INIT;
+    struct bus_stream *s;
+    q.secret = (ProtobufCBinaryData){sizeof b->secret, b->secret};
+    b->asked = bus_request_pb(b->orlop->conn, ORLOP__METHOD__TOKEN_SHOW, &q.base, &ops, b, &s) == 0;
+}
+
+static void look_at_bearers(uv_timer_t *t) {
+    list_each_safe (it, &bearers) {
+        struct bearer *b = list_entry(it, struct bearer, link);
+        if (b->asked) continue;
+        if (http_server_has_bearer(b->orlop->server, b)) {
+            ask_for_bearer(b);
+            continue;
+        }
+        list_del(&b->link);
+        explicit_bzero(b->secret, sizeof b->secret);
+        mem_free(b);
+    }
+    if (list_empty(&bearers)) (void) uv_timer_stop(t);
+}
+
+static struct bearer *bearer_of(const struct call *c) {
+    list_each (it, &bearers) {
+        struct bearer *b = list_entry(it, struct bearer, link);
+        if (CRYPTO_memcmp(b->secret, c->bearer.secret, sizeof b->secret) == 0) return b;
+    }
+    struct bearer *b = need(mem_zalloc(sizeof *b));
+    b->orlop = c->orlop;
+    memcpy(b->secret, c->bearer.secret, sizeof b->secret);
+    list_add_tail(&bearers, &b->link);
+    return b;
+}
+
+void bearers_add(struct call *c) {
+    static uv_timer_t timer;
+    if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
+    if (list_empty(&bearers))
+        (void) uv_timer_start(&timer, look_at_bearers, BEARERS_LOOK_MS, BEARERS_LOOK_MS);
+    http_set_bearer(c->http, bearer_of(c));
+}

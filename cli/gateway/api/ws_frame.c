@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ws_frame.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { FINAL = 0x80, RESERVED = 0x70, KIND = 0x0f, MASKED = 0x80, MASK_LEN = 4 };
+enum { SHORT_MAX = 125, LEN_16 = 126, LEN_64 = 127, KEY_LEN = 24 };
+
+struct frame {
+    enum frames_kind kind;
+    bool final;
+    size_t head, len; /* the mask is the end of the head */
+};
+
+void frames_init(struct frames *f) {
+    *f = (struct frames){0};
+    buf_init(&f->in, (size_t) 2 * FRAMES_MESSAGE_MAX);
+    buf_init(&f->message, FRAMES_MESSAGE_MAX);
+}
+
+void frames_fini(struct frames *f) {
+    buf_fini(&f->in);
+    buf_fini(&f->message);
+}
+
+/* As frames_next. */
+static int read_frame(const uint8_t *p, size_t n, struct frame *ret) {
+    if (n < 2) return 0;
+    uint64_t len = p[1] & ~MASKED & 0xff;
+    size_t longer = len == LEN_16 ? 2 : len == LEN_64 ? 8 : 0;
+    unsigned kind = p[0] & KIND;
+    bool final = p[0] & FINAL;
+    bool known = kind <= FRAMES_BINARY ||
+                 (kind >= FRAMES_CLOSE && kind <= FRAMES_PONG && final && len <= SHORT_MAX);
+    if (!known || (p[0] & RESERVED) || !(p[1] & MASKED)) return -EPROTO;
+    if (n < 2 + longer) return 0;
+    for (size_t i = 0; i < longer; i++) len = (i ? len << 8 : 0) | p[2 + i];
+    if (len > FRAMES_MESSAGE_MAX) return -EMSGSIZE;
+    *ret = (struct frame){
+        .kind = kind, .final = final, .head = 2 + longer + MASK_LEN, .len = (size_t) len};
+    return n >= ret->head + ret->len;
+}
+
+/* Of a message; as frames_next. */
+static int add_part(struct frames *f, const struct frame *part, const char *data,
+                    struct frames_message *ret) {
+    if ((part->kind == FRAMES_MORE) == (f->begun == FRAMES_MORE)) return -EPROTO;
+    if (part->kind != FRAMES_MORE) {
+        f->begun = part->kind;
+        buf_reset(&f->message);
+    }
+    int r = buf_add(&f->message, data, part->len);
+    if (r < 0) return r == -EFBIG ? -EMSGSIZE : r;
+    if (!part->final) return 0;
+    *ret = (struct frames_message){f->begun, buf_str(&f->message), f->message.len};
+    f->begun = FRAMES_MORE;
+    return 1;
+}
+
+int frames_next(struct frames *f, struct frames_message *ret) {
+    struct frame one;
+    int r = buf_error(&f->in) ? -EMSGSIZE : 0;
+    while (!r && f->at < f->in.len &&
+           (r = read_frame((uint8_t *) f->in.data + f->at, f->in.len - f->at, &one)) > 0) {
+        uint8_t *data = (uint8_t *) f->in.data + f->at + one.head;
+        const uint8_t *mask = data - MASK_LEN;
+        for (size_t i = 0; i < one.len; i++) data[i] ^= mask[i % MASK_LEN];
+        f->at += one.head + one.len;
+        if (one.kind >= FRAMES_CLOSE)
+            *ret = (struct frames_message){one.kind, (char *) data, one.len};
+        else
+            r = add_part(f, &one, (char *) data, ret);
+    }
+    if (r == 0 && f->at) buf_consume(&f->in, f->at);
+    if (r == 0) f->at = 0;
+    return r;
+}
+
+size_t frames_head(enum frames_kind kind, size_t len, uint8_t ret[static FRAMES_HEAD_MAX]) {
+    size_t longer = len <= SHORT_MAX ? 0 : len <= UINT16_MAX ? 2 : 8;
+    ret[0] = (uint8_t) (FINAL | kind);
+    ret[1] = (uint8_t) (longer == 2 ? LEN_16 : longer ? LEN_64 : len);
+    for (size_t i = 0; i < longer; i++)
+        ret[2 + i] = (uint8_t) ((uint64_t) len >> 8 * (longer - 1 - i));
+    return 2 + longer;
+}
+
+bool frames_accept(const char *key, char ret[static FRAMES_ACCEPT_MAX]) {
+    char text[64];
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned len;
+    if (!key || strlen(key) != KEY_LEN) return false;
+    snprintf(text, sizeof text, "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
+    return EVP_Digest(text, strlen(text), digest, &len, EVP_sha1(), NULL) == 1 &&
+           EVP_EncodeBlock((uint8_t *) ret, digest, (int) len) > 0;
+}

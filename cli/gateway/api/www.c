@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "www.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+
+#include "cli/core/cli.h"
+#include "http_auth.h"
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/platform/program.h"
+#include "reply.h"
+
+enum { WWW_FILE_MAX = 8 << 20, WWW_NAME_MAX = 128 };
+
+struct www_file {
+    char *data;
+    size_t len;
+    char tag[24];
+};
+
+static struct map files; /* by name */
+
+static void load_file(int dir, const char *name) {
+    auto_free struct www_file *f = need(mem_zalloc(sizeof *f));
+    if (fd_read_file(dir, name, WWW_FILE_MAX, &f->data, &f->len) < 0) return; /* a folder */
+    snprintf(f->tag, sizeof f->tag, "\"%016llx\"", (unsigned long long) str_hash(f->data, f->len));
+    ensure(map_set(&files, name, steal_ptr(&f)) == 0);
+}
+
+void www_load(void) {
+    char path[PROGRAM_PATH_MAX];
+    if (program_find("www", "../dashboard", path, NULL) < 0) return;
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *entries = dir < 0 ? NULL : fd_entries(dir);
+    for (struct dirent *e; entries && (e = readdir(entries));)
+        if (*e->d_name != '.') load_file(dir, e->d_name);
+    if (entries) (void) closedir(entries); /* it was only read */
+}
+
+/* NULL: it is not for browsers. */
+static const char *type_of_file(const char *name) {
+    static const char *const types[][2] = {{".html", "text/html; charset=utf-8"},
+                                           {".js", "text/javascript; charset=utf-8"},
+                                           {".css", "text/css; charset=utf-8"},
+                                           {".txt", "text/plain; charset=utf-8"},
+                                           {".json", "application/json"},
+                                           {".svg", "image/svg+xml"},
+                                           {".png", "image/png"},
+                                           {".woff2", "font/woff2"}};
+    for (size_t i = 0; i < array_len(types); i++)
+        if (str_ends(name, types[i][0])) return types[i][1];
+    return NULL;
+}
+
+static void give_file(struct call *c, const struct www_file *f, const char *type) {
+    const char *has = http_header(c->http, "If-None-Match");
+    bool same = has && strstr(has, f->tag);
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    if (!same) (void) buf_add(&b, f->data, f->len);
+    http_set_header(c->http, "ETag", f->tag);
+    http_set_header(c->http, "Vary", "Accept-Encoding");
+    http_set_header(c->http, "Cache-Control", "no-cache");
+    http_answer(c->http, same ? 304 : 200, type, &b);
+}
+
+void www_serve(struct call *c) {
+    const char *path = http_path(c->http),
+               *name = str_eq(path, "/") ? "index.html" : path + (*path == '/');
+    const char *type = type_of_file(name);
+    char packed[WWW_NAME_MAX];
+    const struct www_file *plain = type ? map_get(&files, name) : NULL;
+    snprintf(packed, sizeof packed, "%s.gz", name);
+    const struct www_file *small = gate_lists(http_header(c->http, "Accept-Encoding"), "gzip")
+                                       ? map_get(&files, packed)
+                                       : NULL;
+    if (plain && small) http_set_header(c->http, "Content-Encoding", "gzip");
+    if (plain)
+        give_file(c, small ? small : plain, type);
+    else if (str_eq(path, "/"))
+        call_answer_text(c, 404, "text/plain",
+                         "The dashboard is not included: Orlop was built without npm. The API is "
+                         "described at /api/v1/openapi.json.\n");
+    else
+        reply_status(c, 404, -ENOENT, "no such endpoint");
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `docker cp`: transfers container files as tar archives. The path stat header comes from the archive's first entry. */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/tar_entry.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+#include "runtime/fs/filter.h"
+
+enum { PASSED_MAX = 64 << 20, NOTES_MAX = 4096 };
+
+struct archive {
+    const Orlop__TaskInspectAnswer *found;
+    Orlop__CopyRequest request;
+    struct tree_sieve *sieve; /* Docker unpacks whatever comes; NULL: it is written */
+    struct buf passed;        /* and not sent yet */
+    struct buf notes;         /* what went wrong, in words */
+    const char *name;         /* the last part of the path */
+    bool only_look, ended;
+    int code;
+};
+
+static void fini(struct call *c) {
+    struct archive *x = c->data;
+    tree_sieve_free(x->sieve);
+    buf_fini(&x->passed);
+    buf_fini(&x->notes);
+}
+
+/* NEXT goes on when the container is found. NULL: it is answered. */
+static struct archive *begin(struct call *c, const char *path, void (*next)(struct call *c)) {
+    struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    c->fini = fini;
+    buf_init(&x->passed, PASSED_MAX);
+    buf_init(&x->notes, NOTES_MAX);
+    if (str_empty(path)) {
+        call_refuse(c, 400, "path is required");
+        return NULL;
+    }
+    auto_free char *whole = need(mem_printf("%s%s", *path == '/' ? "" : "/", path));
+    orlop__copy_request__init(&x->request);
+    x->request.path = call_text(c, whole);
+    for (size_t n = strlen(whole); n > 1 && whole[n - 1] == '/';) whole[--n] = '\0';
+    str_make_printable(whole, ""); /* JSON has UTF-8 alone */
+    x->name = call_text(c, whole[1] ? strrchr(whole, '/') + 1 : whole);
+    docker_find_container(c, &x->found);
+    call_then(c, next);
+    return x;
+}
+
+static const ProtobufCMessage *request_of(struct call *c) {
+    struct archive *x = c->data;
+    c->kind = NULL;
+    x->request.task = x->found->info->name;
+    return &x->request.base;
+}
+
+/* --- reading ----------------------------------------------------------------------------------- */
+
+static void set_stat(struct call *c, const struct docker_member *m) {
+    const struct archive *x = c->data;
+    json_t *j = docker_member_stat(m, x->name);
+    auto_free char *text = need(json_dumps(j, JSON_COMPACT));
+    size_t n = strlen(text);
+    auto_free char *coded = need(mem_zalloc(n / 3 * 4 + 5));
+    (void) EVP_EncodeBlock((unsigned char *) coded, (const unsigned char *) text, (int) n);
+    http_set_header(c->http, "X-Docker-Container-Path-Stat", coded);
+    json_decref(j);
+}
+
+static void take_output(struct call *c, const ProtobufCBinaryData *b) {
+    struct archive *x = c->data;
+    struct docker_member m;
+    struct err err = {0};
+    if (!x->sieve) return;
+    buf_reset(&x->passed);
+    int r = tree_sieve_add(x->sieve, b->data, b->len, &x->passed, &err);
+    if (r >= 0 && !x->passed.len) return;
+    bool begins = !http_is_answered(c->http);
+    if (r >= 0 && begins &&
+        docker_member_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
+        r = err_say(&err, -EBADMSG, "invalid tar archive from the container");
+    if (r < 0) {
+        call_feed_stop(c);
+        if (begins)
+            call_refuse(c, 500, "%s", err.text);
+        else
+            http_break(c->http);
+        return;
+    }
+    if (begins) set_stat(c, &m);
+    if (x->only_look) {
+        call_feed_stop(c);
+        call_answer_text(c, 200, "application/x-tar", "");
+        return;
+    }
+    if (begins) {
+        docker_tell(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
+        call_stream(c, "application/x-tar");
+    }
+    http_write(c->http, x->passed.data, x->passed.len);
+}
+
+static void on_message(struct call *c, const uint8_t *body, size_t len) {
+    struct archive *x = c->data;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) take_output(c, &m->out);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
+        (void) buf_add(&x->notes, m->err.data, m->err.len); /* its beginning is enough */
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        x->ended = true;
+        x->code = m->exit->code;
+        call_send_end(c);
+    }
+    arena_fini(&a);
+}
+
+/* 0, or why it is not done. */
+static struct err verdict(const struct archive *x, const struct err *err) {
+    struct err why = *err;
+    if (x->ended && !x->code) return (struct err){0};
+    if (!why.code)
+        (void) err_say(&why, -EIO, "%s",
+                       x->notes.len ? buf_str(&x->notes) : "the copy was interrupted");
+    return why;
+}
+
+static void fail(struct call *c, const struct err *why) {
+    const struct archive *x = c->data;
+    if (why->code == -ENOENT && !http_is_answered(c->http))
+        call_refuse(c, 404, "Could not find the file %s in container %s: %s", x->request.path,
+                    c->name, why->text);
+    else if (why->code == -ENOTDIR && !http_is_answered(c->http))
+        call_refuse(c, 400, "%s", why->text);
+    else
+        call_fail(c, why);
+}
+
+static void on_read_over(struct call *c, const struct err *err) {
+    const struct err why = verdict(c->data, err);
+    if (why.code)
+        fail(c, &why);
+    else if (http_is_answered(c->http))
+        http_end(c->http);
+    else
+        call_refuse(c, 500, "the container sent no tar archive");
+}
+
+static void read_path(struct call *c) {
+    struct archive *x = c->data;
+    x->sieve = need(tree_sieve_new(x->request.path));
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
+}
+
+void docker_stat_path(struct call *c) {
+    struct archive *x = begin(c, http_query(c->http, "path"), read_path);
+    if (x) x->only_look = true;
+}
+
+void docker_read_archive(struct call *c) {
+    (void) begin(c, http_query(c->http, "path"), read_path);
+}
+
+void docker_export(struct call *c) {
+    struct archive *x = begin(c, "/", read_path);
+    if (x) x->request.one_mount = true;
+}
+
+/* --- writing ----------------------------------------------------------------------------------- */
+
+static void on_write_over(struct call *c, const struct err *err) {
+    const struct archive *x = c->data;
+    const struct err why = verdict(x, err);
+    if (why.code) {
+        fail(c, &why);
+        return;
+    }
+    docker_tell(c, x->found->info, "extract-to-dir", NULL);
+    call_answer_text(c, 200, "text/plain", "");
+}
+
+static void write_path(struct call *c) {
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_write_over);
+    c->writable(c);
+}
+
+void docker_write_archive(struct call *c) {
+    struct archive *x = begin(c, http_query(c->http, "path"), write_path);
+    if (!x) return;
+    x->request.write = x->request.into = x->request.owners = true;
+    call_upload(c, false);
+}

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The pre-BuildKit `docker build` endpoint. Streams the context to a builder (builder.h) and its output to the
+ * client, with backpressure. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "builder.h"
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/build.h"
+#include "cli/docker/tar_entry.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+enum { BUILDS_MAX = 8, PIECE = 16 << 10, LINE_MAX_BYTES = 64 << 10 };
+
+/* It outlives its call until its handle is closed. */
+struct building {
+    struct call *call;
+    uv_poll_t poll;
+    int fd;
+    json_t *wish;
+    struct buf up; /* that the builder has not taken yet */
+    struct buf line,
+        last;           /* the one that is coming; the one before, which may be why it has failed */
+    bool sent, verdict; /* all of the context has come; LINE is the builder's number */
+    bool over, packed;
+    size_t bytes; /* of the context, so far */
+    const Orlop__ImageInfo *image;
+    char *unnamed; /* its one tag, where that is ours; else NULL */
+};
+
+static void on_closed(uv_handle_t *h) {
+    struct building *b = h->data;
+    (void) close(b->fd);
+    json_decref(b->wish);
+    buf_fini(&b->up);
+    buf_fini(&b->line);
+    buf_fini(&b->last);
+    mem_free(b);
+}
+
+static void fini(struct call *c) {
+    struct building *b = c->data;
+    c->orlop->builds--;
+    uv_close((uv_handle_t *) &b->poll, on_closed);
+}
+
+static void on_ready(uv_poll_t *p, int status, int events);
+
+static void watch(struct building *b) {
+    int events = (http_waiting(b->call->http) <= CALL_AHEAD ? UV_READABLE : 0) |
+                 (b->up.len ? UV_WRITABLE : 0);
+    if (events && !b->over)
+        (void) uv_poll_start(&b->poll, events, on_ready);
+    else
+        (void) uv_poll_stop(&b->poll);
+}
+
+/* --- to the client ----------------------------------------------------------------------------- */
+
+static void on_drained(void *ctx) {
+    watch(((struct call *) ctx)->data);
+}
+
+/* LINE is taken. */
+static void say(struct call *c, json_t *line) {
+    if (!http_is_answered(c->http)) http_stream(c->http, 200, "application/json", on_drained);
+    docker_say(c, line);
+}
+
+static void say_text(struct call *c, const char *text) {
+    const struct building *b = c->data;
+    if (*text && !shape_flag(b->wish, "q")) say(c, json_pack("{s:s}", "stream", text));
+}
+
+static void say_image(struct call *c) {
+    const struct building *b = c->data;
+    const char *digest = b->image->digest;
+    json_t *tag;
+    size_t i;
+    if (json_array_size(json_object_get(b->wish, "cachefrom")))
+        say_text(c, "[Warning] cachefrom has no effect: Buildah uses its own cache\n");
+    if (shape_flag(b->wish, "q")) {
+        say(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
+    } else {
+        say(c, json_pack("{s:{s:s}}", "aux", "ID", digest));
+        say(c, json_pack(
+                   "{s:o}", "stream",
+                   json_sprintf("Successfully built %.12s\n", digest + strcspn(digest, ":") + 1)));
+        json_array_foreach(b->unnamed ? NULL : json_object_get(b->wish, "t"), i, tag) {
+            say(c, json_pack("{s:o}", "stream",
+                             json_sprintf("Successfully tagged %s\n", json_string_value(tag))));
+        }
+    }
+    http_end(c->http);
+}
+
+static void drop_name(struct call *c) {
+    docker_drop_name(c, ((struct building *) c->data)->unnamed, say_image);
+}
+
+static void say_failure(struct call *c, const char *line) {
+    const char *from = str_starts(line, "orlop: ") ? line + strlen("orlop: ") : line;
+    auto_free char *text = need(mem_strndup(from, strcspn(from, "\n")));
+    if (!http_is_answered(c->http)) {
+        call_refuse(c, 500, "%s", text);
+        return;
+    }
+    say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
+    http_end(c->http);
+}
+
+static void finish(struct building *b) {
+    struct call *c = b->call;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    uint64_t freed = 0;
+    b->over = true;
+    watch(b);
+    if (!b->verdict || str_to_u64(buf_str(&b->line), INT64_MAX, &freed) < 0) {
+        say_failure(c, b->last.len  ? buf_str(&b->last)
+                       : b->verdict ? "the build failed"
+                                    : "the builder exited unexpectedly");
+    } else if (shape_flag(b->wish, "prune")) {
+        call_answer(c, 200,
+                    json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
+    } else {
+        say_text(c, buf_str(&b->last));
+        q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
+        call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                 &b->image);
+        call_then(c, b->unnamed ? drop_name : say_image);
+    }
+}
+
+/* Without it, what fails before the first step has a status of its own. */
+static bool is_greeting(const struct building *b) {
+    const char *colon = strrchr(b->line.data, ':');
+    return !http_is_answered(b->call->http) && colon && str_eq(colon, ": building\n");
+}
+
+/* Orlop's own lines are held back until the next: the last one is the error, which a client prints itself. */
+static void end_line(struct building *b) {
+    if (!b->line.len) return;
+    str_make_printable(b->line.data, "\n\r\t\033");
+    say_text(b->call, buf_str(&b->last));
+    buf_reset(&b->last);
+    if (str_starts(b->line.data, "orlop: "))
+        (void) buf_puts(&b->last, b->line.data);
+    else if (!is_greeting(b))
+        say_text(b->call, b->line.data);
+    buf_reset(&b->line);
+}
+
+static void hear(struct building *b) {
+    char piece[PIECE / 2];
+    ssize_t n = recv(b->fd, piece, sizeof piece, MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN)) finish(b);
+    for (ssize_t i = 0; i < n; i++) {
+        if (piece[i]) (void) buf_putc(&b->line, piece[i]);
+        if (!b->verdict && (!piece[i] || piece[i] == '\n' || b->line.len == PIECE)) end_line(b);
+        b->verdict |= !piece[i];
+    }
+}
+
+/* --- to the builder ---------------------------------------------------------------------------- */
+
+/* False: it takes no more now. One that has failed takes nothing any more, and says why. */
+static bool pass_on(struct building *b) {
+    while (b->up.len) {
+        ssize_t n = send(b->fd, b->up.data, b->up.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n < 0 && errno == EAGAIN) return false;
+        buf_consume(&b->up, n < 0 ? b->up.len : (size_t) n);
+    }
+    if (b->sent) (void) shutdown(b->fd, SHUT_WR);
+    return true;
+}
+
+/* With a Dockerfile from elsewhere, `docker` ends its tar at the last byte of the last file. */
+static void end_tar(struct building *b) {
+    size_t zeros = -b->bytes % DOCKER_TAR_BLOCK + 2 * DOCKER_TAR_BLOCK;
+    while (b->bytes && !b->packed && zeros--) (void) buf_putc(&b->up, 0);
+}
+
+static bool on_piece(void *ctx, const char *data, size_t n) {
+    struct building *b = ((struct call *) ctx)->data;
+    if (n) (void) buf_add(&b->up, data, n);        /* a block at a time: it has room */
+    if (n && !b->bytes) b->packed = *data == 0x1f; /* gzip */
+    if (!n) end_tar(b);
+    b->bytes += n;
+    b->sent = !n;
+    bool more = pass_on(b);
+    watch(b);
+    return more;
+}
+
+static void on_ready(uv_poll_t *p, int status, int events) {
+    struct building *b = p->data;
+    if (b->up.len && pass_on(b)) http_more(b->call->http);
+    if (status < 0 || (events & UV_READABLE)) hear(b);
+    watch(b);
+}
+
+/* WISH is taken. NULL: it is answered. */
+static struct building *begin(struct call *c, json_t *wish) {
+    if (c->orlop->of_service) {
+        json_decref(wish);
+        call_refuse(c, 403, "images can only be built through the node's own docker.sock");
+        return NULL;
+    }
+    int fd = c->orlop->builds < BUILDS_MAX ? builder_call(c->orlop->door) : -EAGAIN;
+    if (fd < 0) {
+        json_decref(wish);
+        call_refuse(c, 503, "no builder is available (at most %d concurrent builds)", BUILDS_MAX);
+        return NULL;
+    }
+    struct building *b = c->data = need(mem_zalloc(sizeof *b));
+    auto_free char *text = need(json_dumps(wish, JSON_COMPACT));
+    uint32_t n = (uint32_t) strlen(text);
+    *b = (struct building){.call = c, .fd = fd, .wish = wish};
+    buf_init(&b->up, 2 * BUILDER_WISH_MAX);
+    buf_init(&b->line, LINE_MAX_BYTES);
+    buf_init(&b->last, LINE_MAX_BYTES);
+    (void) buf_add(&b->up, &n, sizeof n);
+    (void) buf_add(&b->up, text, n);
+    ensure(uv_poll_init(c->orlop->loop, &b->poll, fd) == 0);
+    b->poll.data = b;
+    c->fini = fini;
+    c->orlop->builds++;
+    watch(b);
+    return b;
+}
+
+void docker_build(struct call *c) {
+    struct strv query = {0};
+    struct err err = {0};
+    json_t *logins = docker_read_header(c, "X-Registry-Config");
+    if (http_is_answered(c->http)) return;
+    http_query_all(c->http, &query);
+    char *ours = docker_unnamed(c);
+    json_t *wish = docker_build_wish(&query, logins, ours, &err);
+    strv_fini(&query);
+    json_decref(logins);
+    if (!wish) call_fail(c, &err);
+    struct building *b = wish ? begin(c, wish) : NULL;
+    if (!b) return;
+    if (str_eq(json_string_value(json_array_get(json_object_get(wish, "t"), 0)), ours))
+        b->unnamed = ours;
+    http_take(c->http, on_piece);
+}
+
+/* Buildah's cache goes as a whole, and none of it is dangling. `docker system prune` asks, too. */
+void docker_prune_builds(struct call *c) {
+    const char *keep = http_query(c->http, "keep-storage");
+    json_t *filters = call_filters(c, ",label,label!,until,");
+    if (!filters) return;
+    bool whole = route_flag(http_query(c->http, "all"), false) && !json_object_size(filters) &&
+                 !route_flag(keep, false);
+    json_decref(filters);
+    if (whole)
+        (void) begin(c, json_pack("{s:b}", "prune", 1));
+    else
+        call_answer(c, 200, json_pack("{s:n, s:i}", "CachesDeleted", "SpaceReclaimed", 0));
+}

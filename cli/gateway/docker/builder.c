@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "builder.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/build/build.h"
+#include "cli/build/files.h"
+#include "cli/core/cli.h"
+#include "cli/docker/build.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+#include "runtime/fs/tree.h"
+#include "runtime/linux/build_cache.h"
+
+enum { PEER = 3 }; /* the socket, in a builder */
+
+/* --- what comes -------------------------------------------------------------------------------- */
+
+/* NULL: ERR says why not. */
+static json_t *read_wish(struct err *err) {
+    uint32_t n = 0;
+    bool fits = fd_read_full(PEER, &n, sizeof n) == sizeof n && n <= BUILDER_WISH_MAX;
+    auto_free char *text = need(mem_zalloc(fits ? n + 1 : 1));
+    json_t *sent = fits && fd_read_full(PEER, text, n) == (ssize_t) n ? json_loads(text, 0, NULL)
+                                                                      : NULL,
+           *wish = shape_read(sent, docker_build_shape, err);
+    json_decref(sent);
+    return wish;
+}
+
+static int unpack_from(int in, const char *to, struct err *err) {
+    const struct tree_unpack how = {.in = in, .root = -1, .to = to, .into = true};
+    size_t left_out = 0;
+    int r = tree_unpack(&how, &left_out, err);
+    if (r == 0) tree_tell_left_out(left_out, PEER);
+    return r;
+}
+
+static int unpack_gzip(const char *to, struct err *err) {
+    char path[PROGRAM_PATH_MAX], *argv[] = {(char[]){"gzip"}, (char[]){"-d"}, NULL};
+    int ends[2];
+    pid_t pid = -1;
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "create a pipe");
+    auto_fd int from = ends[0], into = ends[1];
+    const struct program_fd fds[] = {
+        {PEER, STDIN_FILENO}, {into, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
+    int r = program_in_path("gzip", path);
+    if (r == 0) r = program_spawn(path, argv, fds, array_len(fds), false, &pid);
+    if (r < 0) return err_set(err, r, "start gzip");
+    fd_close(&into);
+    r = unpack_from(from, to, err);
+    if (r < 0) (void) kill(pid, SIGKILL);
+    return program_wait(pid) != 0 && r == 0 ? err_say(err, -EBADMSG, "invalid gzip data") : r;
+}
+
+static int unpack(const char *to, struct err *err) {
+    unsigned char first[2] = {0};
+    if (mkdir(to, 0755) < 0) return err_set(err, -errno, "create %s", to);
+    (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL); /* less: it is no tar either */
+    int r =
+        first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
+    return r < 0 ? err_wrap(err, r, "the context") : 0;
+}
+
+/* --- the build --------------------------------------------------------------------------------- */
+
+/* TEXT is taken. Logins and arguments lie in a folder that only root reads, and in no command line. */
+static int put(const char *name, char *text, struct err *err) {
+    int r = files_put(".", need(text), strlen(text), err, "%s", name);
+    mem_free(text);
+    return r;
+}
+
+/* What root has chosen for its own command line, as another cluster, means nothing here. */
+static void set_environment(const char *dir) {
+    ensure(setenv("DOCKER_CONFIG", dir, 1) == 0 && setenv("ORLOP_CONFIG_DIR", dir, 1) == 0);
+    ensure(unsetenv("ORLOP_CONTEXT") == 0 && unsetenv("ORLOP_TENANT") == 0);
+    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj",
+                          "0"); /* a step may be the first to go */
+}
+
+/* Whether it has succeeded. It has said why not. */
+static int run_orlop(char *orlop, bool *ret_well, struct err *err) {
+    char *argv[] = {orlop, (char[]){"-f"}, (char[]){"compose.json"}, (char[]){"build"}, NULL};
+    const struct program_fd fds[] = {{PEER, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
+    pid_t pid = -1;
+    int r = program_spawn(orlop, argv, fds, array_len(fds), true, &pid);
+    if (r < 0) return err_set(err, r, "start %s", orlop);
+    auto_fd int ended = sys_pidfd_open(pid, 0);
+    struct pollfd f[] = {{.fd = ended, .events = POLLIN},
+                         {.fd = PEER, .events = 0}}; /* a hang-up is told always */
+    while (ended >= 0 && poll(f, array_len(f), -1) < 0 && errno == EINTR) continue;
+    if (f[1].revents) (void) kill(pid, SIGKILL); /* Buildah and its steps end with it */
+    *ret_well = program_wait(pid) == 0;
+    return 0;
+}
+
+static int build(const json_t *wish, const struct paths *paths, char *orlop, bool *ret_well,
+                 struct err *err) {
+    char all[PATHS_FULL_MAX];
+    auto_free char *dir = need(mem_printf("%s/XXXXXX", paths_state(paths, "contexts", all)));
+    int r = fd_mkdirs(AT_FDCWD, all, 0700);
+    if (r == 0 && !mkdtemp(dir)) r = -errno;
+    if (r < 0) return err_set(err, r, "create a directory in %s", all);
+    set_environment(dir);
+    r = chdir(dir) < 0 ? err_set(err, -errno, "enter %s", dir) : unpack("context", err);
+    if (r == 0) r = put("compose.json", docker_build_file(wish, "context"), err);
+    if (r == 0) r = put("config.json", docker_build_logins(wish), err);
+    if (r == 0) r = run_orlop(orlop, ret_well, err);
+    (void) !fd_remove_tree(AT_FDCWD, dir); /* else the next start does */
+    return r;
+}
+
+void builder_run(const struct paths *paths, char *orlop) {
+    struct err err = {0};
+    uint64_t freed = 0;
+    bool well = false;
+    (void) signal(SIGPIPE, SIG_IGN);
+    if (fcntl(PEER, F_SETFD, FD_CLOEXEC) < 0) _exit(EXIT_FAILURE);
+    json_t *wish = read_wish(&err);
+    int r = wish ? 0 : -EINVAL;
+    if (shape_flag(wish, "prune"))
+        well = (r = build_cache_remove(paths, &freed, &err)) == 0;
+    else if (wish)
+        r = build(wish, paths, orlop, &well, &err);
+    if (r < 0) (void) dprintf(PEER, "orlop: %s\n", err.text);
+    (void) dprintf(PEER, "%c%lld", 0, well ? (long long) freed : BUILDER_FAILED);
+    _exit(EXIT_SUCCESS);
+}

@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `docker commit`: imports a container's files as a one-layer image in `docker save` format. A tar header needs the
+ * layer's size first, and the worker cannot create files, so it reads the container twice:
+ * pause -> read for size and digest -> read again into the archive -> import -> unpause
+ * The import is aborted if the two reads differ. */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/tar_entry.h"
+#include "cli/operations/containers/commit_config.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+enum {
+    PIECE = 64 << 10,
+    AHEAD_MAX = 16 << 20,
+    PAUSE_HOLD_MS = 50,
+    DIGEST_MAX = 72,
+    NOTES_MAX = 4096
+};
+
+/* One reading of the files. It outlives its call until its stream is closed. */
+struct reading {
+    struct call *call; /* NULL: nobody wants it any more */
+    struct bus_stream *stream;
+    EVP_MD_CTX *hash;
+    uint64_t bytes;
+    size_t held; /* for which Orlop has no credit yet */
+    struct buf notes;
+    bool whole;
+};
+
+struct commit {
+    const Orlop__TaskInspectAnswer *found, *now;
+    const Orlop__ImageInfo *image;
+    const Orlop__AppLifeAnswer *told;
+    char *name;
+    json_t *config;
+    struct reading *reading;
+    uint64_t bytes;
+    char digest[DIGEST_MAX]; /* "": the files are read for the first time */
+    struct buf out, made;    /* what the import has not taken yet; its answer */
+    bool paused, last;       /* by us; OUT has the archive's end */
+    bool unnamed;            /* NAME is ours */
+    struct err why;
+};
+
+/* --- the container ----------------------------------------------------------------------------- */
+
+static void order_for(struct call *c, Orlop__LifeVerb verb, Orlop__AppLifeRequest *q,
+                      Orlop__RequestId *id) {
+    const struct commit *x = c->data;
+    orlop__app_life_request__init(q);
+    call_request_id(c, id);
+    q->request = id;
+    q->app = x->found->info->app;
+    q->names = &x->found->info->name;
+    q->n_names = 1;
+    q->verb = verb;
+}
+
+static void tell(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
+    struct commit *x = c->data;
+    Orlop__AppLifeRequest q;
+    Orlop__RequestId id;
+    order_for(c, verb, &q, &id);
+    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &x->told);
+    call_then(c, next);
+}
+
+static void stop_reading(struct commit *x) {
+    if (!x->reading) return;
+    x->reading->call = NULL;
+    bus_cancel(x->reading->stream);
+    x->reading = NULL;
+}
+
+/* A client that has left must not leave the container paused. */
+static void fini(struct call *c) {
+    static const struct bus_stream_ops nobody = {0};
+    struct commit *x = c->data;
+    Orlop__AppLifeRequest q;
+    Orlop__RequestId id;
+    struct bus_stream *s;
+    stop_reading(x);
+    if (x->paused) {
+        order_for(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, &q, &id);
+        (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &nobody, NULL, &s);
+    }
+    json_decref(x->config);
+    buf_fini(&x->out);
+    buf_fini(&x->made);
+}
+
+static void answer(struct call *c) {
+    struct commit *x = c->data;
+    const Orlop__ImageInfo *m =
+        arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
+    x->paused = false;
+    if (!x->why.code && m)
+        docker_tell(c, x->found->info, "commit", json_pack("{s:s}", "imageID", m->digest));
+    if (x->why.code)
+        call_fail(c, &x->why);
+    else if (!m || !*m->digest)
+        call_refuse(c, 500, "malformed response from the scheduler");
+    else
+        call_answer(c, 201, json_pack("{s:s}", "Id", m->digest));
+}
+
+static void unpause(struct call *c) {
+    if (((struct commit *) c->data)->paused)
+        tell(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, answer);
+    else
+        answer(c);
+}
+
+static void finish(struct call *c, const struct err *why) {
+    struct commit *x = c->data;
+    x->why = *why;
+    stop_reading(x);
+    call_feed_stop(c);
+    if (x->unnamed && !why->code)
+        docker_drop_name(c, x->name, unpause);
+    else
+        unpause(c);
+}
+
+/* --- the archive ------------------------------------------------------------------------------- */
+
+static void pass_on(struct call *c) {
+    struct commit *x = c->data;
+    struct err why = {0};
+    if (buf_error(&x->out)) {
+        (void) err_set(&why, buf_error(&x->out), "create the image archive");
+        finish(c, &why);
+        return;
+    }
+    while (x->out.len) {
+        size_t n = x->out.len < PIECE ? x->out.len : PIECE;
+        if (call_send_bytes(c, x->out.data, n) < 0)
+            return; /* until it takes more, or says why not */
+        buf_consume(&x->out, n);
+    }
+    if (x->last) call_send_end(c);
+    if (x->reading && x->reading->held) bus_consumed(x->reading->stream, x->reading->held);
+    if (x->reading) x->reading->held = 0;
+}
+
+static void on_made(struct call *c, const uint8_t *body, size_t len) {
+    (void) buf_add(&((struct commit *) c->data)->made, body,
+                   len); /* too long: it does not unpack */
+}
+
+static void read_files(struct call *c);
+
+static void begin_archive(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
+    q.name = x->name;
+    create_set(x->config, "rootfs",
+               json_pack("{s:s, s:[s]}", "type", "layers", "diff_ids", x->digest));
+    docker_member_add(&x->out, "config.json", json_incref(x->config));
+    docker_member_add(&x->out, "manifest.json",
+                      json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
+    docker_member_begin(&x->out, "layer.tar", x->bytes);
+    c->writable = pass_on;
+    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_made, finish);
+    if (c->feed) read_files(c);
+}
+
+static void end_archive(struct call *c) {
+    struct commit *x = c->data;
+    docker_member_end(&x->out, x->bytes);
+    x->last = true;
+    pass_on(c);
+}
+
+/* --- the files --------------------------------------------------------------------------------- */
+
+static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct reading *r = ctx;
+    struct arena a;
+    if (!r->call) return;
+    struct commit *x = r->call->data;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
+        (void) buf_add(&r->notes, m->err.data, m->err.len); /* its beginning is enough */
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        r->whole = !m->exit->code;
+        bus_end(s);
+    }
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) {
+        ensure(EVP_DigestUpdate(r->hash, m->out.data, m->out.len) == 1);
+        r->bytes += m->out.len;
+        if (*x->digest && r->bytes <= x->bytes) {
+            (void) buf_add(&x->out, m->out.data, m->out.len);
+            pass_on(r->call);
+        }
+        if (r->call && x->out.len) {
+            bus_stream_hold(s);
+            r->held += len;
+        }
+    }
+    arena_fini(&a);
+}
+
+static void files_are_read(struct call *c, struct reading *r, const struct err *err) {
+    struct commit *x = c->data;
+    struct err why = *err;
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    char digest[DIGEST_MAX] = "sha256:";
+    ensure(EVP_DigestFinal_ex(r->hash, sum, NULL) == 1);
+    for (size_t i = 0; i < 32; i++) snprintf(digest + strlen("sha256:") + 2 * i, 3, "%02x", sum[i]);
+    x->reading = NULL;
+    if (!r->whole) {
+        if (!why.code)
+            (void) err_say(&why, -EIO, "%s",
+                           r->notes.len ? buf_str(&r->notes)
+                                        : "the container's export was interrupted");
+        finish(c, &why);
+    } else if (!*x->digest) {
+        memcpy(x->digest, digest, sizeof digest);
+        x->bytes = r->bytes;
+        begin_archive(c);
+    } else if (str_eq(x->digest, digest)) {
+        end_archive(c);
+    } else {
+        (void) err_say(&why, -EBUSY,
+                       "the files of %s changed during the commit: pause the container",
+                       x->found->info->name);
+        finish(c, &why);
+    }
+}
+
+static void free_reading(struct reading *r) {
+    EVP_MD_CTX_free(r->hash);
+    buf_fini(&r->notes);
+    mem_free(r);
+}
+
+static void on_files_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct reading *r = ctx;
+    (void) s;
+    if (r->call) files_are_read(r->call, r, err);
+    free_reading(r);
+}
+
+static void read_files(struct call *c) {
+    static const struct bus_stream_ops ops = {on_files, NULL, NULL, on_files_closed};
+    struct commit *x = c->data;
+    struct reading *r = need(mem_zalloc(sizeof *r));
+    Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
+    struct err why = {0};
+    r->call = c;
+    r->hash = need(EVP_MD_CTX_new());
+    ensure(EVP_DigestInit_ex(r->hash, EVP_sha256(), NULL) == 1);
+    buf_init(&r->notes, NOTES_MAX);
+    q.task = x->found->info->task;
+    q.path = call_text(c, "/");
+    q.one_mount = true;
+    int e = bus_request_pb(c->orlop->conn, ORLOP__METHOD__COPY, &q.base, &ops, r, &r->stream);
+    if (e == 0) {
+        x->reading = r;
+        return;
+    }
+    free_reading(r);
+    (void) err_set(&why, e, "send a request to the scheduler");
+    finish(c, &why);
+}
+
+/* --- the request ------------------------------------------------------------------------------- */
+
+static bool runs(const Orlop__TaskInfo *t) {
+    return t->status && t->status->state == ORLOP__TASK_STATE__RUNNING && !t->paused;
+}
+
+/* A pause is no step that Orlop would tell of at once. */
+static void await_pause(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    if (x->now && (!runs(x->now->info) || *x->now->info->unknown)) {
+        read_files(c);
+        return;
+    }
+    q.task = x->found->info->task;
+    q.hold_ms = PAUSE_HOLD_MS;
+    q.seen_mark = x->now ? x->now->mark : 0;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+             &x->now);
+    call_then(c, await_pause);
+}
+
+/* An image's config is JSON, which has UTF-8 alone. */
+const char *docker_query_text(struct call *c, const char *name) {
+    const char *text = http_query(c->http, name);
+    if (str_empty(text)) return NULL;
+    char *copy = call_text(c, text);
+    str_make_printable(copy, "\n\t");
+    return copy;
+}
+
+/* Each `changes` may have several lines. */
+void docker_read_changes(struct call *c, struct strv *ret) {
+    struct strv all = {0};
+    http_query_each(c->http, "changes", &all);
+    for (size_t i = 0; i < all.n; i++)
+        for (char *rest = all.v[i], *line; (line = strsep(&rest, "\n"));)
+            if (*line) ensure(strv_add(ret, line) == 0);
+    strv_fini(&all);
+}
+
+/* The last row is the query, which dockerode sends in the body, too. */
+static const struct shape nothing = {"", SHAPE_OBJECT, NULL};
+static const struct shape body_shape[] = {
+    {"User WorkingDir StopSignal", SHAPE_TEXT, NULL},
+    {"Cmd Entrypoint Env", SHAPE_TEXTS, NULL},
+    {"Labels", SHAPE_PAIRS, NULL},
+    {"ExposedPorts Volumes", SHAPE_MAP, &nothing},
+    {"container repo tag comment author pause changes", SHAPE_ANY, NULL},
+    {0}};
+
+static void add_body(json_t *config, json_t *body) {
+    const char *key;
+    json_t *v;
+    json_object_foreach(body, key, v) {
+        json_t *has = json_object_get(config, key);
+        if (*key > 'Z' || create_is_default(v)) continue;
+        if (json_is_object(has))
+            (void) json_object_update(has, v);
+        else if (json_is_array(has) && str_eq(key, "Env"))
+            (void) json_array_extend(has, v); /* the last of a name counts */
+        else
+            create_set(config, key, json_incref(v));
+    }
+}
+
+/* Where Docker's own configs have it. */
+static void add_origin(json_t *doc, const Orlop__TaskInfo *t) {
+    create_set(doc, "parent", json_string(t->image_digest));
+    create_set(doc, "container", json_string(container_id(t->container, t->task)));
+    create_set(doc, "container_config", json_pack("{s:s}", "Image", t->image));
+}
+
+/* What the image, or a change, does not say already. */
+static void add_missing(json_t *config, const char *key, json_t *more) {
+    json_t *has = json_object_get(config, key);
+    if (json_is_object(has))
+        (void) json_object_update_missing(has, more);
+    else if (json_object_size(more))
+        create_set(config, key, json_incref(more));
+    json_decref(more);
+}
+
+static void make_config(struct call *c) {
+    struct commit *x = c->data;
+    struct strv changes = {0};
+    const char *wrong = "";
+    docker_read_changes(c, &changes);
+    x->config = commit_config_of(x->image, x->found->spec, &changes, docker_query_text(c, "author"),
+                                 docker_query_text(c, "comment"), &wrong);
+    if (!x->config) call_refuse(c, 400, "changes: invalid or unsupported instruction '%s'", wrong);
+    strv_fini(&changes);
+    if (!x->config) return;
+    add_body(json_object_get(x->config, "config"), c->body);
+    const Orlop__Service *s = x->found->spec;
+    add_missing(json_object_get(x->config, "config"), "Labels",
+                docker_pairs(s->labels, s->n_labels));
+    add_missing(json_object_get(x->config, "config"), "ExposedPorts", docker_exposed(s));
+    add_origin(x->config, x->found->info);
+    x->paused = route_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
+    if (x->paused)
+        tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
+    else
+        read_files(c);
+}
+
+static void ask_image(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    c->kind = NULL;
+    q.name = x->found->info->image_digest;
+    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &x->image);
+    call_then(c, make_config);
+}
+
+void docker_commit(struct call *c) {
+    struct commit *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    const char *container = http_query(c->http, "container"), *name = http_query(c->http, "repo");
+    c->fini = fini;
+    buf_init(&x->out, AHEAD_MAX);
+    buf_init(&x->made, CALL_BYTES);
+    if (!call_body(c, body_shape)) return;
+    snprintf(c->name, sizeof c->name, "%s", container ? container : "");
+    x->unnamed = str_empty(name);
+    x->name =
+        x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
+    docker_find_container(c, &x->found);
+    call_then(c, ask_image);
+}

@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Container list and inspect endpoints. They combine tasks, networks, volumes and app manifests. Lists are written
+ * while the scheduler is still streaming. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/list_entry.h"
+#include "cli/gateway/server/draining.h"
+#include "docker.h"
+#include "list_filter.h"
+#include "proto/base/mem.h"
+#include "proto/model/value.h"
+
+enum { IMAGES_KEPT = 64 };
+
+struct look {
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__VolumeListAnswer *volumes;
+    const Orlop__TaskUsageAnswer *usage; /* NULL: sizes are not asked for */
+    const Orlop__ImageListAnswer *images;
+    struct map roots, image_sizes; /* a task, a digest -> uint64_t, in these two */
+    struct err no_image;
+    /* Of one. */
+    const Orlop__TaskInspectAnswer *one;
+    const Orlop__AppSpecAnswer *spec;
+    const Orlop__ImageInfo *image;
+    /* Of a list. */
+    const Orlop__TaskListAnswer *tasks; /* where all are needed at once */
+    struct docker_index index;
+    struct sieve sieve;
+    struct buf text;   /* that the client has not been given */
+    uint32_t n, limit; /* listed so far; 0: all */
+    bool sizes;
+    void (*then)(struct call *c, json_t *list, const Orlop__VolumeListAnswer *volumes);
+};
+
+static void fini(struct call *c) {
+    struct look *l = c->data;
+    docker_index_fini(&l->index);
+    map_fini(&l->roots);
+    map_fini(&l->image_sizes);
+    json_decref(l->sieve.filters);
+    buf_fini(&l->text);
+}
+
+static struct look *begin(struct call *c) {
+    struct look *l = need(arena_alloc(&c->arena, sizeof *l));
+    c->data = l;
+    c->fini = fini;
+    return l;
+}
+
+static void ask_around(struct call *c, struct look *l) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    docker_ask_networks(c, &l->networks);
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &l->volumes);
+}
+
+/* --- sizes ------------------------------------------------------------------------------------- */
+
+static void ask_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *tasks, size_t n) {
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    Orlop__Empty all = ORLOP__EMPTY__INIT;
+    q.tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *q.tasks));
+    for (; q.n_tasks < n; q.n_tasks++) q.tasks[q.n_tasks] = tasks[q.n_tasks]->task;
+    q.sizes = true;
+    if (!q.n_tasks) return;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &l->usage);
+    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &orlop__image_list_answer__descriptor,
+             &l->images);
+}
+
+struct sizes {
+    uint64_t own, with_image;
+};
+
+/* A plain node may say a hundred thousand rows: they are not searched for each container. */
+static void index_sizes(struct look *l) {
+    if (!l->usage) return;
+    for (size_t i = 0; i < l->usage->n_tasks; i++) {
+        Orlop__TaskUsage *u = l->usage->tasks[i];
+        ensure(map_set(&l->roots, u->task, &u->root_bytes) == 0);
+    }
+    for (size_t i = 0; i < l->images->n_images; i++) {
+        Orlop__ImageInfo *m = l->images->images[i];
+        ensure(map_set(&l->image_sizes, m->digest, &m->size_bytes) == 0);
+    }
+}
+
+static uint64_t bytes_of(const struct map *sizes, const char *key) {
+    const uint64_t *bytes = map_get(sizes, key);
+    return bytes ? *bytes : 0;
+}
+
+static struct sizes sizes_of(const struct look *l, const Orlop__TaskInfo *t) {
+    uint64_t own = bytes_of(&l->roots, t->task);
+    return (struct sizes){own, own + bytes_of(&l->image_sizes, t->image_digest)};
+}
+
+/* --- a list ------------------------------------------------------------------------------------ */
+
+static const char known[] = ",ancestor,before,exited,expose,health,id,is-task,label,name,network,"
+                            "publish,since,status,volume,";
+
+static bool is_full(const struct look *l) {
+    return l->limit && l->n == l->limit;
+}
+
+static void write_some(struct look *l, const Orlop__TaskListAnswer *some) {
+    struct dump d = {.to = &l->text};
+    for (size_t i = 0; i < some->n_tasks && !is_full(l); i++) {
+        const Orlop__TaskInfo *t = some->tasks[i];
+        if (!sieve_passes(&l->sieve, t)) continue;
+        dump_raw(&d, l->n++ ? ",{" : "{");
+        docker_write_listed(&d, t, &l->index);
+        if (l->usage) {
+            struct sizes s = sizes_of(l, t);
+            dump_raw(&d, ",\"SizeRw\":");
+            dump_number(&d, s.own);
+            dump_raw(&d, ",\"SizeRootFs\":");
+            dump_number(&d, s.with_image);
+        }
+        dump_raw(&d, "}");
+    }
+    dump_flush(&d);
+}
+
+static void pass_on(struct call *c) {
+    struct look *l = c->data;
+    if (!http_is_answered(c->http)) call_stream(c, "application/json");
+    if (buf_error(&l->text)) http_break(c->http);
+    http_write(c->http, l->text.data, l->text.len);
+    buf_reset(&l->text);
+}
+
+static void end_list(struct call *c, const struct err *err) {
+    struct look *l = c->data;
+    (void) buf_puts(&l->text, "]\n");
+    if (err->code) {
+        call_fail(c, err);
+    } else if (http_is_answered(c->http)) {
+        pass_on(c);
+        http_end(c->http);
+    } else {
+        http_answer(c->http, 200, "application/json", &l->text);
+    }
+}
+
+/* A short list is one answer, which tells its length. */
+static void on_some(struct call *c, const uint8_t *body, size_t len) {
+    struct look *l = c->data;
+    struct err err = {0};
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__TaskListAnswer *some =
+        arena_unpack(&a, &orlop__task_list_answer__descriptor, body, len);
+    if (some)
+        write_some(l, some);
+    else
+        (void) err_say(&err, -EBADMSG, "malformed response from the scheduler");
+    arena_fini(&a);
+    if (err.code || is_full(l)) {
+        call_feed_stop(c);
+        end_list(c, &err);
+    } else if (l->text.len > CALL_AHEAD) {
+        pass_on(c);
+    }
+}
+
+static void hand_over(struct call *c) {
+    struct look *l = c->data;
+    (void) buf_putc(&l->text, ']');
+    json_t *list = json_loadb(l->text.data, l->text.len, 0, NULL);
+    fini(c);
+    c->fini = NULL;
+    if (list)
+        l->then(c, list, l->volumes);
+    else
+        call_refuse(c, 500, "too many containers to list");
+}
+
+static void write_all(struct call *c) {
+    struct look *l = c->data;
+    index_sizes(l);
+    write_some(l, l->tasks);
+    if (l->then)
+        hand_over(c);
+    else
+        end_list(c, &(struct err){0});
+}
+
+static void measure(struct call *c) {
+    struct look *l = c->data;
+    if (l->sizes) ask_sizes(c, l, l->tasks->tasks, l->tasks->n_tasks);
+    call_then(c, write_all);
+}
+
+static void ask_tasks(struct call *c) {
+    struct look *l = c->data;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    q.containers = true;
+    q.all = l->sieve.ended;
+    docker_index_init(&l->index, l->networks, l->volumes);
+    buf_init(&l->text, HTTP_ANSWER_MAX);
+    (void) buf_putc(&l->text, '[');
+    if (!l->sizes && !l->then) {
+        call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_some, end_list);
+        return;
+    }
+    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &l->tasks);
+    call_then(c, measure);
+}
+
+void docker_gather_containers(struct call *c, bool sizes,
+                              void (*then)(struct call *c, json_t *list,
+                                           const Orlop__VolumeListAnswer *volumes)) {
+    struct look *l = begin(c);
+    l->sieve.ended = true;
+    l->sizes = sizes;
+    l->then = then;
+    ask_around(c, l);
+    call_then(c, ask_tasks);
+}
+
+static void ask_container(struct call *c, const char *name, const Orlop__TaskInspectAnswer **ret) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = call_text(c, name + (*name == '/'));
+    q.any_beginning = true;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor, ret);
+}
+
+static void ask_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = call_text(c, name);
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret,
+             &((struct look *) c->data)->no_image);
+}
+
+/* Older clients have `before` and `since` in the query. */
+static void ask_named(struct call *c, struct sieve *s) {
+    const char *before = route_first(s->filters, "before"),
+               *since = route_first(s->filters, "since"),
+               *image = route_first(s->filters, "ancestor");
+    if (!before) before = http_query(c->http, "before");
+    if (!since) since = http_query(c->http, "since");
+    if (!str_empty(before)) ask_container(c, before, &s->before);
+    if (!str_empty(since)) ask_container(c, since, &s->since);
+    if (image) ask_image(c, image, &s->ancestor);
+}
+
+/* False: it is answered. */
+static bool check_states(struct call *c, const json_t *filters) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(filters, "status"), i, each) {
+        if (value_has_word("created,restarting,running,removing,paused,exited,dead",
+                           json_string_value(each)))
+            continue;
+        call_refuse(c, 400, "invalid filter 'status=%.64s'", json_string_value(each));
+        return false;
+    }
+    return true;
+}
+
+void docker_list_containers(struct call *c) {
+    struct look *l = begin(c);
+    const char *limit = http_query(c->http, "limit");
+    json_t *f = l->sieve.filters = call_filters(c, known);
+    if (!f || !check_states(c, f)) return;
+    if (limit && !str_eq(limit, "-1") && str_to_u32(limit, INT32_MAX, &l->limit) < 0) {
+        call_refuse(c, 400, "invalid limit '%s'", limit);
+        return;
+    }
+    l->sieve.ended = route_flag(http_query(c->http, "all"), false) || l->limit ||
+                     json_object_get(f, "status") || json_object_get(f, "exited");
+    l->sizes = route_flag(http_query(c->http, "size"), false);
+    ask_named(c, &l->sieve);
+    ask_around(c, l);
+    call_then(c, ask_tasks);
+}
+
+/* --- one --------------------------------------------------------------------------------------- */
+
+void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret) {
+    c->kind = "container";
+    ask_container(c, c->name, ret);
+}
+
+/* What a digest means never changes, and a node would have to be asked for it at each look. */
+static void keep_image(struct orlop *o, const char *digest, const Orlop__ImageInfo *m) {
+    json_t *document = json_loads(m->config_json, 0, NULL),
+           *config = json_object_get(document, "config");
+    if (!o->images) o->images = need(json_object());
+    if (json_object_size(o->images) >= IMAGES_KEPT) json_object_clear(o->images);
+    if (config) create_set(o->images, digest, json_incref(config));
+    json_decref(document);
+}
+
+static void answer_one(struct call *c) {
+    struct look *l = c->data;
+    const Orlop__TaskInfo *t = l->one->info;
+    const struct docker_around x = {.app = l->spec ? l->spec->app : NULL,
+                                    .volumes = l->volumes,
+                                    .networks = l->networks->networks,
+                                    .n_networks = l->networks->n_networks,
+                                    .api = true};
+    index_sizes(l);
+    if (l->image) keep_image(c->orlop, t->image_digest, l->image);
+    json_t *j =
+        docker_whole_container(l->one, &x, json_object_get(c->orlop->images, t->image_digest));
+    if (l->usage) {
+        struct sizes s = sizes_of(l, t);
+        create_set(j, "SizeRw", json_integer((json_int_t) s.own));
+        create_set(j, "SizeRootFs", json_integer((json_int_t) s.with_image));
+    }
+    create_set(j, "ExecIDs", docker_exec_ids(c->orlop, shape_text(j, "Id")));
+    if (c->orlop->of_service) draining_show(t, j);
+    call_answer(c, 200, j);
+}
+
+static void ask_its_spec(struct call *c) {
+    struct look *l = c->data;
+    Orlop__TaskInfo *t = l->one->info;
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = t->app;
+    call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &l->spec);
+    if (!json_object_get(c->orlop->images, t->image_digest))
+        ask_image(c, t->image_digest, &l->image);
+    if (route_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);
+    call_then(c, answer_one);
+}
+
+void docker_inspect_container(struct call *c) {
+    struct look *l = begin(c);
+    docker_find_container(c, &l->one);
+    ask_around(c, l);
+    call_then(c, ask_its_spec);
+}

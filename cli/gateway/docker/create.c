@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Creates a standalone container as an app with one service. The app's name has a random part, so no other container
+ * or Compose file can replace it. */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/validate/check.h"
+
+enum { OTHERS_MAX = 64 };
+
+/* A container that the body names. */
+struct other {
+    const char *word;
+    const Orlop__TaskInspectAnswer *found;
+    const Orlop__AppSpecAnswer *spec;
+    const Orlop__ImageInfo *image;
+    struct err no_image;
+};
+
+/* A network or a volume that is made unless it is there. */
+struct thing {
+    const void *answer;
+    struct err why;
+};
+
+struct new {
+    json_t *warnings;
+    char name[CHECK_RESOURCE_NAME_MAX + 1], app[CHECK_NAME_MAX + 1];
+    const Orlop__TaskInspectAnswer *taken, *made;
+    const Orlop__ImageInfo *image, *inspected;
+    const Orlop__NetworkListAnswer *networks; /* NULL: the body names none by an id */
+    const Orlop__NodeListAnswer *nodes;
+    struct err no_nodes;
+    struct other others[OTHERS_MAX];
+    size_t n_others;
+    Orlop__App *wanted;
+    struct thing *things;
+    size_t n_things;
+    const Orlop__AppApplyAnswer *applied;
+    struct err refused;
+};
+
+static void fini(struct call *c) {
+    struct new *n = c->data;
+    json_decref(n->warnings);
+}
+
+/* --- names ------------------------------------------------------------------------------------- */
+
+/* "web-1f0c9a2b"; FROM may be an image: "ghcr.io/a/Nginx:1" is "nginx-...". */
+static void name_app(const char *from, char ret[static CHECK_NAME_MAX + 1]) {
+    enum { TEXT_MAX = CHECK_NAME_MAX - 9 };
+    const char *slash = strrchr(from, '/');
+    size_t n = 0;
+    uint32_t random = 0;
+    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    for (const char *p = slash ? slash + 1 : from; *p && !strchr(":@", *p) && n < TEXT_MAX; p++) {
+        char ch = (char) tolower((unsigned char) *p);
+        if (isascii(ch) && (isalnum((unsigned char) ch) || (n && strchr("_-", ch)))) ret[n++] = ch;
+    }
+    snprintf(ret + n, CHECK_NAME_MAX + 1 - n, "%s%08x", n ? "-" : "", random);
+}
+
+/* --- making it --------------------------------------------------------------------------------- */
+
+static void say_id(struct call *c) {
+    const struct new *n = c->data;
+    const Orlop__TaskInfo *t = n->made->info;
+    call_answer(c, 201,
+                json_pack("{s:s, s:O}", "Id", container_id(t->container, t->task), "Warnings",
+                          n->warnings));
+}
+
+static void find_made(struct call *c) {
+    struct new *n = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    if (n->refused.code == -ENOENT) n->refused.code = -EINVAL; /* at a 404 clients pull the image */
+    if (n->refused.code) {
+        call_fail(c, &n->refused);
+        return;
+    }
+    q.task = n->name;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+             &n->made);
+    call_then(c, say_id);
+}
+
+static void apply(struct call *c) {
+    struct new *n = c->data;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (size_t i = 0; i < n->n_things; i++) {
+        if (!n->things[i].why.code || n->things[i].why.code == -EEXIST) continue;
+        call_fail(c, &n->things[i].why);
+        return;
+    }
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = n->wanted;
+    q.create = true;
+    call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &n->applied, &n->refused);
+    call_then(c, find_made);
+}
+
+/* Volumes with a name are nobody's, so that those without one are all that goes with the app. */
+static void make_things(struct call *c) {
+    struct new *n = c->data;
+    Orlop__App *app = n->wanted;
+    n->things = need(arena_alloc(&c->arena, (app->n_volumes + 1) * sizeof *n->things));
+    for (size_t i = 0; i < app->n_volumes; i++) {
+        Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+        Orlop__Volume *v = app->volumes[i];
+        if (docker_is_anonymous(v)) continue;
+        struct thing *t = &n->things[n->n_things++];
+        q.name = v->name;
+        q.labels = v->labels;
+        q.n_labels = v->n_labels;
+        q.options = v->options;
+        q.n_options = v->n_options;
+        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &t->answer,
+                 &t->why);
+        v->external = true;
+        v->n_labels = v->n_options = 0;
+    }
+    struct thing *t = &n->things[n->n_things++];
+    docker_make_bridge(c, app, &t->answer, &t->why);
+    call_then(c, apply);
+}
+
+/* --- what it names ----------------------------------------------------------------------------- */
+
+static json_t *endpoints_of(const json_t *body) {
+    return json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig");
+}
+
+static bool has_network_ids(const json_t *body) {
+    const char *key;
+    json_t *each;
+    json_object_foreach(endpoints_of(body), key, each) {
+        if (docker_may_be_id(key)) return true;
+    }
+    return docker_may_be_id(shape_text(json_object_get(body, "HostConfig"), "NetworkMode"));
+}
+
+static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
+    json_t *host = json_object_get(body, "HostConfig"), *named = need(json_object()), *each;
+    const char *key;
+    if (host)
+        create_set(host, "NetworkMode",
+                   json_string(docker_network_named(all, shape_text(host, "NetworkMode"))));
+    json_object_foreach(endpoints_of(body), key, each) {
+        create_set(named, docker_network_named(all, key), json_incref(each));
+    }
+    create_set(body, "NetworkingConfig", json_pack("{s:o}", "EndpointsConfig", named));
+}
+
+static json_t *show_others(const struct new *n) {
+    json_t *all = need(json_object());
+    for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
+        if (!o->found || !o->spec) continue;
+        const struct docker_around x = {.app = o->spec->app};
+        json_t *doc = o->image ? json_loads(o->image->config_json, 0, NULL) : NULL;
+        create_set(all, o->word,
+                   docker_whole_container(o->found, &x, json_object_get(doc, "config")));
+        json_decref(doc);
+    }
+    return all;
+}
+
+/* "linux/amd64", "linux/arm64/v8" */
+static bool is_for(const char *platform, const Orlop__ImageInfo *m) {
+    auto_free char *own = need(mem_printf("%s/%s", m->os, m->arch));
+    size_t n = strlen(own);
+    return strncmp(platform, own, n) == 0 && (!platform[n] || platform[n] == '/');
+}
+
+static void make(struct call *c) {
+    struct new *n = c->data;
+    const char *image = shape_text(c->body, "Image"), *platform = http_query(c->http, "platform");
+    if (n->taken) {
+        const Orlop__TaskInfo *t = n->taken->info;
+        call_refuse(c, 409,
+                    "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
+                    "You have to remove (or rename) that container to be able to reuse that name.",
+                    n->name, container_id(t->container, t->task));
+        return;
+    }
+    if (!n->image || n->image->remote ||
+        (!str_empty(platform) && n->inspected && !is_for(platform, n->inspected))) {
+        call_refuse(c, 404, "No such image: %s%s%s", image, str_empty(platform) ? "" : " for ",
+                    str_empty(platform) ? "" : platform); /* clients pull it then */
+        return;
+    }
+    if (!docker_check_cpus(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
+    json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
+    json_t *others = show_others(n);
+    const struct docker_wish wish = {.container = n->name,
+                                     .app = n->app,
+                                     .image = json_object_get(document, "config"),
+                                     .others = others,
+                                     .now_ms = clock_unix_ms()};
+    struct err err = {0};
+    if (n->networks) name_networks(c->body, n->networks);
+    int r = docker_create(c->body, &wish, &c->arena, &n->wanted, n->warnings, &err);
+    json_decref(others);
+    json_decref(document);
+    if (r < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    n->wanted->services[0]->image_digest = n->image->digest;
+    make_things(c);
+}
+
+static void ask_their_apps(struct call *c) {
+    struct new *n = c->data;
+    for (struct other *o = n->others; o < n->others + n->n_others; o++) {
+        Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+        Orlop__ImageRef image = ORLOP__IMAGE_REF__INIT;
+        if (!o->found) continue;
+        q.app = o->found->info->app;
+        image.name = o->found->info->image_digest;
+        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &orlop__image_info__descriptor,
+                 &o->image, &o->no_image);
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                    &o->spec);
+    }
+    call_then(c, make);
+}
+
+/* False: it is answered. */
+static bool ask_others(struct call *c) {
+    struct new *n = c->data;
+    json_t *words = docker_others(c->body), *each;
+    bool few = json_object_size(words) <= OTHERS_MAX;
+    const char *word;
+    json_object_foreach(few ? words : NULL, word, each) {
+        Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+        struct other *o = &n->others[n->n_others++];
+        o->word = q.task = call_text(c, word);
+        q.task += *word == '/';
+        q.any_beginning = true;
+        call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                    &orlop__task_inspect_answer__descriptor, &o->found);
+    }
+    json_decref(words);
+    if (!few)
+        call_refuse(c, 400, "HostConfig: at most %d other containers can be referenced",
+                    OTHERS_MAX);
+    return few;
+}
+
+bool docker_check_name(struct call *c, const char *name) {
+    if (check_is_name(name, CHECK_RESOURCE_NAME_MAX)) return true;
+    call_refuse(c, 400, "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
+                name);
+    return false;
+}
+
+void docker_create_container(struct call *c) {
+    struct new *n = c->data = need(arena_alloc(&c->arena, sizeof *n));
+    const char *name = http_query(c->http, "name");
+    c->fini = fini;
+    n->warnings = need(json_array());
+    if (!call_body(c, create_shape)) return;
+    const char *image = shape_text(c->body, "Image");
+    if (str_empty(image)) {
+        call_refuse(c, 400, "Config.Image is required");
+        return;
+    }
+    if (name && *name == '/') name++;
+    if (!str_empty(name) && !docker_check_name(c, name)) return;
+    name_app(str_empty(name) ? image : name, n->app);
+    snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
+    if (!ask_others(c)) return;
+    if (has_network_ids(c->body)) docker_ask_networks(c, &n->networks);
+    docker_ask_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
+    Orlop__TaskInspectRequest who = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    who.task = n->name;
+    q.name = need(arena_strdup(&c->arena, image));
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &who.base, &orlop__task_inspect_answer__descriptor,
+                &n->taken);
+    call_ask_if(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                &n->image);
+    call_ask_if(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                &n->inspected);
+    call_then(c, ask_their_apps);
+}

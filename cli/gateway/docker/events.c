@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+/* GET /events merges cluster events with the worker's own (exec, copy, attach). The worker keeps its recent ones,
+ * and replays both kinds in time order. */
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/event.h"
+#include "cli/gateway/server/draining.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum { TOLD_MAX = 256 };
+
+struct events {
+    struct list link; /* in orlop.readers, once it has had the past */
+    struct call *call;
+    json_t *filters;
+    int64_t since_ns, until_ns; /* 0: from now on, for ever */
+    uint64_t next;              /* the number of our own event that it is to get */
+    const Orlop__EventBatch *nothing;
+    uv_timer_t end;
+};
+
+bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
+    const char *text = http_query(c->http, name);
+    *ret_ns = 0;
+    if (str_empty(text)) return true;
+    /* A bare number is of seconds since 1970, however small: not "so long ago", as `orlop` reads it. */
+    if (!text[strspn(text, "0123456789.")] && duration_parse(text, ret_ns) == 0) return true;
+    if (duration_parse_time(text, clock_unix_ns(), ret_ns) == 0) return true;
+    call_refuse(c, 400, "%s: '%s' is neither a duration nor a time", name, text);
+    return false;
+}
+
+/* The filters `container`, `network` and `volume` are each for events of that type alone. */
+static bool is_about(const json_t *f, const char *kind, const json_t *m) {
+    const json_t *actor = json_object_get(m, "Actor");
+    if (!str_eq(shape_text(m, "Type"), kind)) return !json_object_get(f, kind);
+    return route_allows(f, kind, shape_text(json_object_get(actor, "Attributes"), "name")) ||
+           route_allows_beginning(f, kind, shape_text(actor, "ID"));
+}
+
+static bool is_of_image(const json_t *f, const json_t *m) {
+    const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
+    bool image = str_eq(shape_text(m, "Type"), "image");
+    return !json_object_get(f, "image") || route_allows(f, "image", shape_text(actor, "ID")) ||
+           route_allows_image(f, "image", shape_text(more, image ? "name" : "image"));
+}
+
+/* "health_status: healthy" is meant by "health_status", too. */
+static bool is_action(const json_t *f, const char *action) {
+    auto_free char *bare = need(mem_strndup(action, strcspn(action, ":")));
+    return route_allows(f, "event", action) || route_allows(f, "event", bare);
+}
+
+static bool is_meant(const json_t *f, const json_t *m) {
+    const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
+    return route_allows(f, "type", shape_text(m, "Type")) && route_allows(f, "scope", "local") &&
+           is_action(f, shape_text(m, "Action")) && is_about(f, "container", m) &&
+           is_about(f, "network", m) && is_about(f, "volume", m) && is_of_image(f, m) &&
+           route_allows_labels(f, more);
+}
+
+static void write_message(const struct events *ev, const json_t *m) {
+    if (!is_meant(ev->filters, m)) return;
+    auto_free char *text = need(json_dumps(m, JSON_COMPACT));
+    http_write(ev->call->http, text, strlen(text));
+    http_write(ev->call->http, "\n", 1);
+}
+
+static void write_own(struct events *ev, int64_t before_ns) {
+    const struct orlop *o = ev->call->orlop;
+    uint64_t first = o->n_told - json_array_size(o->told);
+    for (ev->next = ev->next > first ? ev->next : first; ev->next < o->n_told; ev->next++) {
+        const json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
+        int64_t ns = shape_integer(m, "timeNano");
+        if (ns >= before_ns) return;
+        if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns)) write_message(ev, m);
+    }
+}
+
+void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
+    if (!o->told) o->told = need(json_array());
+    if (json_array_size(o->told) == TOLD_MAX) (void) json_array_remove(o->told, 0);
+    create_push(o->told, docker_actor_message(actor, action, more, clock_unix_ns()));
+    o->n_told++;
+    list_each (it, &o->readers) write_own(list_entry(it, struct events, link), INT64_MAX);
+}
+
+void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
+    json_t *actor = docker_actor(t);
+    docker_tell_of(c->orlop, actor, action, more);
+    json_decref(actor);
+}
+
+static void write_event(struct call *c, const Orlop__Event *e) {
+    struct events *ev = c->data;
+    json_t *all = docker_event_messages(e), *each;
+    json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
+    size_t i;
+    if (draining) ensure(json_array_append_new(all, draining) == 0);
+    write_own(ev, e->time_unix_ms * 1000000);
+    json_array_foreach(all, i, each) {
+        write_message(ev, each);
+    }
+    json_decref(all);
+}
+
+static void on_message(struct call *c, const uint8_t *body, size_t len) {
+    const struct events *ev = c->data;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__EventBatch *batch = arena_unpack(&a, &orlop__event_batch__descriptor, body, len);
+    for (size_t i = 0; batch && i < batch->n_events; i++)
+        if (!ev->until_ns || batch->events[i]->time_unix_ms <= ev->until_ns / 1000000)
+            write_event(c, batch->events[i]);
+    arena_fini(&a);
+}
+
+static void on_over(struct call *c, const struct err *err) {
+    struct events *ev = c->data;
+    write_own(ev, INT64_MAX);
+    ev->until_ns = -1; /* nothing follows the end */
+    if (err->code)
+        http_break(c->http);
+    else
+        http_end(c->http);
+}
+
+static void on_end(uv_timer_t *t) {
+    struct call *c = t->data;
+    call_feed_stop(c);
+    on_over(c, &(struct err){0});
+}
+
+static void on_timer_closed(uv_handle_t *h) {
+    mem_free(container_of((uv_timer_t *) h, struct events, end));
+}
+
+static void fini(struct call *c) {
+    struct events *ev = c->data;
+    list_del(&ev->link);
+    json_decref(ev->filters);
+    uv_close((uv_handle_t *) &ev->end, on_timer_closed);
+}
+
+static const char known[] = ",container,event,image,label,network,scope,type,volume,";
+
+/* Who asks for other types alone would wait for ever. */
+static bool types_are_told(struct call *c, const json_t *filters) {
+    static const char *const types[] = {"container", "image", "network", "volume"};
+    for (size_t i = 0; i < array_len(types); i++)
+        if (route_allows(filters, "type", types[i])) return true;
+    call_refuse(c, 400, "filter 'type': expected container, image, network or volume");
+    return false;
+}
+
+static void go_live(struct call *c) {
+    struct events *ev = c->data;
+    write_own(ev, INT64_MAX);
+    list_add_tail(&c->orlop->readers, &ev->link);
+}
+
+/* Orlop does not say where the past ends. It has sent that when it answers the same question for nothing. */
+static void await_past(struct call *c) {
+    Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
+    q.since_unix_ms = INT64_MAX;
+    call_ask(c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor,
+             &((struct events *) c->data)->nothing);
+    call_then(c, go_live);
+}
+
+void docker_follow_events(struct call *c) {
+    Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
+    struct events *ev = c->data = need(mem_zalloc(sizeof *ev));
+    int64_t now = clock_unix_ns();
+    list_init(&ev->link);
+    ev->call = c;
+    ensure(uv_timer_init(c->orlop->loop, &ev->end) == 0);
+    ev->end.data = c;
+    c->fini = fini;
+    ev->filters = call_filters(c, known);
+    if (!ev->filters || !types_are_told(c, ev->filters) ||
+        !docker_time(c, "since", &ev->since_ns) || !docker_time(c, "until", &ev->until_ns))
+        return;
+    q.since_unix_ms = (ev->since_ns ? ev->since_ns : now) / 1000000;
+    ev->next = ev->since_ns ? 0 : c->orlop->n_told;
+    q.follow = !ev->until_ns || ev->until_ns > now;
+    call_stream(c, "application/json");
+    if (ev->until_ns && q.follow)
+        (void) uv_timer_start(&ev->end, on_end, (uint64_t) ((ev->until_ns - now) / 1000000), 0);
+    call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_over);
+    if (q.follow && c->feed) (ev->since_ns ? await_past : go_live)(c);
+}

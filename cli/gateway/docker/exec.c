@@ -1,0 +1,566 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Exec and attach endpoints. Docker creates and starts an exec in separate requests; exec records are kept in memory
+ * and lost when the worker exits. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/detach_keys.h"
+#include "cli/docker/event.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000, ACTION_MAX = 1024 };
+
+struct exec {
+    struct list link; /* the newest first */
+    char id[2 * ID_BYTES + 1], *task;
+    json_t *config, *actor; /* docker_actor, of its container */
+    struct call *call;      /* NULL: it does not run, or runs on without us */
+    struct orlop *follows;  /* it is detached, and a stream tells of its end; NULL: not so */
+    bool started, ended;
+    int code, pid;
+};
+
+/* One end of EXEC or ATTACH. */
+struct console {
+    const Orlop__TaskInspectAnswer *found;
+    struct exec *exec; /* NULL: attached */
+    struct buf input;  /* that Orlop has not taken yet */
+    struct list link;  /* attached: in orlop.consoles */
+    struct call *call;
+    char *container, *before; /* its id; its task when we came, if it did not run */
+    uint64_t seen;
+    bool waits;    /* until it is started */
+    bool expected; /* and that is done for us */
+    bool tty, eof;
+    bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
+    struct docker_keys keys; /* of a terminal */
+};
+
+static void free_exec(struct exec *e) {
+    list_del(&e->link);
+    json_decref(e->config);
+    mem_free(e->task);
+    json_decref(e->actor);
+    mem_free(e);
+}
+
+static struct exec *find(struct call *c) {
+    list_each (it, &c->orlop->execs) {
+        struct exec *e = list_entry(it, struct exec, link);
+        if (str_eq(e->id, c->name)) return e;
+    }
+    call_refuse(c, 404, "No such exec instance: %s", c->name);
+    return NULL;
+}
+
+/* "exec_start: sh -c true" */
+static void tell(struct orlop *o, const struct exec *e, const char *what) {
+    char action[ACTION_MAX];
+    size_t n = (size_t) snprintf(action, sizeof action, "%s:", what), i;
+    json_t *word;
+    json_array_foreach(json_object_get(e->config, "Cmd"), i, word) {
+        if (n < sizeof action)
+            n += (size_t) snprintf(action + n, sizeof action - n, " %s", json_string_value(word));
+    }
+    str_make_printable(action, "\n\t");
+    docker_tell_of(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
+}
+
+static void note_end(struct orlop *o, struct exec *e, int code) {
+    if (e->ended) return; /* a node may say it again and again */
+    e->ended = true;
+    e->code = code;
+    docker_tell_of(o, e->actor, "exec_die",
+                   json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
+}
+
+json_t *docker_exec_ids(struct orlop *o, const char *container) {
+    json_t *ids = NULL;
+    list_each (it, &o->execs) {
+        const struct exec *e = list_entry(it, struct exec, link);
+        bool over = e->ended || (e->started && !e->call && !e->follows);
+        if (over || !str_eq(shape_text(e->actor, "ID"), container)) continue;
+        if (!ids) ids = need(json_array());
+        create_push(ids, json_string(e->id));
+    }
+    return ids ? ids : json_null();
+}
+
+static void fini(struct call *c) {
+    struct console *k = c->data;
+    if (k->exec && k->exec->call == c) k->exec->call = NULL;
+    if (k->container) list_del(&k->link);
+    mem_free(k->container);
+    mem_free(k->before);
+    buf_fini(&k->input);
+    mem_free(k);
+}
+
+static struct console *begin(struct call *c) {
+    struct console *k = c->data = need(mem_zalloc(sizeof *k));
+    c->fini = fini;
+    k->call = c;
+    buf_init(&k->input, HTTP_BODY_MAX);
+    return k;
+}
+
+/* --- streams ----------------------------------------------------------------------------------- */
+
+/* False: Orlop takes no more now. */
+static bool send_waiting(struct call *c) {
+    struct console *k = c->data;
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    if (k->waits) return false;
+    if (k->input.len) {
+        m.what_case = ORLOP__EXEC_INPUT__WHAT_DATA;
+        m.data = (ProtobufCBinaryData){.len = k->input.len, .data = (uint8_t *) k->input.data};
+        if (call_send(c, &m.base) == -EAGAIN) return false;
+        buf_reset(&k->input);
+    }
+    if (!k->eof) return true;
+    orlop__exec_input__init(&m);
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_EOF;
+    m.eof = true;
+    if (call_send(c, &m.base) == -EAGAIN) return false;
+    k->eof = false;
+    return true;
+}
+
+static bool on_input(void *ctx, const char *data, size_t n) {
+    struct call *c = ctx;
+    struct console *k = c->data;
+    if (!k->streams[0]) return true; /* nobody reads it */
+    if (!n) {
+        k->eof = true;
+    } else if (!k->tty) {
+        (void) buf_add(&k->input, data, n); /* a block at a time: it has room */
+    } else if (docker_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
+        k->streams[0] = false;
+        (void) send_waiting(c);
+        call_feed_stop(c);
+        http_end(c->http);
+        return true;
+    }
+    return send_waiting(c);
+}
+
+static void on_writable(struct call *c) {
+    if (send_waiting(c)) http_more(c->http);
+}
+
+static void write_output(struct call *c, unsigned stream, const ProtobufCBinaryData *b) {
+    const struct console *k = c->data;
+    const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) b->len)};
+    if (!k->streams[stream]) return;
+    if (!k->tty) http_write(c->http, head, sizeof head);
+    http_write(c->http, b->data, b->len);
+}
+
+static void on_message(struct call *c, const uint8_t *body, size_t len) {
+    struct console *k = c->data;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->pid && k->exec) k->exec->pid = m->pid;
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) write_output(c, 1, &m->out);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR) write_output(c, 2, &m->err);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        if (k->exec) note_end(c->orlop, k->exec, m->exit->code);
+        call_send_end(c);
+    }
+    arena_fini(&a);
+}
+
+/* Who is upgraded has heard no status: what went wrong is said where the output would be. */
+static void on_over(struct call *c, const struct err *err) {
+    struct console *k = c->data;
+    if (err->code && !(k->exec && k->exec->ended)) {
+        auto_free char *text =
+            need(mem_printf("%s\r\n", err->text[0] ? err->text : err_text(err->code)));
+        const ProtobufCBinaryData b = {.len = strlen(text), .data = (uint8_t *) text};
+        if (k->exec) note_end(c->orlop, k->exec, 126);
+        k->streams[2] = true;
+        write_output(c, 2, &b);
+    }
+    http_end(c->http);
+}
+
+static void upgrade(struct call *c) {
+    const struct console *k = c->data;
+    c->writable = on_writable;
+    call_upgrade(c,
+                 k->tty ? "application/vnd.docker.raw-stream"
+                        : "application/vnd.docker.multiplexed-stream",
+                 on_input);
+}
+
+/* False: it is answered. */
+static bool read_keys(struct call *c, const char *text) {
+    if (docker_keys_read(text, &((struct console *) c->data)->keys)) return true;
+    call_refuse(c, 400, "Invalid detach keys (%.64s) provided", text);
+    return false;
+}
+
+/* --- making one -------------------------------------------------------------------------------- */
+
+static const struct shape exec_shape[] = {
+    {"AttachStdin AttachStdout AttachStderr Tty Privileged", SHAPE_FLAG, NULL},
+    {"User WorkingDir DetachKeys", SHAPE_TEXT, NULL},
+    {"Cmd Env", SHAPE_TEXTS, NULL},
+    /* The start tells the size again; the others are the path's and the start's. */
+    {"ConsoleSize Container Detach", SHAPE_ANY, NULL},
+    {0}};
+
+static void keep(struct call *c) {
+    struct console *k = c->data;
+    uint8_t id[ID_BYTES];
+    if (container_has_ended(k->found->info) || k->found->info->paused) {
+        call_refuse(c, 409, "container %s is %s", k->found->info->name,
+                    k->found->info->paused ? "paused, unpause the container before exec"
+                                           : "not running");
+        return;
+    }
+    struct exec *e = need(mem_zalloc(sizeof *e));
+    size_t n = 0;
+    (void) !getrandom(id, sizeof id, 0); /* so few never come short */
+    for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
+    e->task = need(mem_strdup(k->found->info->task));
+    e->actor = docker_actor(k->found->info);
+    e->config = json_incref(c->body);
+    list_each_safe (it, &c->orlop->execs) {
+        struct exec *old = list_entry(it, struct exec, link);
+        n++;
+        if (n >= EXECS_MAX / 2 && !old->call && !old->follows) free_exec(old);
+    }
+    list_add_head(&c->orlop->execs, &e->link);
+    tell(c->orlop, e, "exec_create");
+    call_answer(c, 201, json_pack("{s:s}", "Id", e->id));
+}
+
+void docker_make_exec(struct call *c) {
+    struct console *k = begin(c);
+    if (!call_body(c, exec_shape)) return;
+    if (!json_array_size(json_object_get(c->body, "Cmd"))) {
+        call_refuse(c, 400, "No exec command specified");
+        return;
+    }
+    if (!read_keys(c, shape_text(c->body, "DetachKeys"))) return;
+    docker_find_container(c, &k->found);
+    call_then(c, keep);
+}
+
+/* --- running it -------------------------------------------------------------------------------- */
+
+static char **texts_of(struct call *c, const json_t *config, const char *key, size_t *ret_n) {
+    json_t *list = json_object_get(config, key), *each;
+    char **v = need(arena_alloc(&c->arena, (json_array_size(list) + 1) * sizeof *v));
+    size_t i;
+    json_array_foreach(list, i, each) {
+        v[i] = need(arena_strdup(&c->arena, json_string_value(each)));
+    }
+    *ret_n = json_array_size(list);
+    return v;
+}
+
+static void on_detached(struct call *c) {
+    call_answer_text(c, 200, "application/json", "");
+}
+
+/* Its client, if it still waits, is answered when it has started, or has not. */
+static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct exec *e = ctx;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->pid) e->pid = m->pid;
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        note_end(e->follows, e, m->exit->code);
+        bus_end(s);
+    }
+    if (e->call && !http_is_answered(e->call->http)) on_detached(e->call);
+    arena_fini(&a);
+}
+
+static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct exec *e = ctx;
+    (void) s;
+    e->follows->followed--;
+    e->follows = NULL;
+    if (e->call && !http_is_answered(e->call->http)) call_fail(e->call, err);
+}
+
+/* Not call_ask, which would keep all that the node says, in the room that all calls share. */
+static void on_unfollowed(struct call *c, const uint8_t *body, size_t len) {
+    (void) c, (void) body, (void) len;
+}
+
+static void on_unfollowed_over(struct call *c, const struct err *err) {
+    if (err->code)
+        call_fail(c, err);
+    else
+        on_detached(c);
+}
+
+/* Each that is followed takes one of its node's places for as long as it runs. */
+static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
+    static const struct bus_stream_ops ops = {on_followed, NULL, NULL, on_followed_closed};
+    struct console *k = c->data;
+    struct bus_stream *s;
+    q->detach = true;
+    q->follow = c->orlop->followed < FOLLOWED_MAX;
+    if (q->follow &&
+        bus_request_pb(c->orlop->conn, ORLOP__METHOD__EXEC, &q->base, &ops, e, &s) == 0) {
+        e->follows = c->orlop;
+        e->follows->followed++;
+        e->call = c;
+        k->exec = e;
+        return;
+    }
+    q->follow = false;
+    call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_over);
+}
+
+/* The last row is what clients such as dockerode send along of their own options. */
+static const struct shape start_shape[] = {{"Detach Tty", SHAPE_FLAG, NULL},
+                                           {"ConsoleSize", SHAPE_ANY, NULL},
+                                           {"hijack stdin stdout stderr stream", SHAPE_FLAG, NULL},
+                                           {0}};
+
+void docker_start_exec(struct call *c) {
+    struct console *k = begin(c);
+    struct exec *e = find(c);
+    if (!e) return;
+    if (e->started) {
+        call_refuse(c, 409, "exec %s has already been started", c->name);
+        return;
+    }
+    if (!call_body(c, start_shape)) return;
+    if (!read_keys(c, shape_text(e->config, "DetachKeys"))) return;
+    const json_t *size = json_object_get(c->body, "ConsoleSize");
+    Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
+    q.task = e->task;
+    q.argv = texts_of(c, e->config, "Cmd", &q.n_argv);
+    q.env = texts_of(c, e->config, "Env", &q.n_env);
+    q.user = call_text(c, shape_text(e->config, "User"));
+    q.cwd = call_text(c, shape_text(e->config, "WorkingDir"));
+    q.privileged = shape_flag(e->config, "Privileged");
+    k->tty = shape_flag(e->config, "Tty");
+    k->streams[0] = shape_flag(e->config, "AttachStdin") && http_wants_upgrade(c->http);
+    k->streams[1] = shape_flag(e->config, "AttachStdout") || k->tty;
+    k->streams[2] = shape_flag(e->config, "AttachStderr");
+    e->started = true;
+    tell(c->orlop, e, "exec_start");
+    if (shape_flag(c->body, "Detach")) {
+        detach(c, e, &q);
+        return;
+    }
+    q.rows = (uint16_t) json_integer_value(json_array_get(size, 0));
+    q.cols = (uint16_t) json_integer_value(json_array_get(size, 1));
+    q.tty = k->tty;
+    q.stdin_open = k->streams[0];
+    k->exec = e;
+    e->call = c;
+    upgrade(c);
+    call_feed(c, ORLOP__METHOD__EXEC, &q.base, on_message, on_over);
+}
+
+void docker_inspect_exec(struct call *c) {
+    struct exec *e = find(c);
+    if (!e) return;
+    if (e->started && !e->ended && !e->call && !e->follows) {
+        call_refuse(c, 404, "the exit status of detached exec %s is not tracked", e->id);
+        return;
+    }
+    json_t *cmd = json_object_get(e->config, "Cmd"), *more = need(json_copy(cmd));
+    (void) json_array_remove(more, 0);
+    json_t *process =
+        need(json_pack("{s:O, s:o, s:b, s:b, s:s}", "entrypoint", json_array_get(cmd, 0),
+                       "arguments", more, "tty", shape_flag(e->config, "Tty"), "privileged",
+                       shape_flag(e->config, "Privileged"), "user", shape_text(e->config, "User")));
+    call_answer(c, 200,
+                json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:b, s:b, s:b, s:s, s:o}", "ID", e->id,
+                          "ContainerID", shape_text(e->actor, "ID"), "Running",
+                          e->started && !e->ended, "ExitCode",
+                          e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
+                          "OpenStdin", shape_flag(e->config, "AttachStdin"), "OpenStdout",
+                          shape_flag(e->config, "AttachStdout"), "OpenStderr",
+                          shape_flag(e->config, "AttachStderr"), "CanRemove", 0, "DetachKeys", "",
+                          "ProcessConfig", process));
+}
+
+/* To the terminal of OF; NULL: there is none. */
+static void resize(struct call *c, struct call *of, const char *what, const char *name) {
+    const char *h = http_query(c->http, "h"), *w = http_query(c->http, "w");
+    Orlop__ExecWindow size = ORLOP__EXEC_WINDOW__INIT;
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    if (!h || !w || str_to_u32(h, UINT16_MAX, &size.rows) < 0 ||
+        str_to_u32(w, UINT16_MAX, &size.cols) < 0) {
+        call_refuse(c, 400, "h and w must be the terminal's rows and columns");
+        return;
+    }
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_WINDOW;
+    m.window = &size;
+    if (!of || call_send(of, &m.base) < 0)
+        call_refuse(c, 409, "%s %s is not running", what, name);
+    else
+        call_answer_text(c, 200, "application/json", "");
+}
+
+void docker_resize_exec(struct call *c) {
+    struct exec *e = find(c);
+    if (e) resize(c, e->call, "exec", e->id);
+}
+
+/* --- the container's own process --------------------------------------------------------------- */
+
+static void join(struct call *c) {
+    struct console *k = c->data;
+    Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
+    q.task = k->found->info->task;
+    q.stdin_open = k->streams[0];
+    k->waits = false;
+    call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_message, on_over);
+    if (k->streams[0]) on_writable(c); /* what has come meanwhile */
+}
+
+static void await_start(struct call *c);
+
+/* What is started for us waits for us; else it has to run. */
+static void look(struct call *c) {
+    struct console *k = c->data;
+    const Orlop__TaskInfo *t = k->found ? k->found->info : NULL;
+    Orlop__TaskState state = t && t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
+    bool fresh = t && !str_eq(t->task, k->before);
+    if (!t || (fresh && state >= ORLOP__TASK_STATE__COMPLETE)) {
+        http_end(c->http);
+    } else if (state == ORLOP__TASK_STATE__RUNNING ||
+               (fresh && state == ORLOP__TASK_STATE__STARTING && k->expected)) {
+        join(c);
+    } else {
+        k->seen = k->found->mark;
+        await_start(c);
+    }
+}
+
+static void await_start(struct call *c) {
+    struct console *k = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    call_forget(c);
+    q.task = k->container;
+    q.hold_ms = HOLD_MS;
+    q.seen_mark = k->seen;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &k->found);
+    call_then(c, look);
+}
+
+static void attach_to_logs(struct call *c, bool follow) {
+    if (((struct console *) c->data)->streams[0] && follow) {
+        call_refuse(c, 400, "logs: earlier output cannot be replayed when stdin is attached");
+        return;
+    }
+    fini(c);
+    c->fini = NULL;
+    docker_attach_logs(c, follow);
+}
+
+/* NULL: nobody is attached to T here. */
+static struct console *console_of(struct orlop *o, const Orlop__TaskInfo *t) {
+    list_each (it, &o->consoles) {
+        struct console *k = list_entry(it, struct console, link);
+        if (str_eq(k->container, container_id(t->container, t->task))) return k;
+    }
+    return NULL;
+}
+
+static void attach(struct call *c) {
+    struct console *k = c->data;
+    const Orlop__TaskInfo *t = k->found->info;
+    bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
+    bool past = route_flag(http_query(c->http, "logs"), false),
+         follow = route_flag(http_query(c->http, "stream"), !past);
+    bool second = runs && !k->streams[0] && console_of(c->orlop, t);
+    docker_tell(c, t, "attach", NULL);
+    if (second || (past && (!follow || (t->status && t->status->started_unix_ms)))) {
+        attach_to_logs(c, follow);
+        return;
+    }
+    k->tty = k->found->spec && k->found->spec->tty;
+    k->container = need(mem_strdup(container_id(t->container, t->task)));
+    list_add_tail(&c->orlop->consoles, &k->link);
+    upgrade(c);
+    if (runs) {
+        join(c);
+        return;
+    }
+    k->waits = true;
+    k->before = need(mem_strdup(t->task));
+    k->seen = k->found->mark;
+    await_start(c);
+}
+
+Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
+                                   const Orlop__Service *spec) {
+    list_each (it, &o->consoles) {
+        struct console *k = list_entry(it, struct console, link);
+        if (!k->waits || !str_eq(k->container, container_id(t->container, t->task))) continue;
+        k->expected = true;
+        return k->streams[0] && spec && spec->stdin_open ? ORLOP__CLIENT__CLIENT_WRITES
+                                                         : ORLOP__CLIENT__CLIENT_READS;
+    }
+    return ORLOP__CLIENT__CLIENT_NONE;
+}
+
+static void on_terminal(struct call *c, const uint8_t *body, size_t len) {
+    (void) body, (void) len;
+    if (http_is_answered(c->http)) return;
+    resize(c, c, "container", c->name);
+}
+
+static void on_no_terminal(struct call *c, const struct err *err) {
+    if (http_is_answered(c->http)) return;
+    if (err->code)
+        call_fail(c, err);
+    else
+        call_refuse(c, 409, "container %s is not running", c->name);
+}
+
+/* Where nobody is attached, we are for a moment. */
+static void resize_it(struct call *c) {
+    const Orlop__TaskInspectAnswer *found = ((struct console *) c->data)->found;
+    const struct console *other = console_of(c->orlop, found->info);
+    Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
+    q.task = found->info->task;
+    q.stdin_open = found->spec && found->spec->tty;
+    if (other || container_has_ended(found->info))
+        resize(c, other ? other->call : NULL, "container", found->info->name);
+    else
+        call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_terminal, on_no_terminal);
+}
+
+void docker_resize_container(struct call *c) {
+    struct console *k = begin(c);
+    docker_find_container(c, &k->found);
+    call_then(c, resize_it);
+}
+
+void docker_attach(struct call *c) {
+    struct console *k = begin(c);
+    k->streams[0] = route_flag(http_query(c->http, "stdin"), false);
+    k->streams[1] = route_flag(http_query(c->http, "stdout"), false);
+    k->streams[2] = route_flag(http_query(c->http, "stderr"), false);
+    if (!read_keys(c, http_query(c->http, "detachKeys"))) return;
+    if (k->streams[0] && !http_wants_upgrade(c->http)) {
+        call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");
+        return;
+    }
+    docker_find_container(c, &k->found);
+    call_then(c, attach);
+}

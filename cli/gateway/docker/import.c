@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `docker load` and `docker import`. The node generates the config for a root file system. If the client requests
+ * changes, a second archive follows, without the layer:
+ * import under a temporary name -> edit the config -> import config and manifest -> remove the temporary name */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/tar_entry.h"
+#include "cli/operations/containers/commit_config.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+#define OCI "application/vnd.oci.image."
+
+struct import {
+    struct buf out, answer; /* the second archive; an ImageInfo, in pieces */
+    struct strv changes;
+    char *name, *first; /* FIRST: ours; NULL: there is one archive */
+    const Orlop__ImageInfo *plain, *image;
+    const Orlop__ImageRemoveAnswer *removed;
+    struct err why, not_removed;
+    bool unnamed; /* NAME is ours, too */
+    void (*next)(struct call *c);
+};
+
+static void fini(struct call *c) {
+    struct import *x = c->data;
+    buf_fini(&x->out);
+    buf_fini(&x->answer);
+    strv_fini(&x->changes);
+}
+
+static struct import *begin(struct call *c) {
+    struct import *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    c->fini = fini;
+    buf_init(&x->out, CALL_BYTES);
+    buf_init(&x->answer, CALL_BYTES);
+    return x;
+}
+
+static void on_answer(struct call *c, const uint8_t *body, size_t len) {
+    (void) buf_add(&((struct import *) c->data)->answer, body,
+                   len); /* too long: it does not unpack */
+}
+
+static void on_over(struct call *c, const struct err *err) {
+    struct import *x = c->data;
+    x->why = *err;
+    x->image =
+        arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->answer), x->answer.len);
+    buf_reset(&x->answer);
+    if (!x->why.code && !x->image)
+        (void) err_say(&x->why, -EBADMSG, "malformed response from the scheduler");
+    if (x->why.code && !x->plain)
+        call_fail(c, &x->why);
+    else
+        x->next(c);
+}
+
+/* NEXT goes on with `image`. */
+static void take_in(struct call *c, char *name, void (*next)(struct call *c)) {
+    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
+    ((struct import *) c->data)->next = next;
+    if (name) q.name = name;
+    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_answer, on_over);
+}
+
+/* --- load -------------------------------------------------------------------------------------- */
+
+static void say_loaded(struct call *c) {
+    const Orlop__ImageInfo *m = ((struct import *) c->data)->image;
+    call_stream(c, "application/json");
+    for (size_t i = 0; i < m->n_names; i++)
+        docker_say(c,
+                   json_pack("{s:o}", "stream", json_sprintf("Loaded image: %s\n", m->names[i])));
+    if (!m->n_names)
+        docker_say(c,
+                   json_pack("{s:o}", "stream", json_sprintf("Loaded image ID: %s\n", m->digest)));
+    http_end(c->http);
+}
+
+void docker_load_images(struct call *c) {
+    (void) begin(c);
+    call_upload(c, true);
+    take_in(c, NULL, say_loaded);
+}
+
+/* --- import ------------------------------------------------------------------------------------ */
+
+static void say_imported(struct call *c) {
+    const struct import *x = c->data;
+    if (x->why.code)
+        call_fail(c, &x->why);
+    else
+        call_answer(c, 200, json_pack("{s:s}", "status", x->image->digest));
+}
+
+static void finish(struct call *c) {
+    const struct import *x = c->data;
+    if (x->unnamed)
+        docker_drop_name(c, x->name, say_imported);
+    else
+        say_imported(c);
+}
+
+static void remove_first(struct call *c) {
+    struct import *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = x->first;
+    call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
+             &x->removed, &x->not_removed);
+    call_then(c, finish);
+}
+
+/* DOC is taken. Its descriptor. */
+static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
+    ensure(doc);
+    auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    char hex[65], name[100];
+    ensure(EVP_Digest(text, strlen(text), sum, NULL, EVP_sha256(), NULL) == 1);
+    for (size_t i = 0; i < 32; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
+    snprintf(name, sizeof name, "blobs/sha256/%s", hex);
+    docker_member_add(to, name, doc);
+    return json_pack("{s:s, s:o, s:I}", "mediaType", type, "digest", json_sprintf("sha256:%s", hex),
+                     "size", (json_int_t) strlen(text));
+}
+
+/* CONFIG is taken. */
+static void write_layout(struct buf *to, const Orlop__ImageInfo *plain, json_t *config) {
+    json_t *manifest =
+        json_pack("{s:i, s:s, s:o, s:[{s:s, s:s, s:I}]}", "schemaVersion", 2, "mediaType",
+                  OCI "manifest.v1+json", "config", add_blob(to, OCI "config.v1+json", config),
+                  "layers", "mediaType", OCI "layer.v1.tar", "digest", plain->layers[0], "size",
+                  (json_int_t) plain->size_bytes - (json_int_t) strlen(plain->config_json));
+    docker_member_add(to, "index.json",
+                      json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests",
+                                add_blob(to, OCI "manifest.v1+json", manifest)));
+    docker_member_add(to, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0"));
+    docker_member_end(to, 0);
+}
+
+static void send_layout(struct call *c) {
+    struct buf *out = &((struct import *) c->data)->out;
+    if (!out->len || call_send_bytes(c, out->data, out->len) < 0) return;
+    buf_reset(out);
+    call_send_end(c);
+}
+
+/* False: CONFIG, an object, has not got all. */
+static bool change(json_t *config, const struct strv *changes, struct err *err) {
+    for (size_t i = 0; i < changes->n; i++) {
+        if (commit_change(config, changes->v[i])) continue;
+        (void) err_say(err, -EINVAL, "changes: invalid or unsupported instruction '%.200s'",
+                       changes->v[i]);
+        return false;
+    }
+    return true;
+}
+
+static void import_changed(struct call *c) {
+    struct import *x = c->data;
+    const char *message = docker_query_text(c, "message");
+    json_t *doc = json_loads(x->plain->config_json, 0, NULL),
+           *config = json_object_get(doc, "config");
+    if (x->plain->n_layers != 1 || !json_is_object(config))
+        (void) err_say(&x->why, -EINVAL, "changes and message only apply to a root file system");
+    if (x->why.code || !change(config, &x->changes, &x->why)) {
+        json_decref(doc);
+        remove_first(c);
+        return;
+    }
+    if (message) create_set(doc, "history", json_pack("[{s:s}]", "comment", message));
+    write_layout(&x->out, x->plain, doc);
+    c->writable = send_layout;
+    take_in(c, x->name, remove_first);
+    send_layout(c);
+}
+
+static void ask_config(struct call *c) {
+    struct import *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = x->first;
+    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &x->plain);
+    call_then(c, import_changed);
+}
+
+void docker_import_image(struct call *c) {
+    struct import *x = begin(c);
+    const char *from = http_query(c->http, "fromSrc"), *name = http_query(c->http, "repo");
+    if (!from || !str_eq(from, "-")) {
+        call_refuse(c, 400, "fromSrc: only \"-\" is supported by Orlop, with the tar as the body");
+        return;
+    }
+    x->unnamed = str_empty(name);
+    x->name =
+        x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
+    docker_read_changes(c, &x->changes);
+    call_upload(c, true);
+    if (x->changes.n || docker_query_text(c, "message"))
+        take_in(c, x->first = docker_unnamed(c), ask_config);
+    else
+        take_in(c, x->name, finish);
+}

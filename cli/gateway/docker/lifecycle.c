@@ -1,0 +1,465 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Container lifecycle endpoints. As in Docker, they respond when the operation is complete, by the same rules as the
+ * CLI (lifecycle.h). */
+#include "cli/operations/containers/lifecycle.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/shared_ns.h"
+#include "proto/platform/os_names.h"
+
+enum { REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
+
+struct order {
+    const Orlop__TaskInspectAnswer *found, *joined;
+    const Orlop__AppLifeAnswer *answer;
+    Orlop__LifeVerb verb;
+    int signal;
+    const Orlop__WriteAnswer *written;
+    const Orlop__VolumeListAnswer *left;
+    int64_t deadline_ms; /* for those of them that go with it */
+    struct wait wait;
+    uint32_t timeout_s;
+    bool has_timeout;
+    bool force;     /* DELETE: also one that runs */
+    bool volumes;   /* and those of its volumes that have no name of people's */
+    bool leaves;    /* and then it is removed */
+    bool by_itself; /* an app of its own, which goes with it */
+    uint64_t seen;
+    char *name, *before, *app;
+    char *to;      /* RENAME: of the call */
+    char *failure; /* what is said once it is removed; NULL: it went well */
+};
+
+static void fini(struct call *c) {
+    struct order *o = c->data;
+    mem_free(o->name);
+    mem_free(o->before);
+    mem_free(o->app);
+    mem_free(o->failure);
+    mem_free(o);
+}
+
+static struct order *begin(struct call *c) {
+    struct order *o = c->data = need(mem_zalloc(sizeof *o));
+    c->fini = fini;
+    return o;
+}
+
+/* Held until it is at another step. */
+static void look_again(struct call *c, void (*next)(struct call *c)) {
+    struct order *o = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    call_forget(c);
+    q.task = o->name;
+    q.hold_ms = o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
+                    ? PAUSE_HOLD_MS
+                    : wait_hold_ms(&o->wait, clock_mono_ms());
+    q.seen_mark = o->seen;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &o->found);
+    call_then(c, next);
+}
+
+/* --- removal ----------------------------------------------------------------------------------- */
+
+/* One that is restarted ends, too, but is not the current one of its container then. */
+bool docker_is_leaving(const Orlop__TaskInfo *t) {
+    return docker_made(t->service_labels, t->n_service_labels, "remove") &&
+           container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
+}
+
+void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret) {
+    Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    q.volumes = volumes;
+    q.leave_networks = true;
+    call_ask_if(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, ret);
+}
+
+static void answer(struct call *c) {
+    const struct order *o = c->data;
+    if (o->failure)
+        call_refuse(c, 500, "%s", o->failure);
+    else
+        call_answer_text(c, 204, "text/plain", "");
+}
+
+static bool must_give_up(struct order *o, bool blocked) {
+    return wait_check(&o->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE;
+}
+
+/* The order is not done for T. Polls again, or responds with what blocks it. */
+static void keep_waiting(struct call *c, const Orlop__TaskInfo *t, void (*next)(struct call *c)) {
+    struct order *o = c->data;
+    const char *blocker = life_blocker(o->verb, NULL, t, o->before);
+    if (must_give_up(o, *blocker != '\0'))
+        call_refuse(c, 503, "container %s is blocked: %s", o->name, blocker);
+    else
+        look_again(c, next);
+}
+
+static void look_whether_gone(struct call *c) {
+    struct order *o = c->data;
+    if (!o->found || !str_eq(o->found->info->task, o->before)) {
+        answer(c);
+        return;
+    }
+    o->seen = o->found->mark;
+    keep_waiting(c, o->found->info, look_whether_gone);
+}
+
+static void wait_for_removal(struct call *c) {
+    ((struct order *) c->data)->seen = 0;
+    look_again(c, look_whether_gone);
+}
+
+static void ask_volumes(struct call *c);
+
+/* A node deletes them after it has heard of the removal. */
+static void look_at_volumes(struct call *c) {
+    struct order *o = c->data;
+    Orlop__TaskInspectRequest pause = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    size_t i = 0;
+    while (i < o->left->n_volumes && !str_eq(o->left->volumes[i]->app, o->app)) i++;
+    if (i == o->left->n_volumes || clock_mono_ms() >= o->deadline_ms) {
+        wait_for_removal(c);
+        return;
+    }
+    call_forget(c);
+    pause.task = o->before;
+    pause.hold_ms = PAUSE_HOLD_MS;
+    pause.seen_mark = CONTAINER_ABSENT;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &pause.base,
+                &orlop__task_inspect_answer__descriptor, &o->found);
+    call_then(c, ask_volumes);
+}
+
+static void ask_volumes(struct call *c) {
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &((struct order *) c->data)->left);
+    call_then(c, look_at_volumes);
+}
+
+static void app_is_removed(struct call *c) {
+    struct order *o = c->data;
+    o->deadline_ms = clock_mono_ms() + REMOVAL_MS;
+    if (o->volumes && call_removal_is_whole(c))
+        ask_volumes(c);
+    else
+        wait_for_removal(c);
+}
+
+/* It has ended. */
+static void remove_it(struct call *c) {
+    struct order *o = c->data;
+    o->verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
+    if (o->by_itself) {
+        docker_remove_app(c, o->app, o->volumes, &o->written);
+        /* Its networks and volumes may be removed next. */
+        call_await_removal(c, o->app, REMOVAL_MS, app_is_removed);
+        return;
+    }
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = o->app;
+    q.names = &o->name;
+    q.n_names = 1;
+    q.verb = o->verb;
+    call_ask_if(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                &o->answer);
+    call_then(c, wait_for_removal);
+}
+
+/* --- start, stop, ... -------------------------------------------------------------------------- */
+
+static void finish(struct call *c) {
+    const struct order *o = c->data;
+    if (o->leaves)
+        remove_it(c);
+    else
+        answer(c);
+}
+
+/* As Go writes them: by these words `docker run` chooses its exit code. */
+static void lower_errors(char *text) {
+    static const char *const words[] = {"Permission denied", "No such file or directory"};
+    for (size_t i = 0; i < array_len(words); i++) {
+        char *at = strstr(text, words[i]);
+        if (at) *at = (char) tolower((unsigned char) *at);
+    }
+}
+
+static void look_first(struct call *c);
+
+static void send_order(struct call *c, Orlop__Client client) {
+    struct order *o = c->data;
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = o->app;
+    q.names = &o->name;
+    q.n_names = 1;
+    q.verb = o->verb;
+    q.signal = o->signal;
+    q.client = client;
+    q.has_timeout = o->has_timeout;
+    q.timeout_ms = (uint64_t) o->timeout_s * 1000;
+    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
+    call_then(c, look_first);
+}
+
+/* No signal reaches one that has no node. */
+static void stop_at_once(struct order *o) {
+    o->verb = ORLOP__LIFE_VERB__LIFE_STOP;
+    o->has_timeout = true;
+    o->timeout_s = 0;
+}
+
+static bool is_start(const struct order *o) {
+    return o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
+}
+
+/* Orlop would wait until an address or room is free. A start by Docker fails. */
+static bool is_unplaced(const struct order *o, const Orlop__TaskInfo *t) {
+    return t && o->by_itself && is_start(o) && *t->waiting;
+}
+
+static void give_up(struct call *c, const Orlop__TaskInfo *t) {
+    struct order *o = c->data;
+    o->failure = need(mem_printf("container %s cannot start: %s", o->name,
+                                 *t->blocker ? t->blocker : t->waiting));
+    o->wait = (struct wait){0};
+    o->leaves = docker_made(t->service_labels, t->n_service_labels, "remove");
+    mem_free(o->before);
+    o->before = need(mem_strdup(t->task));
+    o->seen = 0;
+    stop_at_once(o);
+    send_order(c, ORLOP__CLIENT__CLIENT_NONE);
+}
+
+static void look(struct call *c) {
+    struct order *o = c->data;
+    const Orlop__TaskInfo *t = o->found ? o->found->info : NULL;
+    /* A signal that does not end it has done its work when it is sent. */
+    bool sent = o->verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal;
+    switch (sent ? PROGRESS_DONE : life_look(o->verb, LIFE_STARTED, t, o->before)) {
+    case PROGRESS_DONE:
+        if (t && sent)
+            docker_tell(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
+        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_tell(c, t, "restart", NULL);
+        finish(c);
+        break;
+    case PROGRESS_FAILED:
+        o->failure =
+            need(mem_printf("container %s failed: %s", o->name,
+                            t && t->status && !str_empty(t->status->reason) ? t->status->reason
+                                                                            : "unknown reason"));
+        lower_errors(o->failure);
+        o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
+        if (t) {
+            mem_free(o->before);
+            o->before = need(mem_strdup(t->task));
+        }
+        finish(c);
+        break;
+    case PROGRESS_BUSY:
+        o->seen = o->found ? o->found->mark : 0;
+        if (!is_unplaced(o, t))
+            keep_waiting(c, t, look);
+        else if (must_give_up(o, true))
+            give_up(c, t);
+        else
+            look_again(c, look);
+    }
+}
+
+static void look_first(struct call *c) {
+    look_again(c, look);
+}
+
+static void note(struct order *o, const Orlop__TaskInfo *t) {
+    bool ends = o->verb == ORLOP__LIFE_VERB__LIFE_STOP ||
+                (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal);
+    o->name = need(mem_strdup(t->name));
+    o->before = need(mem_strdup(t->task));
+    o->app = need(mem_strdup(t->app));
+    o->by_itself = docker_made(t->service_labels, t->n_service_labels, NULL);
+    o->volumes |= docker_made(t->service_labels, t->n_service_labels, "remove");
+    o->leaves |= ends && docker_made(t->service_labels, t->n_service_labels, "remove");
+}
+
+static void give(struct call *c) {
+    struct order *o = c->data;
+    const Orlop__TaskInfo *t = o->found->info;
+    const char *why = life_refusal(o->verb, t, true);
+    note(o, t);
+    bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !life_concerns(o->verb, t)) ||
+                (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
+    if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
+        why = "is paused: unpause it instead";
+    } else if (idle) {
+        call_answer_text(c, 304, "text/plain", ""); /* it is so already */
+        return;
+    }
+    if (!why && is_start(o) && docker_is_leaving(t))
+        why = "is marked for removal and cannot be started";
+    if (why) {
+        call_refuse(c, 409, "container %s %s", t->name, why);
+        return;
+    }
+    if (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal && !*t->node) stop_at_once(o);
+    send_order(c, o->verb == ORLOP__LIFE_VERB__LIFE_START
+                      ? docker_expect_client(c->orlop, t, o->found->spec)
+                      : ORLOP__CLIENT__CLIENT_NONE);
+}
+
+/* -1: as long as it takes; to Orlop that is a day. */
+static bool parse_timeout(struct call *c, struct order *o) {
+    const char *text = http_query(c->http, "t");
+    o->has_timeout = !str_empty(text);
+    if (!o->has_timeout || str_to_u32(text, 86400, &o->timeout_s) == 0) return true;
+    o->timeout_s = 86400;
+    if (str_eq(text, "-1")) return true;
+    call_refuse(c, 400, "t: invalid number of seconds '%s'", text);
+    return false;
+}
+
+static void look_at_joined(struct call *c) {
+    const struct order *o = c->data;
+    if (o->joined && !container_has_ended(o->joined->info))
+        give(c);
+    else
+        call_refuse(c, 409, "cannot join the namespace of container %s: it is not running",
+                    join_any_container(o->found->spec));
+}
+
+/* Orlop would wait for it. */
+static void ask_joined(struct call *c) {
+    struct order *o = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    const char *id = o->found->spec ? join_any_container(o->found->spec) : NULL;
+    if (!id || !is_start(o)) {
+        give(c);
+        return;
+    }
+    q.task = call_text(c, id);
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &o->joined);
+    call_then(c, look_at_joined);
+}
+
+static void order(struct call *c, Orlop__LifeVerb verb) {
+    struct order *o = begin(c);
+    const char *signal = http_query(c->http, "signal");
+    o->verb = verb;
+    if (!parse_timeout(c, o)) return;
+    struct err err = {0};
+    if (!str_empty(signal) && (o->signal = words_signal(signal, &err)) < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    if (verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal == 9)
+        o->signal = 0; /* after which it stays stopped */
+    docker_find_container(c, &o->found);
+    call_then(c, ask_joined);
+}
+
+void docker_start(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_START);
+}
+void docker_stop(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_STOP);
+}
+void docker_restart(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_RESTART);
+}
+void docker_kill(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_KILL);
+}
+void docker_pause(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_PAUSE);
+}
+void docker_unpause(struct call *c) {
+    order(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE);
+}
+
+/* --- another name ------------------------------------------------------------------------------ */
+
+static void rename_it(struct call *c) {
+    struct order *o = c->data;
+    const Orlop__TaskInfo *t = o->found->info;
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    note(o, t);
+    if (!o->by_itself) {
+        call_refuse(c, 409, "%s is defined by a Compose file: set 'container_name' there", t->name);
+        return;
+    }
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = o->app;
+    q.names = &o->name;
+    q.n_names = 1;
+    q.verb = ORLOP__LIFE_VERB__LIFE_RENAME;
+    q.to = o->to;
+    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
+    call_then(c, answer);
+}
+
+void docker_rename(struct call *c) {
+    struct order *o = begin(c);
+    const char *to = http_query(c->http, "name");
+    if (to && *to == '/') to++;
+    if (!docker_check_name(c, to ? to : "")) return;
+    o->to = need(arena_strdup(&c->arena, to));
+    docker_find_container(c, &o->found);
+    call_then(c, rename_it);
+}
+
+/* --- DELETE ------------------------------------------------------------------------------------ */
+
+static void begin_removal(struct call *c) {
+    struct order *o = c->data;
+    const Orlop__TaskInfo *t = o->found->info;
+    o->leaves = true;
+    if (container_has_ended(t)) {
+        note(o, t);
+        remove_it(c);
+    } else if (o->force) {
+        o->verb = ORLOP__LIFE_VERB__LIFE_KILL;
+        give(c);
+    } else {
+        call_refuse(c, 409,
+                    "You cannot remove a running container %s. Stop the container before "
+                    "attempting removal or force remove",
+                    container_id(t->container, t->task));
+    }
+}
+
+void docker_remove_container(struct call *c) {
+    if (route_flag(http_query(c->http, "link"), false)) {
+        docker_remove_link(c);
+        return;
+    }
+    struct order *o = begin(c);
+    o->force = route_flag(http_query(c->http, "force"), false);
+    o->volumes = route_flag(http_query(c->http, "v"), false);
+    docker_find_container(c, &o->found);
+    call_then(c, begin_removal);
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "list_filter.h"
+
+#include <stdio.h>
+
+#include "cli/client/container.h"
+#include "cli/docker/id.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/labels.h"
+#include "cli/docker/list_entry.h"
+#include "cli/gateway/server/endpoint.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+
+static bool has_name(const json_t *f, const Orlop__TaskInfo *t) {
+    char name[ROUTE_NAME_MAX];
+    snprintf(name, sizeof name, "/%s", t->name);
+    return route_allows_part(f, "name", name) || route_allows_part(f, "name", t->name);
+}
+
+static bool has_id(const json_t *f, const Orlop__TaskInfo *t) {
+    return route_allows_beginning(f, "id", container_id(t->container, t->task));
+}
+
+static bool has_labels(const json_t *f, const Orlop__TaskInfo *t) {
+    struct docker_labels l;
+    json_t *each;
+    size_t i;
+    docker_labels_init(&l, t);
+    json_array_foreach(json_object_get(f, "label"), i, each) {
+        if (!docker_labels_have(&l, json_string_value(each))) return false;
+    }
+    return true;
+}
+
+static bool is_task(const json_t *f, const Orlop__TaskInfo *t) {
+    return route_allows_flag(f, "is-task", swarm_made(t->service_labels, t->n_service_labels));
+}
+
+static bool has_status(const json_t *f, const Orlop__TaskInfo *t) {
+    return route_allows(f, "status", render_container_state(t));
+}
+
+static bool has_exited(const json_t *f, const Orlop__TaskInfo *t) {
+    char code[16];
+    snprintf(code, sizeof code, "%d", t->status ? t->status->exit_code : 0);
+    return str_eq(render_container_state(t), "exited") && route_allows(f, "exited", code);
+}
+
+static bool has_health(const json_t *f, const Orlop__TaskInfo *t) {
+    const char *word = render_task_health(t);
+    return route_allows(f, "health", *word ? word : "none");
+}
+
+static bool has_mount(const json_t *f, const Orlop__TaskInfo *t) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    for (size_t i = 0; i < at->n_mounts; i++)
+        if (route_allows(f, "volume", at->mounts[i]->source) ||
+            route_allows(f, "volume", at->mounts[i]->target))
+            return true;
+    return false;
+}
+
+static bool is_network(const json_t *f, const char *name) {
+    char id[DOCKER_ID_MAX];
+    return route_allows(f, "network", name) ||
+           route_allows_beginning(f, "network", docker_id_of(name, id));
+}
+
+static bool has_network(const json_t *f, const Orlop__TaskInfo *t) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    for (size_t i = 0; i < at->n_networks; i++)
+        if (is_network(f, at->networks[i])) return true;
+    return *at->network_mode && is_network(f, at->network_mode);
+}
+
+/* Each of WANTED: "80", "80/udp", "8000-8080/tcp" */
+static bool is_port(const json_t *wanted, uint32_t port, Orlop__Port__Protocol protocol) {
+    char first[8], last[8];
+    uint32_t from, to;
+    json_t *each;
+    size_t i;
+    json_array_foreach(wanted, i, each) {
+        const char *text = json_string_value(each), *slash = strchr(text, '/');
+        int n = sscanf(text, "%7[0-9]-%7[0-9]", first, last);
+        if (n > 0 && str_to_u32(first, UINT16_MAX, &from) == 0 &&
+            str_to_u32(n > 1 ? last : first, UINT16_MAX, &to) == 0 && port >= from && port <= to &&
+            str_eq(docker_protocol(protocol), slash ? slash + 1 : "tcp"))
+            return true;
+    }
+    return false;
+}
+
+static bool has_port(const json_t *wanted, const Orlop__TaskInfo *t, bool published) {
+    for (size_t i = 0; i < t->n_ports; i++) {
+        const Orlop__Port *p = t->ports[i];
+        if (docker_lists_port(t, p) &&
+            is_port(wanted, published ? p->published : p->target, p->protocol))
+            return true;
+    }
+    return false;
+}
+
+static bool publishes(const json_t *f, const Orlop__TaskInfo *t) {
+    return has_port(json_object_get(f, "publish"), t, true);
+}
+
+static bool exposes(const json_t *f, const Orlop__TaskInfo *t) {
+    const Orlop__TaskPlaces *at = docker_places(t);
+    const json_t *wanted = json_object_get(f, "expose");
+    for (size_t i = 0; i < at->n_expose && docker_lists_port(t, NULL); i++)
+        if (is_port(wanted, at->expose[i]->port, at->expose[i]->protocol)) return true;
+    return has_port(wanted, t, false);
+}
+
+static bool is_of_image(const struct sieve *s, const Orlop__TaskInfo *t) {
+    return route_allows(s->filters, "ancestor", t->image_digest) ||
+           (s->ancestor && str_eq(s->ancestor->digest, t->image_digest)) ||
+           route_allows_image(s->filters, "ancestor", t->image);
+}
+
+static bool is_alive(const Orlop__TaskInfo *t) {
+    const char *state = render_container_state(t);
+    return str_eq(state, "running") || str_eq(state, "paused") || str_eq(state, "restarting");
+}
+
+bool sieve_passes(const struct sieve *s, const Orlop__TaskInfo *t) {
+    static const struct {
+        const char *name;
+        bool (*passes)(const json_t *f, const Orlop__TaskInfo *t);
+    } tests[] = {{"label", has_labels},    {"name", has_name},     {"id", has_id},
+                 {"status", has_status},   {"exited", has_exited}, {"health", has_health},
+                 {"is-task", is_task},     {"volume", has_mount},  {"publish", publishes},
+                 {"network", has_network}, {"expose", exposes}};
+    if (!render_is_now(t) || !(s->ended || is_alive(t))) return false;
+    if ((s->before && docker_created_ms(t) >= docker_created_ms(s->before->info)) ||
+        (s->since && docker_created_ms(t) <= docker_created_ms(s->since->info)))
+        return false;
+    for (size_t i = 0; json_object_size(s->filters) && i < array_len(tests); i++)
+        if (json_object_get(s->filters, tests[i].name) && !tests[i].passes(s->filters, t))
+            return false;
+    return is_of_image(s, t);
+}

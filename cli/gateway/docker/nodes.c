@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The cluster as a swarm: schedulers are its managers, and a node's id is its name. */
+#include <stdio.h>
+#include <sys/utsname.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+#define NAME_LABEL "orlop.docker-api.name" /* of a node: `Spec.Name`, which is for people alone */
+
+struct nodes {
+    const Orlop__NodeListAnswer *all;
+    const Orlop__Cluster *cluster;
+    const Orlop__WriteAnswer *written;
+    json_t *filters;
+    Orlop__NodeMode mode; /* that it is to have */
+    struct err why;
+};
+
+static void fini(struct call *c) {
+    json_decref(((struct nodes *) c->data)->filters);
+}
+
+static struct nodes *begin(struct call *c) {
+    c->fini = fini;
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct nodes)));
+}
+
+static void ask_nodes(struct call *c, void (*next)(struct call *c)) {
+    struct nodes *x = c->data;
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    call_ask(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &x->all);
+    call_then(c, next);
+}
+
+/* --- the cluster ------------------------------------------------------------------------------- */
+
+/* Orlop tells of a machine's scheduler only once others may join it. */
+static const char *scheduler_of(const Orlop__NodeListAnswer *all, const Orlop__NodeInfo *n) {
+    return all->n_nodes == 1 && !*n->scheduler ? "leader" : n->scheduler;
+}
+
+/* A worker knows its host's name, and that a scheduler is there. Where several share a host, the first of them. */
+static const Orlop__NodeInfo *own_node(const Orlop__NodeListAnswer *all) {
+    const Orlop__NodeInfo *found = NULL;
+    struct utsname u;
+    ensure(uname(&u) == 0);
+    for (size_t i = all->n_nodes; i-- > 0;) {
+        const Orlop__NodeInfo *n = all->nodes[i];
+        if (*scheduler_of(all, n) &&
+            (!found || (n->inventory && str_eq(n->inventory->hostname, u.nodename))))
+            found = n;
+    }
+    return found;
+}
+
+json_t *docker_swarm_info(const Orlop__NodeListAnswer *all) {
+    const Orlop__NodeInfo *own = own_node(all);
+    const Orlop__Inventory *has = own ? own->inventory : NULL;
+    int managers = 0;
+    for (size_t i = 0; i < all->n_nodes; i++) managers += *scheduler_of(all, all->nodes[i]) != 0;
+    return need(json_pack("{s:s, s:s, s:s, s:b, s:s, s:i, s:i}", "NodeID", own ? own->name : "",
+                          "NodeAddr", has && has->n_addresses ? has->addresses[0] : "",
+                          "LocalNodeState", "active", "ControlAvailable", 1, "Error", "", "Nodes",
+                          (int) all->n_nodes, "Managers", managers));
+}
+
+/* Its id is the beginning of its CA's pin, which a machine by itself does not have: then that of its one node. */
+static void answer_swarm(struct call *c) {
+    const struct nodes *x = c->data;
+    char id[25] = "";
+    for (size_t i = 0; x->cluster && i < x->cluster->pin.len && 2 * i + 2 < sizeof id; i++)
+        snprintf(id + 2 * i, 3, "%02x", x->cluster->pin.data[i]);
+    call_answer(c, 200,
+                json_pack("{s:s, s:{s:s, s:{}}}", "ID",
+                          *id || !x->all->n_nodes ? id : x->all->nodes[0]->name, "Spec", "Name",
+                          "default", "Labels"));
+}
+
+void docker_inspect_swarm(struct call *c) {
+    struct nodes *x = begin(c);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &x->cluster,
+             &x->why);
+    ask_nodes(c, answer_swarm);
+}
+
+static void say_own_node(struct call *c) {
+    const Orlop__NodeInfo *own = own_node(((struct nodes *) c->data)->all);
+    call_answer(c, 200, json_string(own ? own->name : ""));
+}
+
+/* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
+void docker_init_swarm(struct call *c) {
+    static const struct shape none[] = {{0}};
+    static const struct shape spec[] = {
+        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SHAPE_OBJECT,
+         none},
+        {0}};
+    static const struct shape members[] = {{"ListenAddr AdvertiseAddr DataPathAddr SubnetSize",
+                                            SHAPE_ANY, NULL}, /* until others join */
+                                           {"Spec", SHAPE_OBJECT, spec},
+                                           {0}};
+    (void) begin(c);
+    if (call_body(c, members)) ask_nodes(c, say_own_node);
+}
+
+/* With the status that clients expect of a node which has no swarm to leave. */
+void docker_leave_swarm(struct call *c) {
+    call_refuse(c, 503,
+                "swarm mode is always on in Orlop; 'orlop node rm' removes a node from a cluster");
+}
+
+/* --- who looks --------------------------------------------------------------------------------- */
+
+bool docker_check_version(struct call *c, uint64_t now) {
+    const char *text = http_query(c->http, "version");
+    uint64_t seen = 0;
+    if (!text || str_to_u64(text, UINT64_MAX, &seen) < 0)
+        call_refuse(c, 400, "version: missing or invalid");
+    else if (seen != now)
+        call_refuse(c, 409, "update out of sequence");
+    return !http_is_answered(c->http);
+}
+
+/* Its version is a number that is another one when its Spec is. */
+static json_t *show(struct call *c, const Orlop__NodeInfo *n) {
+    Orlop__NodeInfo told = *n;
+    told.scheduler = call_text(c, scheduler_of(((struct nodes *) c->data)->all, n));
+    json_t *j = docker_node(&told), *labels = json_object_get(json_object_get(j, "Spec"), "Labels"),
+           *name = json_object_get(labels, NAME_LABEL);
+    if (name) create_set(json_object_get(j, "Spec"), "Name", json_incref(name));
+    (void) json_object_del(labels, NAME_LABEL);
+    auto_free char *spec = need(json_dumps(json_object_get(j, "Spec"), JSON_SORT_KEYS));
+    create_set(j, "Version",
+               json_pack("{s:I}", "Index", (json_int_t) (uint32_t) str_hash(spec, strlen(spec))));
+    return j;
+}
+
+static bool is_meant(const json_t *f, const Orlop__NodeInfo *n, const json_t *shown) {
+    const json_t *spec = json_object_get(shown, "Spec");
+    return route_allows_beginning(f, "id", n->name) && route_allows_beginning(f, "name", n->name) &&
+           route_allows(f, "role", shape_text(spec, "Role")) &&
+           route_allows(f, "membership", "accepted") &&
+           route_has_labels(json_object_get(f, "node.label"), json_object_get(spec, "Labels"));
+}
+
+static void answer_list(struct call *c) {
+    const struct nodes *x = c->data;
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < x->all->n_nodes; i++) {
+        json_t *one = show(c, x->all->nodes[i]);
+        if (is_meant(x->filters, x->all->nodes[i], one)) create_push(list, json_incref(one));
+        json_decref(one);
+    }
+    call_answer(c, 200, list);
+}
+
+void docker_list_nodes(struct call *c) {
+    struct nodes *x = begin(c);
+    x->filters = call_filters(c, ",id,membership,name,node.label,role,");
+    if (x->filters) ask_nodes(c, answer_list);
+}
+
+/* NULL: it is answered. */
+static const Orlop__NodeInfo *find(struct call *c) {
+    const struct nodes *x = c->data;
+    for (size_t i = 0; i < x->all->n_nodes; i++)
+        if (str_eq(x->all->nodes[i]->name, c->name)) return x->all->nodes[i];
+    call_refuse(c, 404, "node %s not found", c->name);
+    return NULL;
+}
+
+static void answer_one(struct call *c) {
+    const Orlop__NodeInfo *n = find(c);
+    if (n) call_answer(c, 200, show(c, n));
+}
+
+void docker_inspect_node(struct call *c) {
+    (void) begin(c);
+    ask_nodes(c, answer_one);
+}
+
+/* --- who changes ------------------------------------------------------------------------------- */
+
+static void say_done(struct call *c) {
+    call_answer_text(c, 200, "text/plain", "");
+}
+
+static void set_mode(struct call *c) {
+    struct nodes *x = c->data;
+    Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.node = c->name;
+    q.mode = x->mode;
+    call_ask(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor, &x->written);
+    call_then(c, say_done);
+}
+
+static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
+    struct nodes *x = c->data;
+    Orlop__NodeLabelRequest q = ORLOP__NODE_LABEL_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.node = c->name;
+    q.set = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_set);
+    if (*shape_text(c->body, "Name"))
+        create_add_pair(&q.set, &q.n_set, NAME_LABEL, shape_text(c->body, "Name"), &c->arena);
+    q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
+    for (; q.n_remove < n->n_labels; q.n_remove++)
+        q.remove[q.n_remove] = n->labels[q.n_remove]->key;
+    call_ask(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor, &x->written);
+    call_then(c, set_mode);
+}
+
+/* False: it is answered. */
+static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
+    static const char *const modes[] = {[ORLOP__NODE_MODE__NODE_ACTIVE] = "active",
+                                        [ORLOP__NODE_MODE__NODE_CORDONED] = "pause",
+                                        [ORLOP__NODE_MODE__NODE_DRAINING] = "drain"};
+    for (size_t i = 0; i < array_len(modes); i++) {
+        *ret = (Orlop__NodeMode) i;
+        if (!strcasecmp(shape_text(c->body, "Availability"), modes[i])) return true;
+    }
+    call_refuse(c, 400, "Availability: expected active, pause or drain");
+    return false;
+}
+
+static void update(struct call *c) {
+    struct nodes *x = c->data;
+    const Orlop__NodeInfo *n = find(c);
+    if (!n) return;
+    json_t *now = show(c, n);
+    uint64_t version = (uint64_t) shape_integer(json_object_get(now, "Version"), "Index");
+    bool same_role =
+        !strcasecmp(shape_text(c->body, "Role"), shape_text(json_object_get(now, "Spec"), "Role"));
+    json_decref(now);
+    if (!docker_check_version(c, version) || !read_mode(c, &x->mode)) return;
+    if (same_role)
+        set_labels(c, n);
+    else
+        call_refuse(c, 400,
+                    "Role: cannot be changed here; a manager must join as a scheduler, and 'orlop "
+                    "node demote' makes it a worker");
+}
+
+void docker_update_node(struct call *c) {
+    static const struct shape members[] = {
+        {"Name Role Availability", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
+    (void) begin(c);
+    if (call_body(c, members)) ask_nodes(c, update);
+}
+
+static void remove_node(struct call *c) {
+    struct nodes *x = c->data;
+    const Orlop__NodeInfo *n = find(c);
+    Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    if (!n) return;
+    if (*scheduler_of(x->all, n)) {
+        call_refuse(c, 400, "node %s is a manager: 'orlop node demote' makes it a worker", n->name);
+        return;
+    }
+    call_request_id(c, &id);
+    q.request = &id;
+    q.node = c->name;
+    q.force = route_flag(http_query(c->http, "force"), false);
+    call_ask(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor, &x->written);
+    call_then(c, say_done);
+}
+
+void docker_remove_node(struct call *c) {
+    (void) begin(c);
+    ask_nodes(c, remove_node);
+}

@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Prune endpoints. Objects are removed one at a time. The scheduler rejects the removal of one that came into use
+ * after it was listed, and it is skipped. */
+#include <errno.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/image.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/labels.h"
+#include "cli/docker/network.h"
+#include "cli/images/image_filter.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum { PATIENCE_MS = 5000 };
+
+struct pruning {
+    json_t *filters, *deleted;
+    int64_t until_ms, began_ms;
+    bool all; /* images and volumes with a name, too */
+    const void *list, *answer;
+    const Orlop__WriteAnswer *written;
+    const Orlop__TaskUsageAnswer *usage;
+    uint64_t bytes; /* that are free now */
+    size_t at;      /* in LIST */
+    struct err why;
+};
+
+static void fini(struct call *c) {
+    struct pruning *p = c->data;
+    json_decref(p->filters);
+    json_decref(p->deleted);
+}
+
+/* The one value of a filter; NULL: there is none. "" where there are several. */
+static const char *only_value(const json_t *filters, const char *name) {
+    const json_t *values = json_object_get(filters, name);
+    return json_array_size(values) > 1 ? "" : json_string_value(json_array_get(values, 0));
+}
+
+/* NULL: it is answered. */
+static struct pruning *begin(struct call *c, const char *known) {
+    struct pruning *p = c->data = need(arena_alloc(&c->arena, sizeof *p));
+    int64_t until_ns = INT64_MAX;
+    c->fini = fini;
+    p->deleted = need(json_array());
+    p->began_ms = clock_mono_ms();
+    p->filters = call_filters(c, known);
+    if (!p->filters) return NULL;
+    const char *until = only_value(p->filters, "until");
+    if (until && duration_parse_time(until, clock_unix_ns(), &until_ns) < 0) {
+        call_refuse(c, 400, "filter 'until': expected one duration or time");
+        return NULL;
+    }
+    p->until_ms = until_ns / 1000000;
+    return p;
+}
+
+/* `all` is whether the filter NAME says VALUE. False: it is answered. */
+static bool read_all(struct call *c, const char *name, bool value) {
+    struct pruning *p = c->data;
+    const char *text = only_value(p->filters, name);
+    if (!text) return true;
+    bool yes = !strcasecmp(text, "true") || str_eq(text, "1"),
+         no = !strcasecmp(text, "false") || str_eq(text, "0");
+    p->all = yes == value;
+    if (!yes && !no) call_refuse(c, 400, "filter '%s': expected true or false", name);
+    return yes || no;
+}
+
+/* LABELS is taken. */
+static bool is_meant(const struct pruning *p, json_t *labels, int64_t created_ms) {
+    bool is = created_ms < p->until_ms && route_allows_labels(p->filters, labels) &&
+              route_allows_other_labels(p->filters, labels);
+    json_decref(labels);
+    return is;
+}
+
+/* Of the removal of NAME. False: it has failed, and that is answered. */
+static bool note(struct call *c, const char *name) {
+    struct pruning *p = c->data;
+    p->at++;
+    if (!p->why.code) create_push(p->deleted, json_string(name));
+    if (!p->why.code || p->why.code == -EBUSY || p->why.code == -ENOENT) return true;
+    call_fail(c, &p->why);
+    return false;
+}
+
+static void answer(struct call *c, const char *key) {
+    const struct pruning *p = c->data;
+    call_answer(c, 200,
+                json_pack("{s:O, s:I}", key, p->deleted, "SpaceReclaimed", (json_int_t) p->bytes));
+}
+
+/* --- containers -------------------------------------------------------------------------------- */
+
+static void next_container(struct call *c);
+
+static Orlop__TaskInfo *task_at(const struct pruning *p) {
+    return ((const Orlop__TaskListAnswer *) p->list)->tasks[p->at];
+}
+
+static void container_removed(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__TaskInfo *t = task_at(p);
+    for (size_t i = 0; !p->why.code && p->usage && i < p->usage->n_tasks; i++)
+        if (str_eq(p->usage->tasks[i]->task, t->task)) p->bytes += p->usage->tasks[i]->root_bytes;
+    if (note(c, container_id(t->container, t->task))) next_container(c);
+}
+
+static void remove_its_app(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__TaskInfo *t = task_at(p);
+    const Orlop__AppLifeAnswer *done = p->answer;
+    if (done && !done->n_containers) p->why.code = -EBUSY; /* it runs again */
+    if (p->why.code || !docker_made(t->service_labels, t->n_service_labels, NULL)) {
+        call_then(c, container_removed);
+        return;
+    }
+    docker_remove_app(c, t->app, false, &p->written);
+    call_await_removal(c, t->app, PATIENCE_MS,
+                       container_removed); /* its networks may be pruned next */
+}
+
+static void next_container(struct call *c) {
+    struct pruning *p = c->data;
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (; p->at < ((const Orlop__TaskListAnswer *) p->list)->n_tasks; p->at++) {
+        Orlop__TaskInfo *t = task_at(p);
+        /* One that is no longer current, and was not stopped, is being restarted or replaced. */
+        if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
+            !is_meant(p, docker_labels(t), docker_created_ms(t)))
+            continue;
+        call_request_id(c, &id);
+        q.request = &id;
+        q.app = t->app;
+        q.names = &t->name;
+        q.n_names = 1;
+        q.verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
+        call_try(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                 &p->answer, &p->why);
+        call_then(c, remove_its_app);
+        return;
+    }
+    answer(c, "ContainersDeleted");
+}
+
+static void measure_containers(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__TaskListAnswer *all = p->list;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    q.sizes = true;
+    q.tasks = need(arena_alloc(&c->arena, (all->n_tasks + 1) * sizeof *q.tasks));
+    for (size_t i = 0; i < all->n_tasks; i++)
+        if (all->tasks[i]->newest && container_has_ended(all->tasks[i]))
+            q.tasks[q.n_tasks++] = all->tasks[i]->task;
+    if (q.n_tasks)
+        call_try(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &p->usage, &p->why);
+    call_then(c, next_container);
+}
+
+void docker_prune_containers(struct call *c) {
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    struct pruning *p = begin(c, ",label,label!,until,");
+    if (!p) return;
+    q.all = true;
+    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &p->list);
+    call_then(c, measure_containers);
+}
+
+/* --- networks ---------------------------------------------------------------------------------- */
+
+static void next_network(struct call *c);
+
+static void network_removed(struct call *c) {
+    const struct pruning *p = c->data;
+    const Orlop__NetworkListAnswer *all = p->list;
+    if (note(c, all->networks[p->at]->name)) next_network(c);
+}
+
+static void next_network(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__NetworkListAnswer *all = p->list;
+    Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (; p->at < all->n_networks; p->at++) {
+        const Orlop__NetworkInfo *n = all->networks[p->at];
+        if (*n->app || docker_is_predefined(n->name) ||
+            !is_meant(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
+            continue;
+        call_request_id(c, &id);
+        q.request = &id;
+        q.name = n->name;
+        call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                 &p->answer, &p->why);
+        call_then(c, network_removed);
+        return;
+    }
+    call_answer(c, 200, json_pack("{s:O}", "NetworksDeleted", p->deleted));
+}
+
+void docker_prune_networks(struct call *c) {
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    struct pruning *p = begin(c, ",label,label!,until,");
+    if (!p) return;
+    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+             &p->list);
+    call_then(c, next_network);
+}
+
+/* --- volumes ----------------------------------------------------------------------------------- */
+
+static void next_volume(struct call *c);
+
+static void volume_removed(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__VolumeListAnswer *all = p->list;
+    if (!p->why.code) p->bytes += all->volumes[p->at]->size_bytes;
+    if (note(c, all->volumes[p->at]->name)) next_volume(c);
+}
+
+/* Those that containers were made with are their apps', which tell no labels. */
+static bool is_anonymous(const Orlop__VolumeInfo *v) {
+    return v->unnamed || (strlen(v->name) == DOCKER_ID_MAX - 1 && docker_may_be_id(v->name));
+}
+
+static void next_volume(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__VolumeListAnswer *all = p->list;
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    for (; p->at < all->n_volumes; p->at++) {
+        const Orlop__VolumeInfo *v = all->volumes[p->at];
+        if (v->in_use || !(p->all || is_anonymous(v)) ||
+            !is_meant(p, docker_pairs(v->labels, v->n_labels), v->created_unix_ms))
+            continue;
+        q.name = v->name;
+        q.node = v->node; /* another node's of this name may have other labels */
+        q.unless_named = true;
+        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &p->answer,
+                 &p->why);
+        call_then(c, volume_removed);
+        return;
+    }
+    answer(c, "VolumesDeleted");
+}
+
+void docker_prune_volumes(struct call *c) {
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    struct pruning *p = begin(c, ",all,label,label!,");
+    if (!p || !read_all(c, "all", true)) return;
+    p->all |= route_is_before(http_path(c->http), 42);
+    q.sizes = true;
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &p->list);
+    call_then(c, next_volume);
+}
+
+/* --- images ------------------------------------------------------------------------------------ */
+
+static void images_removed(struct call *c) {
+    const Orlop__ImageRemoveAnswer *a = ((struct pruning *) c->data)->answer;
+    call_answer(c, 200,
+                json_pack("{s:o, s:I}", "ImagesDeleted", docker_removed_images(a), "SpaceReclaimed",
+                          (json_int_t) a->freed_bytes));
+}
+
+/* What the filters do not mean is to stay. An image that has come since the list was made was used since then. */
+static void remove_images(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__ImageListAnswer *all = p->list;
+    Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
+    q.all = p->all;
+    q.unused_ms = (uint64_t) (clock_mono_ms() - p->began_ms);
+    Orlop__ImageListAnswer meant = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    meant.images = need(arena_alloc(&c->arena, (all->n_images + 1) * sizeof *meant.images));
+    for (size_t i = 0; i < all->n_images; i++)
+        if (is_meant(p, docker_image_labels(all->images[i]), all->images[i]->created_unix_ms))
+            meant.images[meant.n_images++] = all->images[i];
+    (void) json_object_del(p->filters, "dangling"); /* each node knows that by itself */
+    if (json_object_size(p->filters)) image_filter_prune(all, &meant, &c->arena, &q);
+    call_ask(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &orlop__image_remove_answer__descriptor,
+             &p->answer);
+    call_then(c, images_removed);
+}
+
+void docker_prune_images(struct call *c) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct pruning *p = begin(c, ",dangling,label,label!,until,");
+    if (!p || !read_all(c, "dangling", false)) return;
+    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+             &p->list);
+    call_then(c, remove_images);
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registry endpoints. A node contacts the registry with the client's credentials. */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "docker.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+
+enum { AUTH_MAX = HTTP_HEAD_MAX };
+
+struct transfer {
+    char *name;
+    const char *tag; /* of a push */
+    bool pushes;
+    const void *answer;
+    struct err why;
+};
+
+static struct transfer *begin(struct call *c) {
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct transfer)));
+}
+
+/* --- logins ------------------------------------------------------------------------------------ */
+
+/* Its base64 is of the kind for addresses. */
+json_t *docker_read_header(struct call *c, const char *name) {
+    const char *text = http_header(c->http, name);
+    size_t n = text ? strcspn(text, "=") : 0;
+    if (!n) return NULL;
+    auto_free char *plain = need(mem_zalloc(n + 5)), *raw = need(mem_zalloc(n + 5));
+    for (size_t i = 0; i < n; i++) plain[i] = text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i];
+    while (n % 4) plain[n++] = '=';
+    int len = n > AUTH_MAX
+                  ? -1
+                  : EVP_DecodeBlock((unsigned char *) raw, (const unsigned char *) plain, (int) n);
+    json_t *j = len < 0 ? NULL : json_loads(raw, JSON_DECODE_ANY, NULL);
+    explicit_bzero(raw, strlen(raw));
+    if (!json_is_object(j) && !json_is_null(j))
+        call_refuse(c, 400, "%s must be a base64-encoded JSON object", name);
+    if (json_is_object(j)) return j;
+    json_decref(j);
+    return NULL;
+}
+
+/* NULL: AUTH is none, as the {} that clients send without one. */
+static Orlop__RegistryLogin *login_of(struct call *c, const json_t *auth) {
+    Orlop__RegistryLogin *l = need(arena_alloc(&c->arena, sizeof *l));
+    orlop__registry_login__init(l);
+    l->user = call_text(c, shape_text(auth, "username"));
+    l->password = call_text(c, shape_text(auth, "password"));
+    l->identity_token = call_text(c, shape_text(auth, "identitytoken"));
+    return *l->user || *l->identity_token ? l : NULL;
+}
+
+bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    json_t *auth = docker_read_header(c, "X-Registry-Auth");
+    *ret = NULL;
+    if (!auth) return !http_is_answered(c->http);
+    Orlop__RegistryLogin *l = login_of(c, auth);
+    json_decref(auth);
+    if (!l || image_name_parse(image, &full, hex, NULL) < 0)
+        return true; /* whoever pulls it says so */
+    l->registry = need(arena_strndup(&c->arena, full, strcspn(full, "/")));
+    *ret = l;
+    return true;
+}
+
+/* "https://index.docker.io/v1/" is "docker.io". */
+static char *registry_of(struct call *c, const char *address) {
+    const char *scheme = strstr(address, "://"), *host = scheme ? scheme + 3 : address;
+    char *name = need(arena_strndup(&c->arena, host, strcspn(host, "/")));
+    return !*name || str_eq(name, "index.docker.io") ? call_text(c, "docker.io") : name;
+}
+
+static void say_login(struct call *c) {
+    const struct transfer *x = c->data;
+    if (x->why.code == -EACCES)
+        call_refuse(c, 401, "%s", x->why.text);
+    else if (x->why.code)
+        call_fail(c, &x->why);
+    else
+        call_answer(c, 200,
+                    json_pack("{s:s, s:s}", "Status", "Login Succeeded", "IdentityToken", ""));
+}
+
+void docker_login(struct call *c) {
+    /* `auth` says the first two again. */
+    static const struct shape members[] = {
+        {"username password auth email serveraddress identitytoken", SHAPE_TEXT, NULL}, {0}};
+    struct transfer *x = begin(c);
+    if (!call_body(c, members)) return;
+    Orlop__RegistryLogin *q = login_of(c, c->body);
+    if (!q) {
+        call_refuse(c, 400, "username or identitytoken is required");
+        return;
+    }
+    q->registry = registry_of(c, shape_text(c->body, "serveraddress"));
+    call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &orlop__empty__descriptor, &x->answer,
+             &x->why);
+    call_then(c, say_login);
+}
+
+/* --- what a name means there ------------------------------------------------------------------- */
+
+/* Without `Platforms`: a client would make constraints of them, and a node has only asked for its own. */
+static void say_digest(struct call *c) {
+    const Orlop__ImageInfo *m = ((struct transfer *) c->data)->answer;
+    call_answer(c, 200,
+                json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
+}
+
+void docker_ask_registry(struct call *c) {
+    struct transfer *x = begin(c);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = c->name;
+    q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
+    if (!docker_read_login(c, q.name, &q.login)) return;
+    call_ask(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &x->answer);
+    call_then(c, say_digest);
+}
+
+/* --- pull and push ----------------------------------------------------------------------------- */
+
+void docker_say(struct call *c, json_t *line) {
+    auto_free char *text = json_dumps(need(line), JSON_COMPACT);
+    http_write(c->http, need(text), strlen(text));
+    http_write(c->http, "\r\n", 2);
+    json_decref(line);
+}
+
+static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {
+    static const char *const words[][2] = {
+        [ORLOP__IMAGE_PULL_LAYER__STATE__STATE_UNSET] = {"Pulling fs layer", "Preparing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__WAITING] = {"Pulling fs layer", "Preparing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__LOADING] = {"Downloading", "Pushing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__LOADED] = {"Download complete", "Pushing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__UNPACKING] = {"Extracting", "Pushing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__DONE] = {"Pull complete", "Pushed"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__WAS_HERE] = {"Already exists", "Layer already exists"},
+    };
+    const struct transfer *x = c->data;
+    bool loads = l->state == ORLOP__IMAGE_PULL_LAYER__STATE__LOADING && l->total;
+    json_t *detail = loads ? json_pack("{s:I, s:I}", "current", (json_int_t) l->bytes, "total",
+                                       (json_int_t) l->total)
+                           : json_object();
+    docker_say(
+        c, json_pack("{s:s, s:o, s:s}", "status",
+                     (size_t) l->state < array_len(words) ? words[l->state][x->pushes] : "Working",
+                     "progressDetail", need(detail), "id", l->id));
+}
+
+static void on_progress(struct call *c, const uint8_t *body, size_t len) {
+    const struct transfer *x = c->data;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ImagePullAnswer *m =
+        arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
+    if (m && !http_is_answered(c->http)) {
+        call_stream(c, "application/json");
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
+    }
+    if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) say_layer(c, m->layer);
+    if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
+        docker_say(c, json_pack("{s:s}", "status", m->waiting));
+    if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE && x->pushes) {
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("%s: digest: %s", x->name, m->image->digest)));
+        docker_say(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag", x->tag,
+                                "Digest", m->image->digest));
+    } else if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
+        docker_say(c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("Status: %s for %s",
+                                             m->was_here ? "Image is up to date"
+                                                         : "Downloaded newer image",
+                                             x->name)));
+    }
+    arena_fini(&a);
+}
+
+/* The head of the answer has been sent when a line has. */
+static void on_over(struct call *c, const struct err *err) {
+    if (err->code && !http_is_answered(c->http)) {
+        call_fail(c, err);
+        return;
+    }
+    const char *text = err->text[0] ? err->text : err_text(err->code);
+    if (err->code)
+        docker_say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
+    http_end(c->http);
+}
+
+void docker_pull_image(struct call *c) {
+    struct transfer *x = begin(c);
+    const char *from = http_query(c->http, "fromImage"),
+               *platform = http_query(c->http, "platform");
+    Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    q.name = x->name = docker_image_name(c, from, http_query(c->http, "tag"));
+    if (!docker_read_login(c, q.name, &q.login)) return;
+    q.platform = need(arena_strdup(&c->arena, platform ? platform : ""));
+    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress, on_over);
+}
+
+void docker_push_image(struct call *c) {
+    struct transfer *x = begin(c);
+    Orlop__ImagePushRequest q = ORLOP__IMAGE_PUSH_REQUEST__INIT;
+    const char *tag = http_query(c->http, "tag"), *own = strrchr(c->name, ':');
+    x->pushes = true;
+    x->tag = !str_empty(tag) ? tag : own && !strchr(own, '/') ? own + 1 : NULL;
+    if (!x->tag) { /* to Docker that means all of them */
+        call_refuse(c, 400, "tag: name the tag that you want to push");
+        return;
+    }
+    q.name = x->name = docker_image_name(c, c->name, tag);
+    if (!docker_read_login(c, q.name, &q.login)) return;
+    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_over);
+}

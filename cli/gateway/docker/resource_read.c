@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Endpoints that list and inspect images, networks and volumes. */
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/image.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+struct things {
+    void *answer;
+    json_t *filters; /* NULL: one is asked for by name */
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__ImageInfo *before, *since;
+    int64_t until_ns;
+};
+
+static void fini(struct call *c) {
+    json_decref(((struct things *) c->data)->filters);
+}
+
+static struct things *begin(struct call *c) {
+    struct things *t = c->data = need(arena_alloc(&c->arena, sizeof *t));
+    c->fini = fini;
+    return t;
+}
+
+/* With filters, or it is answered. */
+static struct things *begin_list(struct call *c, const char *known) {
+    struct things *t = begin(c);
+    t->filters = call_filters(c, known);
+    return t->filters ? t : NULL;
+}
+
+static void refuse_missing(struct call *c) {
+    const struct err err = {.code = -ENOENT};
+    call_fail(c, &err);
+}
+
+/* --- images ------------------------------------------------------------------------------------ */
+
+/* "nginx", "nginx:1.25", "team/ng*:1.*" */
+static bool is_reference(const json_t *filters, const char *name) {
+    const char *tag = strrchr(name, ':');
+    auto_free char *bare = need(mem_strndup(name, tag ? (size_t) (tag - name) : strlen(name)));
+    json_t *patterns = json_object_get(filters, "reference"), *each;
+    size_t i;
+    json_array_foreach(patterns, i, each) {
+        if (fnmatch(json_string_value(each), name, FNM_PATHNAME) == 0 ||
+            fnmatch(json_string_value(each), bare, FNM_PATHNAME) == 0)
+            return true;
+    }
+    return !patterns;
+}
+
+/* With the names that are asked for alone. False: it has none of them. */
+static bool narrow_names(const json_t *filters, Orlop__ImageInfo *m) {
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_names; i++)
+        if (is_reference(filters, m->names[i])) m->names[n++] = m->names[i];
+    m->n_names = n;
+    return n || !json_object_get(filters, "reference");
+}
+
+static bool is_of_its_time(const struct things *t, int64_t ms) {
+    return (!t->before || ms < t->before->created_unix_ms) &&
+           (!t->since || ms > t->since->created_unix_ms) && ms < t->until_ns / 1000000;
+}
+
+static int newest_first(const void *a, const void *b) {
+    const Orlop__ImageInfo *const *x = a, *const *y = b;
+    int64_t d = (*y)->created_unix_ms - (*x)->created_unix_ms;
+    return d ? (d > 0 ? 1 : -1) : strcmp((*x)->digest, (*y)->digest);
+}
+
+static void answer_images(struct call *c) {
+    const struct things *t = c->data;
+    const Orlop__ImageListAnswer *a = t->answer;
+    json_t *list = need(json_array());
+    if (a->n_images) qsort(a->images, a->n_images, sizeof *a->images, newest_first);
+    for (size_t i = 0; i < a->n_images; i++) {
+        Orlop__ImageInfo *m = a->images[i];
+        if (!route_allows_flag(t->filters, "dangling", !m->n_names) ||
+            !is_of_its_time(t, m->created_unix_ms) || !narrow_names(t->filters, m))
+            continue;
+        json_t *one = docker_listed_image(m);
+        if (route_allows_labels(t->filters, json_object_get(one, "Labels")))
+            ensure(json_array_append(list, one) == 0);
+        json_decref(one);
+    }
+    call_answer(c, 200, list);
+}
+
+static void ask_image_of(struct call *c, const char *filter, const Orlop__ImageInfo **ret) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    const char *name = route_first(((struct things *) c->data)->filters, filter);
+    if (!name) return;
+    q.name = call_text(c, name);
+    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret);
+}
+
+void docker_list_images(struct call *c) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct things *t = begin_list(c, ",before,dangling,label,reference,since,until,");
+    if (!t) return;
+    const char *until = route_first(t->filters, "until"), *old = http_query(c->http, "filter");
+    t->until_ns = INT64_MAX;
+    if (until && duration_parse_time(until, clock_unix_ns(), &t->until_ns) < 0) {
+        call_refuse(c, 400, "filter 'until': expected a duration or a time");
+        return;
+    }
+    if (!str_empty(old) && str_is_utf8(old, strlen(old))) /* of clients before 1.25 */
+        create_set(t->filters, "reference", json_pack("[s]", old));
+    ask_image_of(c, "before", &t->before);
+    ask_image_of(c, "since", &t->since);
+    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+             &t->answer);
+    call_then(c, answer_images);
+}
+
+static void answer_image(struct call *c) {
+    call_answer(c, 200, docker_whole_image(((struct things *) c->data)->answer));
+}
+
+static void ask_image(struct call *c, void (*next)(struct call *)) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    struct things *t = begin(c);
+    c->kind = "image";
+    q.name = c->name;
+    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &t->answer);
+    call_then(c, next);
+}
+
+void docker_inspect_image(struct call *c) {
+    ask_image(c, answer_image);
+}
+
+static void answer_history(struct call *c) {
+    call_answer(c, 200, docker_image_history(((struct things *) c->data)->answer));
+}
+
+void docker_show_history(struct call *c) {
+    ask_image(c, answer_history);
+}
+
+/* --- networks ---------------------------------------------------------------------------------- */
+
+static bool is_network_meant(const json_t *f, const json_t *one, bool used) {
+    const char *name = shape_text(one, "Name");
+    bool predefined = docker_is_predefined(name);
+    return route_allows_part(f, "name", name) &&
+           route_allows_beginning(f, "id", shape_text(one, "Id")) &&
+           route_allows(f, "driver", shape_text(one, "Driver")) &&
+           route_allows(f, "scope", shape_text(one, "Scope")) &&
+           route_allows(f, "type", predefined ? "builtin" : "custom") &&
+           route_allows_flag(f, "dangling", !used && !predefined) &&
+           route_allows_labels(f, json_object_get(one, "Labels"));
+}
+
+static void answer_networks(struct call *c) {
+    const struct things *t = c->data;
+    json_t *all = docker_shown_networks(t->networks), *list = need(json_array()), *one;
+    size_t others = json_array_size(all) - t->networks->n_networks, i; /* which come first */
+    json_array_foreach(all, i, one) {
+        bool used = i < others || t->networks->networks[i - others]->n_apps;
+        if (is_network_meant(t->filters, one, used)) create_push(list, json_incref(one));
+    }
+    json_decref(all);
+    call_answer(c, 200, list);
+}
+
+void docker_ask_networks(struct call *c, const Orlop__NetworkListAnswer **ret) {
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor, ret);
+}
+
+void docker_list_networks(struct call *c) {
+    struct things *t = begin_list(c, ",dangling,driver,id,label,name,scope,type,");
+    if (!t) return;
+    docker_ask_networks(c, &t->networks);
+    call_then(c, answer_networks);
+}
+
+static void answer_network(struct call *c) {
+    const struct things *t = c->data;
+    const Orlop__NetworkListAnswer *a = t->answer;
+    const char *name = docker_network_named(t->networks, c->name),
+               *scope = http_query(c->http, "scope");
+    json_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
+                : docker_is_predefined(name) ? docker_predefined_network(name)
+                                             : NULL;
+    if (j && (str_empty(scope) || str_eq(scope, shape_text(j, "Scope"))))
+        call_answer(c, 200, json_incref(j));
+    else
+        call_refuse(c, 404, "network %s not found", c->name);
+    json_decref(j);
+}
+
+/* Only who names one is told its containers. */
+static void ask_network(struct call *c) {
+    struct things *t = c->data;
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    q.name = call_text(c, docker_network_named(t->networks, c->name));
+    call_ask_if(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+                &t->answer);
+    call_then(c, answer_network);
+}
+
+void docker_inspect_network(struct call *c) {
+    docker_ask_networks(c, &begin(c)->networks);
+    call_then(c, ask_network);
+}
+
+/* --- volumes ----------------------------------------------------------------------------------- */
+
+/* USERS: docker_count_users; NULL: nobody asks for that. */
+static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeListAnswer *a,
+                         const json_t *users) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < a->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = a->volumes[i];
+        json_t *one = docker_volume(v);
+        if (route_allows_part(f, "name", v->name) && route_allows(f, "driver", "local") &&
+            route_allows_flag(f, "dangling", !v->in_use && !json_object_get(users, v->name)) &&
+            route_allows_labels(f, json_object_get(one, "Labels")))
+            ensure(json_array_append(list, one) == 0);
+        json_decref(one);
+    }
+    call_answer(c, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
+}
+
+static void answer_volumes(struct call *c) {
+    const struct things *t = c->data;
+    list_volumes(c, t->filters, t->answer, NULL);
+}
+
+static const char of_volumes[] = ",dangling,driver,label,name,";
+
+static void answer_with_users(struct call *c, json_t *containers,
+                              const Orlop__VolumeListAnswer *volumes) {
+    json_t *users = docker_count_users(containers), *filters = call_filters(c, of_volumes);
+    if (filters) list_volumes(c, filters, volumes, users);
+    json_decref(filters);
+    json_decref(users);
+    json_decref(containers);
+}
+
+static void ask_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &t->answer);
+    call_then(c, next);
+}
+
+void docker_list_volumes(struct call *c) {
+    struct things *t = begin_list(c, of_volumes);
+    if (t && json_object_get(t->filters, "dangling")) {
+        fini(c);
+        docker_gather_containers(c, false, answer_with_users);
+    } else if (t) {
+        ask_volumes(c, t, answer_volumes);
+    }
+}
+
+static void answer_volume(struct call *c) {
+    const Orlop__VolumeListAnswer *a = ((struct things *) c->data)->answer;
+    for (size_t i = 0; i < a->n_volumes; i++)
+        if (str_eq(a->volumes[i]->name, c->name)) {
+            call_answer(c, 200, docker_volume(a->volumes[i]));
+            return;
+        }
+    refuse_missing(c);
+}
+
+void docker_inspect_volume(struct call *c) {
+    c->kind = "volume";
+    ask_volumes(c, begin(c), answer_volume);
+}

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Endpoints that create and remove networks and volumes. Unsupported drivers are rejected. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+struct making {
+    char *name;
+    const Orlop__WriteAnswer *written;
+    const Orlop__VolumeListAnswer *volumes;
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__Empty *empty;
+    struct err why;
+};
+
+static struct making *begin(struct call *c) {
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct making)));
+}
+
+/* NULL: it is answered. */
+static struct making *begin_with_body(struct call *c, const struct shape *members) {
+    struct making *m = begin(c);
+    if (!call_body(c, members)) return NULL;
+    m->name = call_text(c, shape_text(c->body, "Name"));
+    return m;
+}
+
+Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n) {
+    Orlop__KeyValue **all =
+        need(arena_alloc(&c->arena, (json_object_size(from) + 1) * sizeof *all));
+    const char *name;
+    json_t *v;
+    *ret_n = 0;
+    json_object_foreach(from, name, v) {
+        Orlop__KeyValue *kv = all[(*ret_n)++] = need(arena_alloc(&c->arena, sizeof *kv));
+        orlop__key_value__init(kv);
+        kv->key = call_text(c, name);
+        kv->value = call_text(c, json_string_value(v));
+    }
+    return all;
+}
+
+/* --- networks ---------------------------------------------------------------------------------- */
+
+static const struct shape subnet_shape[] = {
+    {"Subnet Gateway IPRange", SHAPE_TEXT, NULL}, {"AuxiliaryAddresses", SHAPE_PAIRS, NULL}, {0}};
+static const struct shape ipam_shape[] = {{"Driver", SHAPE_TEXT, NULL},
+                                          {"Config", SHAPE_OBJECTS, subnet_shape},
+                                          {"Options", SHAPE_PAIRS, NULL},
+                                          {0}};
+static const struct shape network_shape[] = {
+    {"Name Driver Scope", SHAPE_TEXT, NULL},
+    {"CheckDuplicate Internal Attachable EnableIPv4", SHAPE_FLAG, NULL},
+    {"IPAM", SHAPE_OBJECT, ipam_shape},
+    {"Labels Options", SHAPE_PAIRS, NULL},
+    {0}};
+
+static void say_network(struct call *c) {
+    const struct making *m = c->data;
+    char id[DOCKER_ID_MAX];
+    bool options = json_object_size(json_object_get(c->body, "Options")) ||
+                   json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
+    call_answer(c, 201,
+                json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
+                          options ? "Options have no effect on a network of Orlop" : ""));
+}
+
+/* Those that would keep somebody out must not be passed over. */
+static bool check_options(struct call *c) {
+    const json_t *options = json_object_get(c->body, "Options");
+    const char *key = "com.docker.network.bridge.enable_icc";
+    bool refused = !route_flag(json_string_value(json_object_get(options, key)), true);
+    if (!refused) key = "com.docker.network.bridge.host_binding_ipv4";
+    if (!refused)
+        refused = *shape_text(options, key) && !str_eq(shape_text(options, key), "0.0.0.0");
+    if (!refused) key = "encrypted";
+    if (!refused && !json_object_get(options, key)) return true;
+    call_refuse(c, 400, "Options: %s is not supported by Orlop", key);
+    return false;
+}
+
+/* For docker_shown_network. */
+static void keep_sent(struct call *c, Orlop__Network *n) {
+    const json_t *ipam = json_object_get(c->body, "IPAM"),
+                 *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
+    const char *scope = shape_text(c->body, "Scope");
+    bool overlay = str_eq(shape_text(c->body, "Driver"), "overlay");
+    if (!*scope) scope = overlay ? "swarm" : "local";
+    json_t *sent = need(json_pack("{s:s, s:s, s:b, s:O*, s:O*, s:O*}", "Driver",
+                                  overlay ? "overlay" : "bridge", "Scope", scope, "Attachable",
+                                  shape_flag(c->body, "Attachable"), "Options",
+                                  json_object_get(c->body, "Options"), "AuxiliaryAddresses",
+                                  json_object_get(addresses, "AuxiliaryAddresses"), "IPAMOptions",
+                                  json_object_get(ipam, "Options")));
+    auto_free char *text = need(json_dumps(sent, JSON_COMPACT));
+    create_add_pair(&n->labels, &n->n_labels, DOCKER_MADE, text, &c->arena);
+    json_decref(sent);
+}
+
+/* True: it is answered. */
+static bool refuse_predefined(struct call *c, const char *name) {
+    if (!docker_is_predefined(name)) return false;
+    call_refuse(c, 403, "%s is a pre-defined network and cannot be created or removed", name);
+    return true;
+}
+
+void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why) {
+    Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
+    Orlop__Network n = ORLOP__NETWORK__INIT;
+    Orlop__RequestId id;
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (str_eq(app->networks[i]->name, CREATE_BRIDGE)) n.name = n.key = app->networks[i]->name;
+    if (!*n.name) return;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.network = &n;
+    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor, ret, why);
+}
+
+static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n) {
+    const json_t *all = json_object_get(ipam, "Config"), *one = json_array_get(all, 0);
+    json_t *aux = json_object_get(one, "AuxiliaryAddresses"), *v;
+    const char *name, *driver = json_string_value(json_object_get(ipam, "Driver"));
+    if (!str_empty(driver) && !str_eq(driver, "default")) {
+        call_refuse(c, 400, "IPAM.Driver %s is not supported by Orlop", driver);
+        return false;
+    }
+    if (strchr(shape_text(one, "Subnet"), ':')) {
+        call_refuse(c, 400, "IPAM.Config: IPv6 is not supported by Orlop");
+        return false;
+    }
+    if (json_array_size(all) > 1) {
+        call_refuse(c, 400, "IPAM.Config: Orlop supports only one subnet");
+        return false;
+    }
+    n->subnet = call_text(c, shape_text(one, "Subnet"));
+    n->gateway = call_text(c, shape_text(one, "Gateway"));
+    n->ip_range = call_text(c, shape_text(one, "IPRange"));
+    n->aux_addresses =
+        need(arena_alloc(&c->arena, (json_object_size(aux) + 1) * sizeof *n->aux_addresses));
+    json_object_foreach(aux, name, v) {
+        n->aux_addresses[n->n_aux_addresses++] = call_text(c, json_string_value(v));
+    }
+    return true;
+}
+
+void docker_create_network(struct call *c) {
+    struct making *m = begin_with_body(c, network_shape);
+    Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
+    Orlop__Network n = ORLOP__NETWORK__INIT;
+    Orlop__RequestId id;
+    if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
+    const char *driver = json_string_value(json_object_get(c->body, "Driver"));
+    if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
+        call_refuse(c, 400, "Driver: unsupported network driver %s", driver);
+        return;
+    }
+    if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
+    n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
+    keep_sent(c, &n);
+    n.name = n.key = m->name;
+    n.internal = json_is_true(json_object_get(c->body, "Internal"));
+    call_request_id(c, &id);
+    q.request = &id;
+    q.network = &n;
+    call_ask(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor,
+             &m->written);
+    call_then(c, say_network);
+}
+
+static void say_done(struct call *c) {
+    call_answer_text(c, 204, "text/plain", "");
+}
+
+static void say_network_removed(struct call *c) {
+    const struct making *m = c->data;
+    if (m->why.code == -EBUSY)
+        call_refuse(c, 403, "%s: it has active endpoints", m->why.text);
+    else if (m->why.code)
+        call_fail(c, &m->why);
+    else
+        say_done(c);
+}
+
+static void remove_network(struct call *c) {
+    struct making *m = c->data;
+    Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    q.name = call_text(c, docker_network_named(m->networks, c->name));
+    if (refuse_predefined(c, q.name)) return;
+    call_request_id(c, &id);
+    q.request = &id;
+    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
+             &m->written, &m->why);
+    call_then(c, say_network_removed);
+}
+
+void docker_remove_network(struct call *c) {
+    docker_ask_networks(c, &begin(c)->networks);
+    call_then(c, remove_network);
+}
+
+/* --- volumes ----------------------------------------------------------------------------------- */
+
+static const struct shape volume_shape[] = {
+    {"Name Driver", SHAPE_TEXT, NULL}, {"DriverOpts Labels", SHAPE_PAIRS, NULL}, {0}};
+
+static void say_volume(struct call *c) {
+    const struct making *m = c->data;
+    for (size_t i = 0; i < m->volumes->n_volumes; i++) {
+        if (!str_eq(m->volumes->volumes[i]->name, m->name)) continue;
+        call_answer(c, 201, docker_volume(m->volumes->volumes[i]));
+        return;
+    }
+    call_refuse(c, 404, "volume %s has already been removed", m->name);
+}
+
+static void find_volume(struct call *c) {
+    struct making *m = c->data;
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    if (m->why.code && m->why.code != -EEXIST) { /* one that is there is answered as it is */
+        call_fail(c, &m->why);
+        return;
+    }
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &m->volumes);
+    call_then(c, say_volume);
+}
+
+/* As long as Docker's, which scripts may tell from names by that. */
+static char *made_up_name(struct call *c) {
+    uint8_t random[32];
+    char *name = need(arena_alloc(&c->arena, 2 * sizeof random + 1));
+    (void) !getrandom(random, sizeof random, 0); /* so few bytes never come short */
+    for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
+    return name;
+}
+
+void docker_create_volume(struct call *c) {
+    struct making *m = begin_with_body(c, volume_shape);
+    Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+    if (!m) return;
+    const char *driver = json_string_value(json_object_get(c->body, "Driver"));
+    if (!str_empty(driver) && !str_eq(driver, "local")) {
+        call_refuse(c, 400, "Driver: unsupported volume driver %s", driver);
+        return;
+    }
+    q.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_labels);
+    q.options = docker_read_pairs(c, json_object_get(c->body, "DriverOpts"), &q.n_options);
+    q.unnamed = !*m->name;
+    if (q.unnamed) m->name = made_up_name(c);
+    q.name = m->name;
+    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &m->empty,
+             &m->why);
+    call_then(c, find_volume);
+}
+
+static void say_volume_removed(struct call *c) {
+    const struct making *m = c->data;
+    if (m->why.code == -EBUSY)
+        call_refuse(c, 409, "volume is in use - %s", m->why.text);
+    else if (!m->why.code ||
+             (m->why.code == -ENOENT && route_flag(http_query(c->http, "force"), false)))
+        say_done(c);
+    else
+        call_fail(c, &m->why);
+}
+
+void docker_remove_volume(struct call *c) {
+    struct making *m = begin(c);
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    c->kind = "volume";
+    q.name = c->name;
+    q.unless_named = true; /* by a container that does not run, too */
+    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty,
+             &m->why);
+    call_then(c, say_volume_removed);
+}

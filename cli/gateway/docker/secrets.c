@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Secret and config endpoints, for the objects of `orlop secret`. The ID is the name; data is never returned. */
+#include <errno.h>
+#include <openssl/evp.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+struct contents {
+    const Orlop__ContentListAnswer *all;
+    const Orlop__WriteAnswer *written;
+    json_t *filters;
+    Orlop__StoredContent sent;
+};
+
+static const struct shape members[] = {
+    {"Name Data", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
+
+static void fini(struct call *c) {
+    struct contents *x = c->data;
+    json_decref(x->filters);
+    if (x->sent.data.len) explicit_bzero(x->sent.data.data, x->sent.data.len);
+}
+
+static struct contents *begin(struct call *c) {
+    struct contents *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    c->fini = fini;
+    orlop__stored_content__init(&x->sent);
+    x->sent.config = str_starts(route_path(http_path(c->http), NULL), "/configs");
+    c->kind = x->sent.config ? "config" : "secret";
+    return x;
+}
+
+static void ask_all(struct call *c, void (*next)(struct call *c)) {
+    struct contents *x = c->data;
+    Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &orlop__content_list_answer__descriptor,
+             &x->all);
+    call_then(c, next);
+}
+
+/* --- who looks --------------------------------------------------------------------------------- */
+
+/* It is never changed: when it was made tells it from an earlier one of its name. */
+static json_t *show(const Orlop__ContentInfo *m) {
+    return need(json_pack("{s:s, s:{s:I}, s:o, s:o, s:{s:s, s:o}}", "ID", m->name, "Version",
+                          "Index", (json_int_t) m->created_unix_ms, "CreatedAt",
+                          docker_stamp(m->created_unix_ms), "UpdatedAt",
+                          docker_stamp(m->created_unix_ms), "Spec", "Name", m->name, "Labels",
+                          docker_pairs(m->labels, m->n_labels)));
+}
+
+static void answer_list(struct call *c) {
+    const struct contents *x = c->data;
+    const json_t *f = x->filters;
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < x->all->n_contents; i++) {
+        const Orlop__ContentInfo *m = x->all->contents[i];
+        json_t *one = show(m);
+        if (str_eq(m->kind, c->kind) && route_allows_beginning(f, "id", m->name) &&
+            route_allows_beginning(f, "name", m->name) && route_allows(f, "names", m->name) &&
+            route_allows_labels(f, json_object_get(json_object_get(one, "Spec"), "Labels")))
+            create_push(list, json_incref(one));
+        json_decref(one);
+    }
+    call_answer(c, 200, list);
+}
+
+void docker_list_contents(struct call *c) {
+    struct contents *x = begin(c);
+    x->filters = call_filters(c, ",id,label,name,names,");
+    if (x->filters) ask_all(c, answer_list);
+}
+
+/* NULL: it is answered. */
+static const Orlop__ContentInfo *find(struct call *c) {
+    const struct contents *x = c->data;
+    for (size_t i = 0; i < x->all->n_contents; i++) {
+        const Orlop__ContentInfo *m = x->all->contents[i];
+        if (str_eq(m->kind, c->kind) && str_eq(m->name, c->name)) return m;
+    }
+    call_refuse(c, 404, "%s %s not found", c->kind, c->name);
+    return NULL;
+}
+
+static void answer_one(struct call *c) {
+    const Orlop__ContentInfo *m = find(c);
+    if (m) call_answer(c, 200, show(m));
+}
+
+void docker_inspect_content(struct call *c) {
+    (void) begin(c);
+    ask_all(c, answer_one);
+}
+
+/* --- who changes ------------------------------------------------------------------------------- */
+
+/* False: it is answered. */
+static bool read_sent(struct call *c) {
+    struct contents *x = c->data;
+    if (!call_body(c, members)) return false;
+    const char *coded = shape_text(c->body, "Data");
+    size_t n = strlen(coded),
+           digits =
+               strspn(coded, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+    uint8_t *data = need(arena_alloc(&c->arena, n + 1));
+    if (n % 4 || n - digits > 2 || coded[digits + strspn(coded + digits, "=")] ||
+        EVP_DecodeBlock(data, (const unsigned char *) coded, (int) n) < 0) {
+        call_refuse(c, 400, "Data must be base64");
+        return false;
+    }
+    x->sent.data = (ProtobufCBinaryData){.len = n / 4 * 3 - (n - digits), .data = data};
+    x->sent.name = call_text(c, shape_text(c->body, "Name"));
+    x->sent.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &x->sent.n_labels);
+    return true;
+}
+
+static void send_it(struct call *c, bool compare, void (*next)(struct call *c)) {
+    struct contents *x = c->data;
+    Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.content = &x->sent;
+    q.compare = compare;
+    call_ask(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &orlop__write_answer__descriptor,
+             &x->written);
+    call_then(c, next);
+}
+
+static void say_made(struct call *c) {
+    call_answer(c, 201, json_pack("{s:s}", "ID", ((struct contents *) c->data)->sent.name));
+}
+
+void docker_create_content(struct call *c) {
+    (void) begin(c);
+    if (read_sent(c)) send_it(c, false, say_made);
+}
+
+static void say_same(struct call *c) {
+    call_answer_text(c, 200, "text/plain", "");
+}
+
+/* `docker stack deploy` sends each one again: that is taken where it changes nothing. */
+static void compare(struct call *c) {
+    const struct contents *x = c->data;
+    const Orlop__ContentInfo *m = find(c);
+    if (!m || !docker_check_version(c, (uint64_t) m->created_unix_ms)) return;
+    json_t *has = docker_pairs(m->labels, m->n_labels),
+           *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
+    if (!str_eq(x->sent.name, m->name) || !json_equal(has, wanted))
+        call_refuse(c, 400, "Name and Labels of a %s cannot be changed; create a new one", c->kind);
+    else if (x->sent.data.len)
+        send_it(c, true, say_same);
+    else
+        say_same(c);
+    json_decref(has);
+    json_decref(wanted);
+}
+
+void docker_update_content(struct call *c) {
+    (void) begin(c);
+    if (read_sent(c)) ask_all(c, compare);
+}
+
+static void say_removed(struct call *c) {
+    call_answer_text(c, 204, "text/plain", "");
+}
+
+void docker_remove_content(struct call *c) {
+    struct contents *x = begin(c);
+    Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.name = c->name;
+    q.config = x->sent.config;
+    call_ask(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &orlop__write_answer__descriptor,
+             &x->written);
+    call_then(c, say_removed);
+}

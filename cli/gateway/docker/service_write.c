@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Creates, updates and removes Swarm services. Each is a separate app whose revision is its version, so updates to
+ * different services of a stack never conflict. Services from a Compose file can only be scaled. */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/network.h"
+#include "cli/docker/service.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "services.h"
+
+/* For the tasks of a service that is removed; `docker stack rm` goes on with its networks and secrets. */
+enum { REMOVAL_MS = 60000 };
+
+struct deployment {
+    Orlop__App *app;
+    const struct swarm_service *before; /* NULL: it is new */
+    Orlop__RegistryLogin *login;
+    const Orlop__ImageInfo *image;
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__AppSpecAnswer *previous;
+    const Orlop__AppApplyAnswer *applied;
+    const Orlop__WriteAnswer *written;
+    char **warnings;
+    size_t n_warnings;
+};
+
+static struct deployment *of(const struct call *c) {
+    return ((struct services *) c->data)->data;
+}
+
+static void begin(struct call *c) {
+    struct services *s = services_begin(c);
+    s->data = need(arena_alloc(&c->arena, sizeof(struct deployment)));
+}
+
+/* --- the write --------------------------------------------------------------------------------- */
+
+static void answer(struct call *c) {
+    const struct deployment *d = of(c);
+    json_t *warnings = need(json_array());
+    char id[SWARM_ID_MAX];
+    for (size_t i = 0; i < d->n_warnings; i++) create_push(warnings, json_string(d->warnings[i]));
+    for (size_t i = 0; d->applied && i < d->applied->n_warnings; i++)
+        create_push(warnings, json_string(d->applied->warnings[i]));
+    if (d->before) {
+        call_answer(c, 200, json_pack("{s:o}", "Warnings", warnings));
+        return;
+    }
+    swarm_service_id(d->app->name, d->app->services[0]->name, id);
+    call_answer(c, 201, json_pack("{s:s, s:o}", "ID", id, "Warnings", warnings));
+}
+
+static void apply(struct call *c) {
+    struct deployment *d = of(c);
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    if (d->image) d->app->services[0]->image_digest = d->image->digest;
+    d->app->logins = &d->login;
+    d->app->n_logins = d->login ? 1 : 0;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = d->app;
+    q.remove_orphans = q.has_revision = true;
+    q.revision = d->before ? d->before->of->revision : 0;
+    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &d->applied);
+    call_then(c, answer);
+}
+
+/* No node has it: its registry says what the name means, and each node pulls that. */
+static void ask_registry(struct call *c) {
+    struct deployment *d = of(c);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    if (!d->image) {
+        q.name = d->app->services[0]->image;
+        q.ask = ORLOP__IMAGE_REF__ASK__MISSING;
+        q.login = d->login;
+        call_ask(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                 &d->image);
+    }
+    call_then(c, apply);
+}
+
+/* A name that stays means what it did: scaling replaces nothing. */
+static void find_image(struct call *c) {
+    struct deployment *d = of(c);
+    Orlop__Service *s = d->app->services[0];
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    if (!docker_read_login(c, s->image, &d->login)) return;
+    if (d->before && str_eq(d->before->def->image, s->image)) {
+        s->image_digest = d->before->def->image_digest;
+        apply(c);
+        return;
+    }
+    q.name = s->image;
+    call_ask_if(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                &d->image);
+    call_then(c, ask_registry);
+}
+
+static void name_networks(json_t *of, const Orlop__NetworkListAnswer *all) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(of, "Networks"), i, each) {
+        create_set(each, "Target",
+                   json_string(docker_network_named(all, shape_text(each, "Target"))));
+    }
+}
+
+static void note_creation(struct call *c, const struct deployment *d) {
+    char ms[24];
+    snprintf(ms, sizeof ms, "%lld",
+             (long long) (d->before ? swarm_created_ms(d->before->def) : clock_unix_ms()));
+    create_add_label(d->app->services[0], SWARM_CREATED, ms, &c->arena);
+}
+
+static void read_named(struct call *c) {
+    struct deployment *d = of(c);
+    name_networks(c->body, d->networks);
+    name_networks(json_object_get(c->body, "TaskTemplate"), d->networks);
+    json_t *warnings = need(json_array());
+    struct err err = {0};
+    int r = swarm_read_service(c->body, &c->arena, &d->app, warnings, &err);
+    d->warnings = need(arena_alloc(&c->arena, (json_array_size(warnings) + 1) * sizeof(char *)));
+    for (; d->n_warnings < json_array_size(warnings); d->n_warnings++)
+        d->warnings[d->n_warnings] =
+            call_text(c, json_string_value(json_array_get(warnings, d->n_warnings)));
+    json_decref(warnings);
+    if (r < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    note_creation(c, d);
+    find_image(c);
+}
+
+static void read_spec(struct call *c) {
+    docker_ask_networks(c, &of(c)->networks);
+    call_then(c, read_named);
+}
+
+/* --- a new one --------------------------------------------------------------------------------- */
+
+static void create(struct call *c) {
+    const char *name = shape_text(c->body, "Name");
+    const struct swarm_service *other = services_find(c->data, name);
+    if (other && str_eq(shape_text(json_object_get(other->shown, "Spec"), "Name"), name))
+        call_refuse(c, 409, "name conflicts with an existing object: service %s already exists",
+                    name);
+    else
+        read_spec(c);
+}
+
+void docker_create_service(struct call *c) {
+    uint32_t random = 0;
+    begin(c);
+    if (!call_body(c, swarm_service_shape)) return;
+    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    if (!*shape_text(c->body, "Name"))
+        create_set(c->body, "Name", json_sprintf("unnamed-%08x", random));
+    services_gather(c, create);
+}
+
+/* --- another specification --------------------------------------------------------------------- */
+
+static bool is_made(const struct swarm_service *one) {
+    return swarm_made(one->def->service_labels, one->def->n_service_labels);
+}
+
+static void refuse_file(struct call *c, const struct swarm_service *one, const char *instead) {
+    call_refuse(c, 409, "service %s is defined by the Compose file of app %s: %s", one->def->name,
+                one->of->app->name, instead);
+}
+
+static void scale(struct call *c) {
+    struct deployment *d = of(c);
+    Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
+    Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *list = &to;
+    Orlop__RequestId id;
+    const json_t *replicas = json_object_get(
+        json_object_get(json_object_get(c->body, "Mode"), "Replicated"), "Replicas");
+    bool scales = replicas && json_integer_value(replicas) <= UINT32_MAX &&
+                  swarm_only_scales(json_object_get(d->before->shown, "Spec"), c->body);
+    if (!scales) {
+        refuse_file(c, d->before, "this API can only scale it; use 'orlop up' for other changes");
+        return;
+    }
+    to.service = d->before->def->name;
+    to.replicas = (uint32_t) json_integer_value(replicas);
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = d->before->of->app->name;
+    q.services = &list;
+    q.n_services = 1;
+    call_ask(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor, &d->written);
+    call_then(c, answer);
+}
+
+static void apply_previous(struct call *c) {
+    struct deployment *d = of(c);
+    d->app = d->previous->app;
+    apply(c);
+}
+
+static void roll_back(struct call *c) {
+    struct deployment *d = of(c);
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    if (!is_made(d->before)) {
+        refuse_file(c, d->before, "use 'orlop app rollback'");
+        return;
+    }
+    if (d->before->of->n_kept < 2) {
+        call_refuse(c, 409, "service %s does not have a previous spec", c->name);
+        return;
+    }
+    q.app = d->before->of->app->name;
+    q.revision = d->before->of->kept[1];
+    call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+             &d->previous);
+    call_then(c, apply_previous);
+}
+
+static void update(struct call *c) {
+    const struct swarm_service *one = of(c)->before = services_find_named(c);
+    const char *back = http_query(c->http, "rollback");
+    if (!one || !docker_check_version(c, one->of->revision)) return;
+    if (!*shape_text(c->body, "Name"))
+        create_set(c->body, "Name",
+                   json_string(shape_text(json_object_get(one->shown, "Spec"), "Name")));
+    if (!str_empty(back) && !str_eq(back, "none") && !str_eq(back, "previous"))
+        call_refuse(c, 400, "rollback: expected \"previous\" or \"none\"");
+    else if (back && str_eq(back, "previous"))
+        roll_back(c);
+    else if (!is_made(one))
+        scale(c);
+    else if (!str_eq(shape_text(c->body, "Name"), one->def->name))
+        call_refuse(c, 400, "Name: renaming services is not supported");
+    else
+        read_spec(c);
+}
+
+void docker_update_service(struct call *c) {
+    begin(c);
+    if (call_body(c, swarm_service_shape)) services_gather(c, update);
+}
+
+/* --- its end ----------------------------------------------------------------------------------- */
+
+static void say_removed(struct call *c) {
+    call_answer_text(c, 200, "text/plain", "");
+}
+
+static void remove_it(struct call *c) {
+    const struct swarm_service *one = services_find_named(c);
+    if (!one) return;
+    if (!is_made(one)) {
+        refuse_file(c, one, "delete it there and run 'orlop up', or run 'orlop down'");
+        return;
+    }
+    docker_remove_app(c, one->of->app->name, false, &of(c)->written);
+    call_await_removal(c, one->of->app->name, REMOVAL_MS, say_removed);
+}
+
+void docker_remove_service(struct call *c) {
+    begin(c);
+    services_gather(c, remove_it);
+}

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Read-only endpoints for Swarm services and tasks. */
+#include "services.h"
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/network.h"
+#include "cli/docker/service.h"
+#include "docker.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+
+struct app_asked {
+    const Orlop__AppSpecAnswer *spec; /* NULL: it has no services to show */
+    const Orlop__AppStatusAnswer *status;
+};
+
+/* --- all of them ------------------------------------------------------------------------------- */
+
+static void fini(struct call *c) {
+    struct services *s = c->data;
+    for (size_t i = 0; i < s->n; i++) json_decref(s->all[i].shown);
+    json_decref(s->filters);
+}
+
+struct services *services_begin(struct call *c) {
+    c->fini = fini;
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct services)));
+}
+
+static void add_services(struct services *s, const struct app_asked *a, int64_t updated_ms) {
+    const Orlop__App *app = a->spec->app;
+    for (size_t i = 0; i < app->n_services; i++) {
+        struct swarm_service *one = &s->all[s->n++];
+        *one = (struct swarm_service){
+            .of = a->spec, .def = app->services[i], .updated_unix_ms = updated_ms};
+        for (size_t k = 0; k < a->status->n_services; k++)
+            if (str_eq(a->status->services[k]->service, one->def->name))
+                one->now = a->status->services[k];
+    }
+}
+
+/* An update that was rolled back stays the app's newest revision; Swarm's `Spec` is the one of before again. */
+static json_t *wanted_spec(const struct swarm_service *one) {
+    const Orlop__App *app = one->back ? one->back->app : NULL;
+    for (size_t i = 0; app && i < app->n_services; i++) {
+        if (!str_eq(app->services[i]->name, one->def->name)) continue;
+        Orlop__Service before = *app->services[i];
+        before.replicas = one->def->replicas;
+        return swarm_spec(app, &before);
+    }
+    return swarm_spec(one->of->app, one->def);
+}
+
+/* service_write.c takes them back. Returns SPEC. */
+static json_t *with_network_ids(json_t *spec) {
+    static const char *const lists[] = {"TaskTemplate.Networks", "Networks"};
+    char id[DOCKER_ID_MAX];
+    json_t *each;
+    size_t i;
+    for (size_t k = 0; k < array_len(lists); k++)
+        json_array_foreach(swarm_get(spec, lists[k]), i, each) {
+            create_set(each, "Target", json_string(docker_id_of(shape_text(each, "Target"), id)));
+        }
+    return spec;
+}
+
+static void show_all(struct call *c) {
+    struct services *s = c->data;
+    for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
+        json_t *spec = with_network_ids(wanted_spec(one));
+        one->shown = swarm_service(spec, one->of, one->def, one->now, one->updated_unix_ms);
+        json_decref(spec);
+    }
+    s->then(c);
+}
+
+/* ask_apps tells those by their tasks, and one that is removed just now has none. */
+static bool is_container(const Orlop__App *app) {
+    const Orlop__Service *s = app->n_services ? app->services[0] : NULL;
+    return s && docker_made(s->service_labels, s->n_service_labels, NULL);
+}
+
+static void ask_rolled_back(struct call *c) {
+    struct services *s = c->data;
+    size_t n = 0;
+    for (size_t i = 0; i < s->app_list->n_apps; i++)
+        n += s->apps[i].spec ? s->apps[i].spec->app->n_services : 0;
+    s->all = need(arena_alloc(&c->arena, (n + 1) * sizeof *s->all));
+    for (size_t i = 0; i < s->app_list->n_apps; i++)
+        if (s->apps[i].spec && !s->apps[i].status->removing && !is_container(s->apps[i].spec->app))
+            add_services(s, &s->apps[i], s->app_list->apps[i]->updated_unix_ms);
+    for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
+        Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+        if (!one->now || !one->now->good_revision ||
+            one->now->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
+            continue;
+        q.app = one->of->app->name;
+        q.revision = one->now->good_revision;
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                    &one->back);
+    }
+    call_then(c, show_all);
+}
+
+/* A container by itself is no service, and there may be thousands: their apps are not asked for. */
+static void ask_apps(struct call *c) {
+    struct services *s = c->data;
+    struct map alone = {0};
+    for (size_t i = 0; i < s->tasks->n_tasks; i++) {
+        Orlop__TaskInfo *t = s->tasks->tasks[i];
+        if (docker_made(t->service_labels, t->n_service_labels, NULL))
+            ensure(map_set(&alone, t->app, t) == 0);
+    }
+    s->apps = need(arena_alloc(&c->arena, (s->app_list->n_apps + 1) * sizeof *s->apps));
+    for (size_t i = 0; i < s->app_list->n_apps; i++) {
+        Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
+        Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
+        spec.app = status.app = s->app_list->apps[i]->name;
+        if (map_get(&alone, spec.app)) continue;
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor,
+                    &s->apps[i].spec);
+        call_ask(c, ORLOP__METHOD__APP_STATUS, &status.base, &orlop__app_status_answer__descriptor,
+                 &s->apps[i].status);
+    }
+    map_fini(&alone);
+    call_then(c, ask_rolled_back);
+}
+
+void services_gather(struct call *c, void (*then)(struct call *c)) {
+    struct services *s = c->data;
+    Orlop__AppListRequest apps = ORLOP__APP_LIST_REQUEST__INIT;
+    Orlop__TaskListRequest tasks = ORLOP__TASK_LIST_REQUEST__INIT;
+    s->then = then;
+    tasks.all = true;
+    call_ask(c, ORLOP__METHOD__APP_LIST, &apps.base, &orlop__app_list_answer__descriptor,
+             &s->app_list);
+    call_ask(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &orlop__task_list_answer__descriptor,
+             &s->tasks);
+    call_then(c, ask_apps);
+}
+
+static json_t *spec_of(const struct swarm_service *one) {
+    return json_object_get(one->shown, "Spec");
+}
+
+struct swarm_service *services_find(const struct services *s, const char *name) {
+    struct swarm_service *found = NULL;
+    size_t n = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        if (str_eq(shape_text(spec_of(&s->all[i]), "Name"), name)) return &s->all[i];
+        if (!str_starts(shape_text(s->all[i].shown, "ID"), name)) continue;
+        found = &s->all[i];
+        n++;
+    }
+    return n == 1 ? found : NULL;
+}
+
+struct swarm_service *services_find_named(struct call *c) {
+    struct swarm_service *one = services_find(c->data, c->name);
+    if (!one) call_refuse(c, 404, "service %s not found", c->name);
+    return one;
+}
+
+/* --- services ---------------------------------------------------------------------------------- */
+
+static bool is_meant(const json_t *f, const struct swarm_service *one) {
+    static const char *const modes[] = {"replicated", "global", "replicated-job", "global-job"};
+    size_t mode = (size_t) one->def->mode;
+    return route_allows_beginning(f, "id", shape_text(one->shown, "ID")) &&
+           route_allows_beginning(f, "name", shape_text(spec_of(one), "Name")) &&
+           route_allows(f, "mode", mode < array_len(modes) ? modes[mode] : "") &&
+           route_allows(f, "runtime", "container") &&
+           route_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+}
+
+static void answer_list(struct call *c) {
+    const struct services *s = c->data;
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < s->n; i++)
+        if (is_meant(s->filters, &s->all[i])) create_push(list, json_incref(s->all[i].shown));
+    call_answer(c, 200, list);
+}
+
+void docker_list_services(struct call *c) {
+    struct services *s = services_begin(c);
+    s->filters = call_filters(c, ",id,label,mode,name,runtime,");
+    if (s->filters) services_gather(c, answer_list);
+}
+
+/* What Orlop does where nothing is said. */
+static void insert_defaults(json_t *spec) {
+    static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
+    json_t *usual = json_object_get(spec, "UpdateConfig");
+    usual = need(usual ? json_copy(usual)
+                       : json_pack("{s:i, s:i, s:s}", "Parallelism", 1, "MaxFailureRatio", 0,
+                                   "Order", "start-first"));
+    create_set(usual, "FailureAction", json_string("pause"));
+    for (size_t i = 0; i < array_len(members); i++)
+        if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(usual));
+    json_decref(usual);
+}
+
+static void answer_one(struct call *c) {
+    const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->data;
+    const struct swarm_service *one = services_find_named(c);
+    if (!one) return;
+    if (route_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
+    for (size_t i = 0; before && i < before->app->n_services; i++)
+        if (str_eq(before->app->services[i]->name, one->def->name))
+            create_set(one->shown, "PreviousSpec",
+                       with_network_ids(swarm_spec(before->app, before->app->services[i])));
+    call_answer(c, 200, json_incref(one->shown));
+}
+
+static void ask_previous(struct call *c) {
+    struct services *s = c->data;
+    const struct swarm_service *one = services_find(s, c->name);
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    if (one && !one->back && one->of->n_kept > 1) {
+        q.app = one->of->app->name;
+        q.revision = one->of->kept[1];
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                    &s->data);
+    }
+    call_then(c, answer_one);
+}
+
+void docker_inspect_service(struct call *c) {
+    (void) services_begin(c);
+    services_gather(c, ask_previous);
+}
+
+/* --- tasks ------------------------------------------------------------------------------------- */
+
+static bool is_service_meant(const json_t *f, const struct swarm_service *one) {
+    return (route_allows(f, "service", shape_text(one->shown, "ID")) ||
+            route_allows(f, "service", shape_text(spec_of(one), "Name"))) &&
+           route_allows(f, "runtime", "container") &&
+           route_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+}
+
+/* Its name is "SERVICE.SLOT.ID", and with the node in place of the slot where it has none. */
+static bool is_task_meant(const json_t *f, const struct swarm_service *of, const Orlop__TaskInfo *t,
+                          const json_t *shown) {
+    const char *service = shape_text(spec_of(of), "Name");
+    auto_free char *name =
+        need(json_object_get(shown, "Slot")
+                 ? mem_printf("%s.%d.%s", service, (int) shape_integer(shown, "Slot"), t->task)
+                 : mem_printf("%s.%s.%s", service, t->node, t->task));
+    return route_allows_beginning(f, "id", t->task) && route_allows_beginning(f, "name", name) &&
+           route_allows(f, "node", t->node) &&
+           route_allows(f, "desired-state", shape_text(shown, "DesiredState")) &&
+           (!json_object_get(f, "_up-to-date") || swarm_is_up_to_date(t, of->shown));
+}
+
+/* ONLY: the id of one, or NULL. */
+static json_t *list_tasks(const struct services *s, const char *only) {
+    static const Orlop__VolumeListAnswer none = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    json_t *list = need(json_array());
+    struct docker_index networks;
+    docker_index_init(&networks, s->data, &none);
+    for (const struct swarm_service *one = s->all; one < s->all + s->n; one++) {
+        if (!one->now || !is_service_meant(s->filters, one)) continue;
+        for (size_t i = 0; i < one->now->n_tasks; i++) {
+            const Orlop__TaskInfo *t = one->now->tasks[i];
+            if (only && !str_eq(only, t->task)) continue;
+            json_t *shown = swarm_task(t, one->shown, &networks);
+            if (is_task_meant(s->filters, one, t, shown)) create_push(list, json_incref(shown));
+            json_decref(shown);
+        }
+    }
+    docker_index_fini(&networks);
+    return list;
+}
+
+static void answer_tasks(struct call *c) {
+    json_t *list = list_tasks(c->data, *c->name ? c->name : NULL);
+    if (*c->name && !json_array_size(list))
+        call_refuse(c, 404, "task %s not found", c->name);
+    else
+        call_answer(c, 200, json_incref(*c->name ? json_array_get(list, 0) : list));
+    json_decref(list);
+}
+
+/* After the tasks, so that none has an address in a network that is not known. */
+static void ask_networks(struct call *c) {
+    struct services *s = c->data;
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+             &s->data);
+    call_then(c, answer_tasks);
+}
+
+/* All, or the one that the path names. */
+void docker_show_tasks(struct call *c) {
+    struct services *s = services_begin(c);
+    s->filters = call_filters(c, ",_up-to-date,desired-state,id,label,name,node,runtime,service,");
+    if (s->filters) services_gather(c, ask_networks);
+}
+
+/* --- what they print --------------------------------------------------------------------------- */
+
+/* TASK: NULL for all of ONE. */
+static void read_logs(struct call *c, const struct swarm_service *one, const char *task) {
+    const struct docker_source source = {
+        .app = one->of->app->name, .service = one->def->name, .task = task, .tty = one->def->tty};
+    fini(c);
+    c->fini = NULL;
+    docker_read_logs_of(c, &source);
+}
+
+static void find_service_logs(struct call *c) {
+    const struct swarm_service *one = services_find_named(c);
+    if (one) read_logs(c, one, NULL);
+}
+
+void docker_read_service_logs(struct call *c) {
+    (void) services_begin(c);
+    services_gather(c, find_service_logs);
+}
+
+static void find_task_logs(struct call *c) {
+    const struct services *s = c->data;
+    for (const struct swarm_service *one = s->all; one < s->all + s->n; one++)
+        for (size_t i = 0; one->now && i < one->now->n_tasks; i++) {
+            if (!str_eq(one->now->tasks[i]->task, c->name)) continue;
+            read_logs(c, one, c->name);
+            return;
+        }
+    call_refuse(c, 404, "task %s not found", c->name);
+}
+
+void docker_read_task_logs(struct call *c) {
+    (void) services_begin(c);
+    services_gather(c, find_task_logs);
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Fetches all services of the cluster for the Swarm endpoints. Event loop only. */
+#ifndef ORLOP_CLI_GATEWAY_DOCKER_SERVICES_H
+#define ORLOP_CLI_GATEWAY_DOCKER_SERVICES_H
+
+#include "cli/gateway/server/call.h"
+
+struct swarm_service {
+    const Orlop__AppSpecAnswer *of;
+    Orlop__Service *def;
+    const Orlop__ServiceStatus *now;  /* NULL: created or removed during the fetch */
+    const Orlop__AppSpecAnswer *back; /* the revision it was rolled back to, or NULL */
+    int64_t updated_unix_ms;
+    json_t *shown;
+};
+
+struct services {
+    struct swarm_service *all;
+    size_t n;
+    json_t *filters; /* a handler's, and freed with the rest */
+    void *data;      /* a handler's */
+    struct app_asked *apps;
+    const Orlop__AppListAnswer *app_list;
+    const Orlop__TaskListAnswer *tasks;
+    void (*then)(struct call *c);
+};
+
+/* Allocates the state as C's `data`; it lives as long as C's responses. */
+struct services *services_begin(struct call *c);
+void services_gather(struct call *c, void (*then)(struct call *c));
+/* Finds a service by name, ID or ID prefix; NULL if none matches. */
+struct swarm_service *services_find(const struct services *s, const char *name);
+/* Finds the service in the request path. NULL: a 404 was sent. */
+struct swarm_service *services_find_named(struct call *c);
+
+#endif

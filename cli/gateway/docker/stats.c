@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The container endpoints `top`, `changes` and `stats`. */
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/core/duration.h"
+#include "cli/docker/ps.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum { EACH_MS = 1000 };
+
+struct live {
+    const Orlop__TaskInspectAnswer *found;
+    const Orlop__TaskUsageAnswer *answer;
+    const Orlop__NodeInfo *node;
+    char *name;
+    Orlop__TaskUsage now, before; /* numbers alone */
+    int64_t now_ms, before_ms;
+    uint64_t cpus;
+    uv_timer_t timer;
+    bool stream;
+    bool once; /* without a look before it */
+};
+
+static void on_timer_closed(uv_handle_t *h) {
+    struct live *l = container_of((uv_timer_t *) h, struct live, timer);
+    mem_free(l->name);
+    mem_free(l);
+}
+
+static void fini(struct call *c) {
+    uv_close((uv_handle_t *) &((struct live *) c->data)->timer, on_timer_closed);
+}
+
+static struct live *begin(struct call *c) {
+    struct live *l = c->data = need(mem_zalloc(sizeof *l));
+    ensure(uv_timer_init(c->orlop->loop, &l->timer) == 0);
+    l->timer.data = c;
+    c->fini = fini;
+    return l;
+}
+
+static void ask_usage(struct call *c, bool processes, void (*next)(struct call *c)) {
+    struct live *l = c->data;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    q.tasks = &l->found->info->task;
+    q.n_tasks = 1;
+    q.processes = processes;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &l->answer);
+    call_then(c, next);
+}
+
+/* --- top --------------------------------------------------------------------------------------- */
+
+static void answer_table(struct call *c, const Orlop__TaskUsage *u) {
+    const char *args = http_query(c->http, "ps_args");
+    struct err err = {0};
+    json_t *table = docker_ps(u, args ? args : "", &err);
+    if (!table) {
+        call_fail(c, &err);
+        return;
+    }
+    docker_tell(c, ((struct live *) c->data)->found->info, "top", NULL);
+    call_answer(c, 200, table);
+}
+
+static void answer_processes(struct call *c) {
+    const struct live *l = c->data;
+    const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
+    if (!u)
+        call_refuse(c, 409, "container %s is not running", c->name);
+    else if (u->own_kernel)
+        call_refuse(c, 501, "cannot list the processes of %s: it runs in a micro-VM", c->name);
+    else
+        answer_table(c, u);
+}
+
+static void ask_processes(struct call *c) {
+    ask_usage(c, true, answer_processes);
+}
+
+void docker_show_processes(struct call *c) {
+    docker_find_container(c, &begin(c)->found);
+    call_then(c, ask_processes);
+}
+
+/* --- changes ----------------------------------------------------------------------------------- */
+
+static void answer_changes(struct call *c) {
+    const struct live *l = c->data;
+    const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
+    if (u && (u->own_kernel || u->unlisted)) {
+        call_refuse(c, u->own_kernel ? 501 : 500, "%s %s", c->name,
+                    u->own_kernel ? "runs in a micro-VM, so its changes cannot be listed"
+                                  : "has more changes than can be listed");
+        return;
+    }
+    if (!u && l->found->info->status && l->found->info->status->started_unix_ms) {
+        call_refuse(c, 503, "the node of %s is not responding", c->name);
+        return;
+    }
+    json_t *list = need(json_array());
+    for (size_t i = 0; u && i < u->n_changes; i++) {
+        char *text = u->changes[i];
+        str_make_printable(text, "");
+        if (*text == 'A' || *text == 'C' || *text == 'D') /* a node may say anything */
+            ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
+                                                         *text == 'D' ? 2 : *text == 'A')) == 0);
+    }
+    call_answer(c, 200, list);
+}
+
+static void ask_changes(struct call *c) {
+    struct live *l = c->data;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    q.tasks = &l->found->info->task;
+    q.n_tasks = 1;
+    q.changes = true;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &l->answer);
+    call_then(c, answer_changes);
+}
+
+void docker_show_changes(struct call *c) {
+    docker_find_container(c, &begin(c)->found);
+    call_then(c, ask_changes);
+}
+
+/* --- stats ------------------------------------------------------------------------------------- */
+
+static json_t *cpu_of(const struct live *l, const Orlop__TaskUsage *u) {
+    return need(json_pack("{s:{s:I, s:I, s:I}, s:I, s:I}", "cpu_usage", "total_usage",
+                          (json_int_t) u->cpu_usec * 1000, "usage_in_kernelmode", (json_int_t) 0,
+                          "usage_in_usermode", (json_int_t) 0, "system_cpu_usage",
+                          (json_int_t) (u->time_usec * 1000 * l->cpus), "online_cpus",
+                          (json_int_t) l->cpus));
+}
+
+static json_t *stamp(int64_t unix_ms) {
+    char text[DURATION_STAMP_MAX];
+    return need(
+        json_string(unix_ms ? duration_stamp(unix_ms * 1000000, text) : "0001-01-01T00:00:00Z"));
+}
+
+static json_t *stats_of(const struct live *l) {
+    const Orlop__TaskUsage *u = &l->now;
+    json_t *j = need(json_pack(
+        "{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}", "read", stamp(l->now_ms),
+        "preread", stamp(l->before_ms), "name", json_sprintf("/%s", l->name), "id",
+        container_id(l->found->info->container, l->found->info->task), "pids_stats", "current",
+        (json_int_t) u->pids, "cpu_stats", cpu_of(l, u), "precpu_stats", cpu_of(l, &l->before),
+        "memory_stats", "usage", (json_int_t) u->memory_bytes, "limit",
+        (json_int_t) u->memory_limit_bytes, "stats"));
+    json_t *more = need(
+        json_pack("{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:{s:I, s:I}}}",
+                  "blkio_stats", "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read",
+                  "value", (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write",
+                  "value", (json_int_t) u->written_bytes, "networks", "eth0", "rx_bytes",
+                  (json_int_t) u->received_bytes, "tx_bytes", (json_int_t) u->sent_bytes));
+    ensure(json_object_update(j, more) == 0);
+    json_decref(more);
+    return j;
+}
+
+static void look(struct call *c);
+
+static void on_time(uv_timer_t *t) {
+    look(t->data);
+}
+
+static void write_stats(struct call *c) {
+    const struct live *l = c->data;
+    json_t *j = stats_of(l);
+    char *text = need(json_dumps(j, JSON_COMPACT));
+    http_write(c->http, text, strlen(text));
+    http_write(c->http, "\n", 1);
+    free(text);
+    json_decref(j);
+}
+
+static void take(struct call *c) {
+    static const Orlop__TaskUsage none = ORLOP__TASK_USAGE__INIT;
+    struct live *l = c->data;
+    bool first = !l->now_ms;
+    l->before = l->now;
+    l->before_ms = l->now_ms;
+    l->now =
+        l->answer->n_tasks ? *l->answer->tasks[0] : none; /* it does not run: zeros, as Docker */
+    l->now_ms = clock_unix_ms();
+    if (l->now.cpu_usec < l->before.cpu_usec) l->before = none; /* it was started again */
+    if (l->stream || !first || l->once) {
+        if (http_waiting(c->http) <= CALL_AHEAD) write_stats(c); /* who reads slowly misses some */
+        if (!l->stream) {
+            http_end(c->http);
+            return;
+        }
+    }
+    (void) uv_timer_start(&l->timer, on_time, EACH_MS, 0);
+}
+
+static void ask_numbers(struct call *c) {
+    struct live *l = c->data;
+    if (l->found && l->found->info)
+        ask_usage(c, false, take);
+    else
+        http_end(c->http); /* it was removed */
+}
+
+static void look(struct call *c) {
+    struct live *l = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    call_forget(c);
+    q.task = l->name;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &l->found);
+    call_then(c, ask_numbers);
+}
+
+static void begin_stats(struct call *c) {
+    struct live *l = c->data;
+    l->cpus = l->node && l->node->inventory ? l->node->inventory->cpu_millis / 1000 : 0;
+    if (!l->cpus) l->cpus = 1;
+    call_stream(c, "application/json");
+    ask_numbers(c);
+}
+
+static void ask_node(struct call *c) {
+    struct live *l = c->data;
+    Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    l->name = need(mem_strdup(l->found->info->name));
+    q.node = l->found->info->node;
+    call_ask_if(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &l->node);
+    call_then(c, begin_stats);
+}
+
+void docker_show_stats(struct call *c) {
+    struct live *l = begin(c);
+    l->stream = route_flag(http_query(c->http, "stream"), true);
+    l->once = route_flag(http_query(c->http, "one-shot"), false);
+    if (l->once && l->stream) {
+        call_refuse(c, 400, "cannot have stream=true and one-shot=true");
+        return;
+    }
+    docker_find_container(c, &l->found);
+    call_then(c, ask_node);
+}

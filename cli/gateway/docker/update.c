@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Updates the limits, restart policy or networks of a standalone container. Its app is rewritten in place, so it
+ * keeps its ID and files. For a running container, the response waits for the node. Limits that the node rejects are
+ * reverted, since they would block the next start. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "cli/docker/create.h"
+#include "cli/docker/network.h"
+#include "cli/docker/update.h"
+#include "docker.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum { HOLD_MS = 30000, AGAIN_MS = 10 };
+
+struct amending {
+    const Orlop__TaskInspectAnswer *found;
+    const Orlop__AppSpecAnswer *spec;
+    const Orlop__AppApplyAnswer *applied;
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__TaskUsageAnswer *usage;
+    Orlop__App *before;  /* of an update */
+    const char *refused; /* by the node: BEFORE is being written again */
+    const void *bridge;
+    struct err no_bridge;
+    int64_t deadline_ms;
+    const Orlop__NodeListAnswer *nodes;
+    struct err no_nodes;
+    enum { UPDATE, CONNECT, DISCONNECT, UNLINK } what;
+    char *word; /* a network, or the alias of a link */
+};
+
+static void answer(struct call *c) {
+    const struct amending *x = c->data;
+    if (x->refused)
+        call_refuse(c, 500, "%s; the container keeps its previous limits", x->refused);
+    else if (x->what != UPDATE)
+        call_answer_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
+    else
+        call_answer(c, 200, json_pack("{s:[]}", "Warnings"));
+}
+
+static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
+    struct amending *x = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = x->found->info->name;
+    q.hold_ms = hold_ms;
+    q.seen_mark = x->found->mark;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+             &x->found);
+    call_then(c, next);
+}
+
+static void ask_node(struct call *c);
+static void write_app(struct call *c, Orlop__App *app, uint64_t revision);
+
+static void hear_node(struct call *c) {
+    struct amending *x = c->data;
+    const Orlop__TaskUsage *u = x->usage->n_tasks ? x->usage->tasks[0] : NULL;
+    bool done = u && u->revision >= x->applied->revision;
+    if (done && *u->trouble && x->before && !x->refused) {
+        x->refused = call_text(c, u->trouble);
+        write_app(c, x->before, x->applied->revision);
+    } else if (done && *u->trouble)
+        call_refuse(c, 500, "%s; the change is retried at the next start", u->trouble);
+    else if (done)
+        answer(c);
+    else if (clock_mono_ms() >= x->deadline_ms)
+        call_refuse(c, 503, "the change is saved, but the node of %s has not applied it yet",
+                    c->name);
+    else
+        look_again(c, AGAIN_MS, ask_node);
+}
+
+static void ask_node(struct call *c) {
+    struct amending *x = c->data;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    const Orlop__TaskInfo *t = x->found->info;
+    if (!x->applied->changed || t->status->state != ORLOP__TASK_STATE__RUNNING) {
+        answer(c);
+        return;
+    }
+    q.tasks = &x->found->info->task;
+    q.n_tasks = 1;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &x->usage);
+    call_then(c, hear_node);
+}
+
+/* In the place of REVISION. */
+static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
+    struct amending *x = c->data;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = app;
+    q.create = q.in_place = q.has_revision = true;
+    q.revision = revision;
+    x->deadline_ms = clock_mono_ms() + HOLD_MS;
+    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &x->applied);
+    call_then(c, ask_node);
+}
+
+static void write_changed(struct call *c) {
+    const struct amending *x = c->data;
+    write_app(c, x->spec->app, x->spec->revision);
+}
+
+static int change(struct call *c, Orlop__App *app, struct err *err) {
+    struct amending *x = c->data;
+    const char *network = x->networks ? docker_network_named(x->networks, x->word) : NULL;
+    switch (x->what) {
+    case CONNECT:
+        return docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
+                                    &c->arena, err);
+    case DISCONNECT:
+        return docker_amend_disconnect(app, network, &c->arena, err);
+    case UNLINK:
+        return docker_amend_unlink(app, x->word, err);
+    case UPDATE:
+        break;
+    }
+    x->before = need(arena_copy(&c->arena, &app->base));
+    return docker_amend_limits(app, c->body, &c->arena, err);
+}
+
+static void change_app(struct call *c) {
+    struct amending *x = c->data;
+    struct err err = {0};
+    Orlop__App *app = x->spec->app;
+    if (!docker_check_cpus(c, c->body, x->nodes, x->found->info->node)) return;
+    int r = change(c, app, &err);
+    if (r < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    if (x->what == CONNECT)
+        docker_make_bridge(c, app, &x->bridge, &x->no_bridge); /* or the write says so */
+    call_then(c, write_changed);
+}
+
+/* One that has just ended still holds its addresses for a moment. */
+static void look(struct call *c) {
+    struct amending *x = c->data;
+    const Orlop__TaskInfo *t = x->found->info;
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    if (!docker_made(t->service_labels, t->n_service_labels, NULL)) {
+        call_refuse(c, 409,
+                    "%s belongs to a service: change its Compose file or specification instead",
+                    t->name);
+    } else if (container_has_ended(t) && t->n_addresses && !*t->unknown) {
+        look_again(c, HOLD_MS, look);
+    } else {
+        c->kind = NULL;
+        q.app = t->app;
+        call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                 &x->spec);
+        call_then(c, change_app);
+    }
+}
+
+void docker_update_container(struct call *c) {
+    struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    if (!call_body(c, docker_update_shape)) return;
+    docker_ask_cpus(c, c->body, &x->nodes, &x->no_nodes);
+    docker_find_container(c, &x->found);
+    call_then(c, look);
+}
+
+static void change_network(struct call *c, bool connects) {
+    struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    if (!call_body(c, connects ? docker_connect_shape : docker_disconnect_shape)) return;
+    x->word = call_text(c, c->name);
+    x->what = connects ? CONNECT : DISCONNECT;
+    docker_ask_networks(c, &x->networks);
+    snprintf(c->name, sizeof c->name, "%s", shape_text(c->body, "Container"));
+    docker_find_container(c, &x->found);
+    call_then(c, look);
+}
+
+void docker_connect(struct call *c) {
+    change_network(c, true);
+}
+
+void docker_disconnect(struct call *c) {
+    change_network(c, false);
+}
+
+/* The path names "CONTAINER/ALIAS". */
+void docker_remove_link(struct call *c) {
+    struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    char *slash = strrchr(c->name, '/');
+    if (!slash || slash == c->name) {
+        call_refuse(c, 400, "link: the name must be CONTAINER/ALIAS");
+        return;
+    }
+    x->what = UNLINK;
+    x->word = call_text(c, slash + 1);
+    *slash = '\0';
+    docker_find_container(c, &x->found);
+    call_then(c, look);
+}

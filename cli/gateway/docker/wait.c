@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Waits for a container's exit code. Clients call this first, and start the container once they have the response
+ * headers. */
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/client/container.h"
+#include "cli/core/cli.h"
+#include "docker.h"
+#include "proto/base/mem.h"
+
+enum { HOLD_MS = 30000 };
+
+struct waiting {
+    const Orlop__TaskInspectAnswer *found;
+    const Orlop__WriteAnswer *written;
+    bool next, removed;  /* until its next end, until it is no more */
+    char *name, *before; /* its id, which outlasts a new name; its task when we came */
+    char *lived;         /* the task that had not ended at our last look; NULL: none */
+    const Orlop__TaskListAnswer *replaced;
+    uint32_t attempt;      /* of that one */
+    bool ran, ended, told; /* since then; TOLD: that it is to go */
+    int code;
+    uint64_t seen;
+};
+
+static void fini(struct call *c) {
+    struct waiting *w = c->data;
+    mem_free(w->name);
+    mem_free(w->before);
+    mem_free(w->lived);
+    mem_free(w);
+}
+
+static void answer(struct call *c) {
+    const struct waiting *w = c->data;
+    json_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
+                         : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
+                                     "the container was removed; its exit code is unknown");
+    auto_free char *text = json_dumps(need(j), JSON_COMPACT);
+    http_write(c->http, need(text), strlen(text));
+    http_write(c->http, "\n", 1);
+    http_end(c->http);
+    json_decref(j);
+}
+
+static void look(struct call *c);
+
+static void look_again(struct call *c) {
+    struct waiting *w = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    call_forget(c);
+    q.task = w->name;
+    q.hold_ms = HOLD_MS;
+    q.seen_mark = w->seen;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &w->found);
+    call_then(c, look);
+}
+
+static void look_back(struct call *c) {
+    struct waiting *w = c->data;
+    const Orlop__TaskInfo *t = w->replaced && w->replaced->n_tasks ? w->replaced->tasks[0] : NULL;
+    w->ended = t && container_has_ended(t);
+    if (w->ended) {
+        w->code = t->status->exit_code;
+        answer(c);
+    } else {
+        look(c);
+    }
+}
+
+/* A restart may be over between two looks: then the task before says how it ended. True: that is being asked. */
+static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
+    struct waiting *w = c->data;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    auto_free char *lived = steal_ptr(&w->lived);
+    if (!container_has_ended(t)) w->lived = need(mem_strdup(t->task));
+    if (!lived || str_eq(lived, t->task)) return false;
+    q.app = t->app;
+    q.services = &lived;
+    q.n_services = 1;
+    q.all = true;
+    call_ask_if(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                &w->replaced);
+    call_then(c, look_back);
+    return true;
+}
+
+static void look(struct call *c) {
+    struct waiting *w = c->data;
+    const Orlop__TaskInfo *t = w->found ? w->found->info : NULL;
+    if (t && !w->removed && has_missed_an_end(c, t)) return;
+    bool over = t && container_has_ended(t);
+    if (t && (!over || !str_eq(t->task, w->before) || t->status->attempt != w->attempt))
+        w->ran = true;
+    if (t && !over && w->removed) w->ended = false; /* how it ends the last time counts */
+    if (over && (w->ran || !(w->next || w->removed))) {
+        w->ended = true;
+        w->code = t->status->exit_code;
+    } else if (t && !w->removed && t->status->attempt != w->attempt && t->status->last_exit_known) {
+        w->ended = true; /* and was started again, by its restart policy perhaps */
+        w->code = t->status->last_exit_code;
+    }
+    if (!t || (w->ended && !w->removed)) {
+        answer(c);
+        return;
+    }
+    w->seen = w->found->mark;
+    if (w->ended && !w->told && docker_is_leaving(t)) {
+        w->told = true;
+        docker_remove_app(c, t->app, true, &w->written);
+        call_then(c, look_again);
+        return;
+    }
+    look_again(c);
+}
+
+static void begin(struct call *c) {
+    struct waiting *w = c->data;
+    const Orlop__TaskInfo *t = w->found->info;
+    w->name = need(mem_strdup(str_empty(t->container) ? t->name : t->container));
+    w->before = need(mem_strdup(t->task));
+    w->attempt = t->status ? t->status->attempt : 0;
+    call_stream(c, "application/json");
+    look(c);
+}
+
+void docker_wait(struct call *c) {
+    struct waiting *w = c->data = need(mem_zalloc(sizeof *w));
+    const char *until = http_query(c->http, "condition");
+    c->fini = fini;
+    w->next = until && str_eq(until, "next-exit");
+    w->removed = until && str_eq(until, "removed");
+    if (!str_empty(until) && !w->next && !w->removed && !str_eq(until, "not-running")) {
+        call_refuse(c, 400, "invalid condition: \"%s\"", until);
+        return;
+    }
+    docker_find_container(c, &w->found);
+    call_then(c, begin);
+}

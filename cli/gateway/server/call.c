@@ -1,0 +1,641 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "call.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/core/cli.h"
+#include "cli/docker/dump.h"
+#include "cli/docker/image.h"
+#include "http.pb-c.h"
+#include "http_rate_limit.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/write_outcome.h"
+
+enum { AGAIN_MS = 200, PAUSES_MAX = 16, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
+
+/* One question. It outlives its call until the stream and the timer are closed. */
+struct ask {
+    struct list in_call;
+    struct call *call; /* NULL: it is over */
+    struct orlop *orlop;
+    struct bus_stream *stream; /* NULL: none, or closed */
+    uv_timer_t timer;
+    int64_t deadline_ms; /* of trying again */
+    uint32_t method;
+    uint8_t *request;
+    size_t request_len;
+    const ProtobufCMessageDescriptor *desc;
+    void **ret;
+    bool may_miss;   /* it is no error that there is none */
+    bool unsure;     /* an earlier try may have been done */
+    struct err *why; /* NULL: a refusal ends the call */
+    struct buf got;
+};
+
+/* --- questions --------------------------------------------------------------------------------- */
+
+static ProtobufCBinaryData packed(const ProtobufCMessage *m) {
+    ProtobufCBinaryData b;
+    b.data = need(pb_pack(m, &b.len));
+    return b;
+}
+
+/* REQUEST as it is sent, with the *METHOD for that; to be freed. */
+static ProtobufCBinaryData wrapped(struct call *c, uint32_t *method,
+                                   const ProtobufCMessage *request) {
+    Orlop__ForTenant t = ORLOP__FOR_TENANT__INIT;
+    Orlop__ForBearer b = ORLOP__FOR_BEARER__INIT;
+    if (!c->bearer.is || request->descriptor == &orlop__own_token_request__descriptor)
+        return packed(request);
+    t.tenant = c->bearer.tenant;
+    t.method = *method;
+    t.body = packed(request);
+    b.secret = (ProtobufCBinaryData){sizeof c->bearer.secret, c->bearer.secret};
+    b.method = *t.tenant ? ORLOP__METHOD__FOR_TENANT : t.method;
+    b.body = *t.tenant ? packed(&t.base) : t.body;
+    ProtobufCBinaryData whole = packed(&b.base);
+    if (*t.tenant) mem_free(b.body.data);
+    mem_free(t.body.data);
+    *method = ORLOP__METHOD__FOR_BEARER;
+    return whole;
+}
+
+static void on_timer_closed(uv_handle_t *h) {
+    struct ask *a = h->data;
+    a->orlop->coming -= a->got.len;
+    buf_fini(&a->got);
+    mem_free(a->request);
+    mem_free(a);
+}
+
+static void end_ask(struct ask *a) {
+    list_del(&a->in_call);
+    a->call = NULL;
+    uv_close((uv_handle_t *) &a->timer, on_timer_closed);
+}
+
+/* Each step waits for its group's time: many calls are let in before the first is paid, and a call may have many steps. */
+static void go_on(struct call *c) {
+    if (!list_empty(&c->asks) || !c->next || (!c->err.code && call_owes(c))) return;
+    void (*next)(struct call *) = c->next;
+    c->next = NULL;
+    if (c->err.code)
+        call_fail(c, &c->err);
+    else
+        next(c);
+}
+
+/* Many may have been asked for before the first was paid. Those of changes are small, and so never refused. */
+static int unpack_answer(struct ask *a, struct err *why) {
+    struct call *c = a->call;
+    int r = a->got.len > CALL_AHEAD ? pace_admit(c->group, clock_mono_ns(), why) : 0;
+    if (r < 0) return r;
+    *a->ret = arena_unpack(&c->arena, a->desc, buf_str(&a->got), a->got.len);
+    if (*a->ret) return 0;
+    return c->arena.over ? err_say(why, -EFBIG, "the response is too large")
+                         : err_say(why, -EBADMSG, "malformed response from the scheduler");
+}
+
+static void take_answer(struct ask *a, const struct err *err) {
+    struct call *c = a->call;
+    struct err why = *err, failure = {0}; /* of the question, of the call */
+    if (a->unsure) unsure_say(&why);
+    if (!why.code && unpack_answer(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
+        (void) !docker_image_admit(*a->ret, &why); /* here, as many handlers parse its config */
+    if (a->why) *a->why = why;
+    if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
+        *a->ret = NULL;
+    else if (why.code)
+        failure = why;
+    if (!c->err.code) c->err = failure;
+    end_ask(a);
+    go_on(c);
+}
+
+static void settle(struct ask *a, const struct err *err) {
+    struct call *c = a->call;
+    struct pace_work work;
+    pace_begin(&work, c->group);
+    take_answer(a, err);
+    http_keeps(c->http, c->arena.used);
+    pace_end(&work);
+}
+
+static void send_ask(struct ask *a);
+
+static void on_again(uv_timer_t *t) {
+    send_ask(t->data);
+}
+
+static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct ask *a = ctx;
+    if (a->orlop->coming + len > CALL_BYTES || buf_add(&a->got, body, len) < 0)
+        bus_fail(s, -ENOBUFS, "too many large responses are in progress; retry");
+    else
+        a->orlop->coming += len;
+}
+
+/* Sending is not paid for: a group's large requests, all refused for its rate, would fill the way that all share. */
+static uint64_t pause_ms(const struct ask *a) {
+    size_t pauses = 1 + (*a->call->group ? a->request_len / CALL_AHEAD : 0);
+    return AGAIN_MS * (pauses < PAUSES_MAX ? pauses : PAUSES_MAX);
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct ask *a = ctx;
+    (void) s;
+    a->stream = NULL;
+    if (!a->call) {
+        uv_close((uv_handle_t *) &a->timer, on_timer_closed);
+        return;
+    }
+    if (err->code != -EAGAIN || clock_mono_ms() >= a->deadline_ms) {
+        settle(a, err);
+        return;
+    }
+    a->unsure = a->unsure || unsure_is(err);
+    a->orlop->coming -= a->got.len; /* it is starting */
+    buf_reset(&a->got);
+    (void) uv_timer_start(&a->timer, on_again, pause_ms(a), 0);
+}
+
+static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
+
+static void on_not_sent(uv_timer_t *t) {
+    struct err err = {0};
+    (void) err_set(&err, -ENOTCONN, "send a request to the scheduler");
+    settle(t->data, &err);
+}
+
+static void send_ask(struct ask *a) {
+    int r =
+        bus_request(a->orlop->conn, a->method, a->request, a->request_len, &ask_ops, a, &a->stream);
+    if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* others' requests wait to be sent */
+        (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);
+    else if (r < 0)
+        (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_ask */
+}
+
+/* It is never answered within this. */
+static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                       const ProtobufCMessageDescriptor *desc, void *ret) {
+    struct ask *a = need(mem_zalloc(sizeof *a));
+    a->call = c;
+    a->orlop = c->orlop;
+    ProtobufCBinaryData sent = wrapped(c, &method, request);
+    a->method = method;
+    a->request = sent.data;
+    a->request_len = sent.len;
+    a->desc = desc;
+    a->ret = ret;
+    a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    buf_init(&a->got, CALL_BYTES);
+    ensure(uv_timer_init(c->orlop->loop, &a->timer) == 0);
+    a->timer.data = a;
+    list_add_tail(&c->asks, &a->in_call);
+    send_ask(a);
+    return a;
+}
+
+void call_ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
+              const ProtobufCMessageDescriptor *desc, void *ret) {
+    (void) ask(c, method, request, desc, ret);
+}
+
+void call_ask_if(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                 const ProtobufCMessageDescriptor *desc, void *ret) {
+    ask(c, method, request, desc, ret)->may_miss = true;
+}
+
+void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
+              const ProtobufCMessageDescriptor *desc, void *ret, struct err *why) {
+    ask(c, method, request, desc, ret)->why = why;
+}
+
+void call_then(struct call *c, void (*next)(struct call *c)) {
+    c->next = next;
+    if (list_empty(&c->asks)) go_on(c);
+}
+
+struct removal {
+    const Orlop__AppStatusAnswer *status;
+    char *app;
+    int64_t deadline_ms;
+    void (*next)(struct call *c);
+};
+
+static void look_at_removal(struct call *c) {
+    struct removal *r = c->removal;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    int64_t left_ms = r->deadline_ms - clock_mono_ms();
+    if (r->status && (!r->status->revision || !r->status->removing || left_ms <= 0)) {
+        r->next(c);
+        return;
+    }
+    q.app = r->app;
+    q.hold_ms = r->status ? (uint32_t) left_ms : 0;
+    q.seen_mark = r->status ? r->status->mark : 0;
+    q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
+    call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+             &r->status);
+    call_then(c, look_at_removal);
+}
+
+void call_await_removal(struct call *c, char *app, int64_t patience_ms,
+                        void (*next)(struct call *c)) {
+    c->removal = need(arena_alloc(&c->arena, sizeof *c->removal));
+    *c->removal =
+        (struct removal){.app = app, .deadline_ms = clock_mono_ms() + patience_ms, .next = next};
+    call_then(c, look_at_removal);
+}
+
+bool call_removal_is_whole(const struct call *c) {
+    const Orlop__AppStatusAnswer *status = c->removal->status;
+    return (!status->revision || !status->removing) && !*status->volumes_kept;
+}
+
+/* --- streams ----------------------------------------------------------------------------------- */
+
+struct feed {
+    struct call *call;         /* NULL: stopped */
+    struct bus_stream *stream; /* NULL: it has not begun, as others' requests wait to be sent */
+    uint32_t method;
+    ProtobufCBinaryData request; /* until then */
+    int64_t deadline_ms;
+    bool said_all; /* call_send_end came before that */
+    size_t held;   /* bytes for which Orlop has no credit yet */
+    void (*message)(struct call *c, const uint8_t *body, size_t len);
+    void (*over)(struct call *c, const struct err *err);
+};
+
+static struct list waiting = {&waiting, &waiting}; /* calls: for their group's time, or to begin */
+
+static bool begin_feed(struct call *c);
+
+static void go_on_later(struct call *c) {
+    struct pace_work work;
+    pace_begin(&work, c->group);
+    go_on(c);
+    http_keeps(c->http, c->arena.used);
+    pace_end(&work);
+}
+
+static void look_at_waiting(uv_timer_t *t) {
+    struct list due;
+    (void) t;
+    list_init(&due);
+    list_move_all(&due, &waiting);
+    while (!list_empty(&due)) {
+        struct call *c = list_entry(due.next, struct call, waits);
+        list_del(&c->waits);
+        if (c->next) go_on_later(c);
+        if (c->feed && !c->feed->stream && !begin_feed(c)) continue;
+        if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
+        if (c->writable) c->writable(c);
+    }
+}
+
+static void look_again_at(struct call *c) {
+    static uv_timer_t timer;
+    if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
+    if (!uv_is_active((uv_handle_t *) &timer))
+        (void) uv_timer_start(&timer, look_at_waiting, WAITING_LOOK_MS, 0);
+    if (list_empty(&c->waits)) list_add_tail(&waiting, &c->waits);
+}
+
+bool call_owes(struct call *c) {
+    if (!*c->group || !pace_owes(c->group, clock_mono_ns())) return false;
+    look_again_at(c);
+    return true;
+}
+
+static void on_feed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct feed *f = ctx;
+    struct call *c = f->call;
+    struct pace_work work;
+    if (!c) return;
+    pace_begin(&work, c->group);
+    f->message(c, body, len);
+    pace_end(&work);
+    if (f->call && (http_waiting(c->http) > CALL_AHEAD || call_owes(c))) {
+        bus_stream_hold(s);
+        f->held += len;
+    }
+}
+
+static void on_feed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct feed *f = ctx;
+    struct call *c = f->call;
+    (void) s;
+    if (c) {
+        c->feed = NULL;
+        f->over(c, err);
+    }
+    mem_free(f->request.data);
+    mem_free(f);
+}
+
+static void on_feed_writable(void *ctx, struct bus_stream *s) {
+    struct feed *f = ctx;
+    (void) s;
+    if (f->call && f->call->writable) f->call->writable(f->call);
+}
+
+int call_send(struct call *c, const ProtobufCMessage *m) {
+    if (!c->feed) return -EPIPE;
+    return c->feed->stream ? bus_send_pb(c->feed->stream, m) : -EAGAIN;
+}
+
+int call_send_bytes(struct call *c, const void *data, size_t n) {
+    if (!c->feed) return -EPIPE;
+    return c->feed->stream ? bus_send(c->feed->stream, data, n) : -EAGAIN;
+}
+
+void call_send_end(struct call *c) {
+    if (!c->feed) return;
+    c->feed->said_all = true;
+    if (c->feed->stream) bus_end(c->feed->stream);
+}
+
+/* False: it waits, or is over. */
+static bool begin_feed(struct call *c) {
+    static const struct bus_stream_ops ops = {on_feed, NULL, on_feed_writable, on_feed_closed};
+    struct feed *f = c->feed;
+    struct err err = {0};
+    int r = bus_request(c->orlop->conn, f->method, f->request.data, f->request.len, &ops, f,
+                        &f->stream);
+    if (r == 0) {
+        mem_free(f->request.data);
+        f->request.data = NULL;
+        if (f->said_all) bus_end(f->stream);
+    } else if (r == -ENOBUFS && clock_mono_ms() < f->deadline_ms) {
+        look_again_at(c);
+    } else {
+        (void) err_set(&err, r, "send a request to the scheduler");
+        on_feed_closed(f, NULL, &err);
+    }
+    return r == 0;
+}
+
+void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
+               void (*message)(struct call *c, const uint8_t *body, size_t len),
+               void (*over)(struct call *c, const struct err *err)) {
+    struct feed *f = need(mem_zalloc(sizeof *f));
+    ensure(!c->feed);
+    f->call = c;
+    f->message = message;
+    f->over = over;
+    c->feed = f;
+    f->request = wrapped(c, &method, request);
+    f->method = method;
+    f->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    (void) begin_feed(c);
+}
+
+void call_feed_stop(struct call *c) {
+    struct feed *f = c->feed;
+    if (!f) return;
+    c->feed = NULL;
+    f->call = NULL;
+    if (f->stream)
+        bus_cancel(f->stream);
+    else
+        on_feed_closed(f, NULL, NULL);
+}
+
+void call_drained(void *ctx) {
+    struct call *c = ctx;
+    if (!c->feed || !c->feed->held || call_owes(c)) return;
+    bus_consumed(c->feed->stream, c->feed->held);
+    c->feed->held = 0;
+}
+
+void call_upgrade(struct call *c, const char *type,
+                  bool (*input)(void *c, const char *data, size_t n)) {
+    if (http_wants_upgrade(c->http))
+        http_upgrade(c->http, type, input, call_drained);
+    else
+        http_stream(c->http, 200, type, call_drained);
+}
+
+/* Orlop refuses a write that is older than its client's last one, as one would be that is asked again after a change of the
+ * leader: so calls that write at the same time are different clients to it. It remembers only so many of them, which is why
+ * the next call takes the same number again. */
+void call_request_id(struct call *c, Orlop__RequestId *id) {
+    struct orlop *o = c->orlop;
+    if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
+    if (!c->writer) c->writer = o->writers; /* shared, where all are taken */
+    *c->writer = true;
+    uint16_t number = (uint16_t) (c->writer - o->writers);
+    memcpy(c->id, o->id, sizeof c->id);
+    memcpy(c->id, &number, sizeof number);
+    orlop__request_id__init(id);
+    id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
+    id->number = ++o->writes;
+}
+
+void call_stream(struct call *c, const char *type) {
+    http_stream(c->http, 200, type, call_drained);
+}
+
+/* --- bodies ------------------------------------------------------------------------------------ */
+
+static int send_piece(struct call *c) {
+    struct buf *b = &c->up.waiting;
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    if (c->up.raw) return call_send_bytes(c, b->data, b->len);
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_DATA;
+    m.data = (ProtobufCBinaryData){.len = b->len, .data = (uint8_t *) b->data};
+    return call_send(c, &m.base);
+}
+
+static int send_eof(struct call *c) {
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    if (c->up.raw) {
+        call_send_end(c);
+        return 0;
+    }
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_EOF;
+    m.eof = true;
+    return call_send(c, &m.base);
+}
+
+/* False: Orlop takes no more now. */
+static bool upload(struct call *c) {
+    if (!c->feed) return http_is_answered(c->http); /* it is over, or has not begun */
+    if (call_owes(c)) return false;
+    if (c->up.waiting.len) {
+        if (send_piece(c) == -EAGAIN) return false;
+        buf_reset(&c->up.waiting);
+    }
+    if (c->up.eof && send_eof(c) == -EAGAIN) return false;
+    c->up.eof = false;
+    return true;
+}
+
+static bool on_piece(void *ctx, const char *data, size_t n) {
+    struct call *c = ctx;
+    struct pace_work work;
+    pace_begin(&work, c->group);
+    if (n)
+        (void) buf_add(&c->up.waiting, data, n); /* a block at a time: it has room */
+    else
+        c->up.eof = true;
+    bool more = upload(c);
+    pace_end(&work);
+    return more;
+}
+
+static void on_room(struct call *c) {
+    if (upload(c)) http_more(c->http);
+}
+
+void call_upload(struct call *c, bool raw) {
+    c->up.raw = raw;
+    buf_init(&c->up.waiting, HTTP_BODY_MAX);
+    c->writable = on_room;
+    http_take(c->http, on_piece);
+}
+
+/* --- calls ------------------------------------------------------------------------------------- */
+
+static void on_gone(void *ctx) {
+    struct call *c = ctx;
+    list_each_safe (it, &c->asks) {
+        struct ask *a = list_entry(it, struct ask, in_call);
+        struct bus_stream *s = a->stream;
+        list_del(&a->in_call);
+        a->call = NULL;
+        if (s)
+            bus_cancel(s);
+        else
+            uv_close((uv_handle_t *) &a->timer, on_timer_closed);
+    }
+    call_feed_stop(c);
+    list_del(&c->waits);
+    if (c->fini) c->fini(c);
+    if (c->writer) *c->writer = false;
+    json_decref(c->body);
+    buf_fini(&c->up.waiting);
+    arena_fini(&c->arena);
+    mem_free(c);
+}
+
+void call_forget(struct call *c) {
+    size_t budget = c->arena.budget;
+    arena_fini(&c->arena);
+    arena_init(&c->arena, budget);
+}
+
+void call_begin(struct orlop *o, struct http_request *http, const char *name,
+                void (*handler)(struct call *c)) {
+    struct call *c = need(mem_zalloc(sizeof *c));
+    c->orlop = o;
+    c->http = http;
+    snprintf(c->name, sizeof c->name, "%s", name);
+    arena_init(&c->arena, CALL_ARENA_MAX);
+    list_init(&c->asks);
+    list_init(&c->waits);
+    http_on_gone(http, on_gone, c);
+    handler(c);
+}
+
+/* --- answers ----------------------------------------------------------------------------------- */
+
+void call_answer(struct call *c, unsigned status, json_t *body) {
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    dump_json(need(body), &b);
+    (void) buf_putc(&b, '\n');
+    json_decref(body);
+    http_answer(c->http, status, "application/json", &b);
+}
+
+void call_answer_text(struct call *c, unsigned status, const char *type, const char *text) {
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    (void) buf_puts(&b, text);
+    http_answer(c->http, status, type, &b);
+}
+
+void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
+    char *text = NULL;
+    va_list ap;
+    va_start(ap, fmt);
+    int n = vasprintf(&text, fmt, ap);
+    va_end(ap);
+    ensure(n >= 0);
+    str_make_printable(text, "");
+    call_answer(c, status, json_pack("{s:s}", "message", text));
+    mem_free(text);
+}
+
+static unsigned status_of(int code) {
+    switch (-code) {
+    case EINVAL:
+    case ERANGE:
+        return 400;
+    case EACCES:
+    case EPERM:
+        return 403;
+    case ENOENT:
+        return 404;
+    case EBUSY:
+    case EEXIST:
+        return 409;
+    case ENOSYS:
+        return 501;
+    case EAGAIN:
+    case ECONNRESET:
+    case ENOBUFS:
+    case ENOTCONN:
+    case ETIMEDOUT:
+        return 503;
+    default:
+        return 500;
+    }
+}
+
+void call_fail(struct call *c, const struct err *err) {
+    if (http_is_answered(c->http))
+        http_break(c->http);
+    else if (c->orlop->refuse)
+        c->orlop->refuse(c, err);
+    else if (err->code == -ENOENT && c->kind && str_eq(c->kind, "volume"))
+        call_refuse(c, 404, "get %s: no such volume", c->name);
+    else if (err->code == -ENOENT && c->kind)
+        call_refuse(c, 404, "No such %s: %s", c->kind, c->name);
+    else
+        call_refuse(c, status_of(err->code), "%s", err->text[0] ? err->text : err_text(err->code));
+}
+
+json_t *call_body(struct call *c, const struct shape *members) {
+    const char *text = http_body(c->http);
+    struct err err = {0};
+    json_error_t why;
+    json_t *sent = json_loads(*text ? text : "{}", JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why);
+    if (json_is_null(sent)) sent = need(json_object()); /* as Go writes what is missing */
+    if (sent)
+        c->body = shape_read(sent, members, &err);
+    else
+        (void) err_say(&err, -EINVAL, "invalid JSON in the body at byte %d", why.position);
+    json_decref(sent);
+    if (!c->body) call_fail(c, &err);
+    return c->body;
+}
+
+char *call_text(struct call *c, const char *text) {
+    return need(arena_strdup(&c->arena, text));
+}
+
+json_t *call_filters(struct call *c, const char *known) {
+    struct err err = {0};
+    json_t *filters = route_filters(http_query(c->http, "filters"), known, &err);
+    if (!filters) call_fail(c, &err);
+    return filters;
+}

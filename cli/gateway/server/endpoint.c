@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "endpoint.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <regex.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+/* --- paths ------------------------------------------------------------------------------------- */
+
+/* Behind the digits at S, of a number up to 999; NULL: there is none. */
+static const char *number(const char *s, unsigned *ret) {
+    const char *from = s;
+    for (*ret = 0; isdigit((unsigned char) *s) && s - from < 3; s++)
+        *ret = *ret * 10 + (unsigned) (*s - '0');
+    return s == from ? NULL : s;
+}
+
+const char *route_path(const char *path, struct err *err) {
+    unsigned major, minor;
+    if (!str_starts(path, "/v")) return path;
+    const char *s = number(path + 2, &major);
+    if (!s || *s != '.') return path;
+    s = number(s + 1, &minor);
+    if (!s || (*s && *s != '/')) return path;
+    if (major > 1 || (major == 1 && minor > ROUTE_VERSION_MAX)) {
+        (void) err_say(err, -EINVAL,
+                       "client version %u.%u is too new. Maximum supported API version is %s",
+                       major, minor, ROUTE_VERSION);
+        return NULL;
+    }
+    if (major < 1 || minor < ROUTE_VERSION_MIN) {
+        (void) err_say(err, -EINVAL,
+                       "client version %u.%u is too old. Minimum supported API version is %s, "
+                       "please upgrade your client to a newer version",
+                       major, minor, ROUTE_VERSION_OLDEST);
+        return NULL;
+    }
+    return s;
+}
+
+bool route_is_before(const char *path, unsigned minor) {
+    unsigned named;
+    return str_starts(path, "/v1.") && number(path + strlen("/v1."), &named) && named < minor;
+}
+
+bool route_fits(const char *pattern, const char *path, char name[static ROUTE_NAME_MAX]) {
+    const char *star = strchr(pattern, '*');
+    if (!star) return str_eq(pattern, path);
+    size_t before = (size_t) (star - pattern), after = strlen(star + 1), n = strlen(path);
+    if (n <= before + after || n - before - after >= ROUTE_NAME_MAX) return false;
+    if (memcmp(path, pattern, before) != 0 || !str_eq(path + n - after, star + 1)) return false;
+    snprintf(name, ROUTE_NAME_MAX, "%.*s", (int) (n - before - after), path + before);
+    return true;
+}
+
+bool route_flag(const char *text, bool missing) {
+    static const char *const no[] = {"", "0", "no", "false", "none"};
+    if (!text) return missing;
+    for (size_t i = 0; i < array_len(no); i++)
+        if (strcasecmp(text, no[i]) == 0) return false;
+    return true;
+}
+
+/* --- filters ----------------------------------------------------------------------------------- */
+
+static bool is_known(const char *known, const char *name) {
+    size_t n = strlen(name);
+    if (strchr(name, ',')) return false;
+    for (const char *at = known; n && (at = strstr(at, name)); at++)
+        if (at > known && at[-1] == ',' && at[n] == ',') return true;
+    return false;
+}
+
+enum { PATTERN_MAX = 256, PATTERN_REPEATS = 8 };
+
+static bool is_plain(const char *pattern) {
+    return !strpbrk(pattern, ".*+?()[]{}|\\^$");
+}
+
+/* The C library writes out what is repeated, so that a few counts or nested repetitions take all memory; and what refers back
+ * takes all time. */
+static bool is_modest(const char *pattern) {
+    unsigned repeats = 0;
+    for (const char *p = pattern; *p; p++) {
+        if (*p == '{' || (*p == '\\' && (!p[1] || isdigit((unsigned char) *++p)))) return false;
+        repeats += strchr("*+?", *p) != NULL;
+    }
+    return repeats <= PATTERN_REPEATS && strlen(pattern) <= PATTERN_MAX;
+}
+
+/* The last few are kept: a list asks for each of its rows. NULL: it is none that we take. */
+static const regex_t *compile(const char *pattern) {
+    static struct {
+        char text[PATTERN_MAX + 1];
+        regex_t compiled;
+    } kept[8];
+    static size_t next;
+    char posix[3 * PATTERN_MAX], *to = posix;
+    if (!*pattern || !is_modest(pattern)) return NULL;
+    for (size_t i = 0; i < array_len(kept); i++)
+        if (str_eq(kept[i].text, pattern)) return &kept[i].compiled;
+    for (const char *p = pattern; *p; p += *p == '\\' ? 2 : 1)
+        to = str_starts(p, "\\d") ? mempcpy(to, "[0-9]", 5) : mempcpy(to, p, *p == '\\' ? 2 : 1);
+    *to = '\0';
+    size_t at = next++ % array_len(kept);
+    if (*kept[at].text) regfree(&kept[at].compiled);
+    *kept[at].text = '\0';
+    if (regcomp(&kept[at].compiled, posix, REG_EXTENDED | REG_NOSUB) != 0) return NULL;
+    snprintf(kept[at].text, sizeof kept[at].text, "%s", pattern);
+    return &kept[at].compiled;
+}
+
+/* The values as a list of texts; NULL: they are none. */
+static json_t *values_of(const char *name, json_t *from, struct err *err) {
+    json_t *list = need(json_array()), *each;
+    const char *key;
+    size_t i;
+    bool fits = json_is_object(from) || json_is_array(from);
+    if (json_is_object(from)) {
+        json_object_foreach(from, key, each) {
+            if (json_is_true(each)) ensure(json_array_append_new(list, json_string(key)) == 0);
+        }
+    } else {
+        json_array_foreach(from, i, each) {
+            fits &= json_is_string(each);
+            ensure(json_array_append(list, each) == 0);
+        }
+    }
+    json_array_foreach(list, i, each) {
+        const char *text = json_string_value(each);
+        if (!fits || !str_eq(name, "name") || is_plain(text) || compile(text)) continue;
+        json_decref(list);
+        (void) err_say(err, -EINVAL,
+                       "filter 'name': expected a regular expression of at most %d bytes and %d "
+                       "repetitions, without counts or backreferences",
+                       PATTERN_MAX, PATTERN_REPEATS);
+        return NULL;
+    }
+    if (fits) return list;
+    json_decref(list);
+    (void) err_say(err, -EINVAL, "invalid filter '%.64s': expected a list of strings", name);
+    return NULL;
+}
+
+json_t *route_filters(const char *text, const char *known, struct err *err) {
+    json_error_t why;
+    const char *name;
+    json_t *each;
+    if (str_empty(text)) return need(json_object());
+    json_t *all = json_loads(text, JSON_REJECT_DUPLICATES, &why);
+    if (!json_is_object(all)) {
+        json_decref(all);
+        (void) err_say(err, -EINVAL, "invalid filters: %s", all ? "expected an object" : why.text);
+        return NULL;
+    }
+    json_t *filters = need(json_object());
+    json_object_foreach(all, name, each) {
+        json_t *values = NULL;
+        if (is_known(known, name))
+            values = values_of(name, each, err);
+        else
+            (void) err_say(err, -EINVAL, "invalid filter '%.64s'", name);
+        if (!values) {
+            json_decref(filters);
+            filters = NULL;
+            break;
+        }
+        if (json_array_size(values))
+            ensure(json_object_set_new(filters, name, values) == 0);
+        else
+            json_decref(values);
+    }
+    json_decref(all);
+    return filters;
+}
+
+bool route_allows(const json_t *filters, const char *name, const char *value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (str_eq(json_string_value(each), value)) return true;
+    }
+    return !values;
+}
+
+bool route_allows_flag(const json_t *filters, const char *name, bool value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (route_flag(json_string_value(each), false) == value) return true;
+    }
+    return !values;
+}
+
+const char *route_first(const json_t *filters, const char *name) {
+    return json_string_value(json_array_get(json_object_get(filters, name), 0));
+}
+
+static bool is_meant(const char *pattern, const char *value) {
+    if (is_plain(pattern)) return strstr(value, pattern) != NULL;
+    const regex_t *compiled = compile(pattern);
+    return compiled && regexec(compiled, value, 0, NULL, 0) == 0;
+}
+
+bool route_allows_part(const json_t *filters, const char *name, const char *value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (is_meant(json_string_value(each), value)) return true;
+    }
+    return !values;
+}
+
+bool route_allows_beginning(const json_t *filters, const char *name, const char *value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (str_starts(value, json_string_value(each))) return true;
+    }
+    return !values;
+}
+
+bool route_allows_image(const json_t *filters, const char *name, const char *image) {
+    const char *slash = strrchr(image, '/'); /* before it there may be the port of a registry */
+    const char *tag = slash ? slash : image;
+    tag += strcspn(tag, ":@");
+    auto_free char *bare = need(mem_strndup(image, (size_t) (tag - image))),
+                   *latest = need(mem_printf("%s:latest", bare));
+    return route_allows(filters, name, image) || route_allows(filters, name, bare) ||
+           (!*tag && route_allows(filters, name, latest));
+}
+
+bool route_has_labels(const json_t *wanted, const json_t *labels) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(wanted, i, each) {
+        const char *text = json_string_value(each), *equals = strchr(text, '=');
+        auto_free char *key =
+            need(mem_strndup(text, equals ? (size_t) (equals - text) : strlen(text)));
+        const char *value = json_string_value(json_object_get(labels, key));
+        if (!value || (equals && !str_eq(equals + 1, value))) return false;
+    }
+    return true;
+}
+
+bool route_allows_labels(const json_t *filters, const json_t *labels) {
+    return route_has_labels(json_object_get(filters, "label"), labels);
+}
+
+bool route_allows_other_labels(const json_t *filters, const json_t *labels) {
+    const json_t *unwanted = json_object_get(filters, "label!");
+    return !unwanted || !route_has_labels(unwanted, labels);
+}

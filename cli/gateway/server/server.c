@@ -1,0 +1,449 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A request: read headers and body -> ops.request -> http_answer or http_stream -> send `out` -> gone. libmicrohttpd
+ * would busy-poll while there is no output, so the connection is suspended, and `hangups` detects disconnects
+ * meanwhile. */
+#include <errno.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "server_internal.h"
+
+enum { BLOCK_BYTES = 16 << 10, HANGUPS_A_TURN = 64, SHORT_RUN_NS = 250000 };
+
+/* --- waiting ----------------------------------------------------------------------------------- */
+
+int http__fd_of(const struct http_request *r) {
+    const union MHD_ConnectionInfo *i =
+        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    return i ? i->connect_fd : -1;
+}
+
+static void on_woken(uv_idle_t *h);
+
+/* Only within a callback of libmicrohttpd, which calls again for the next chunk that it has read
+ * already. Told twice, it breaks its list of connections, and serves none of the others. */
+static void suspend(struct http_request *r) {
+    struct epoll_event e = {.events = 0, .data.ptr = r}; /* a hang-up is told always */
+    if (r->suspended) return;
+    if (r->server->ops->strangers && (!r->streams || r->taken)) e.events = EPOLLRDHUP;
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, http__fd_of(r), &e);
+    MHD_suspend_connection(r->connection);
+    r->suspended = true;
+}
+
+/* Not by a timer of 0: libuv 1.44 runs one that a timer has set without polling, so a client that keeps sending would keep
+ * the loop from all else. */
+void http__wake(struct http_server *s) {
+    (void) uv_idle_start(&s->woken, on_woken); /* fails without a callback only */
+}
+
+void http__resume(struct http_request *r) {
+    if (r->plain) http__pump(r);
+    if (!r->suspended) return;
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, http__fd_of(r), NULL);
+    r->suspended = false;
+    MHD_resume_connection(r->connection);
+    http__wake(r->server);
+}
+
+static void on_hangup(uv_poll_t *p, int status, int events) {
+    struct http_server *s = p->data;
+    struct epoll_event all[HANGUPS_A_TURN];
+    (void) status, (void) events;
+    int n = epoll_wait(s->hangups, all, HANGUPS_A_TURN, 0);
+    for (int i = 0; i < n; i++) {
+        struct http_request *r = all[i].data.ptr;
+        if (r->plain && !(all[i].events & (EPOLLHUP | EPOLLERR))) {
+            http__on_plain(r, all[i].events);
+            continue;
+        }
+        r->broken = true;
+        http__resume(r);
+    }
+}
+
+/* --- sending ----------------------------------------------------------------------------------- */
+
+size_t http_waiting(const struct http_request *r) {
+    return r->out.len - r->sent;
+}
+
+void http__forget(struct http_request *r) {
+    r->server->queued -= r->out.len;
+    r->sent = 0;
+    buf_fini(&r->out);
+}
+
+static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {
+    struct http_request *r = cls;
+    size_t n = http_waiting(r);
+    (void) at;
+    if (r->broken) return MHD_CONTENT_READER_END_WITH_ERROR;
+    if (!n && r->ended) return MHD_CONTENT_READER_END_OF_STREAM;
+    if (!n) {
+        suspend(r);
+        return 0;
+    }
+    if (n > max) n = max;
+    memcpy(to, r->out.data + r->sent, n);
+    r->sent += n;
+    if (http_waiting(r)) return (ssize_t) n;
+    http__forget(r);
+    if (r->drained && !r->ended) r->drained(r->ctx);
+    return (ssize_t) n;
+}
+
+/* --- answers ----------------------------------------------------------------------------------- */
+
+static void respond(struct http_request *r, unsigned status, const char *type, uint64_t size) {
+    ensure(!r->answered);
+    r->answered = true;
+    r->status = status;
+    r->response = r->input ? MHD_create_response_for_upgrade(http__on_upgraded, r)
+                           : MHD_create_response_from_callback(size, BLOCK_BYTES, on_more, r, NULL);
+    if (r->response && r->input)
+        (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
+    for (const char *const(*h)[2] = r->server->ops->headers; r->response && (*h)[0]; h++)
+        (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]); /* no memory: without it */
+    if (r->response && type) (void) MHD_add_response_header(r->response, "Content-Type", type);
+    for (size_t i = 0; r->response && i < OWN_HEADERS_MAX && r->headers[i].value; i++)
+        (void) MHD_add_response_header(r->response, r->headers[i].name, r->headers[i].value);
+    if (!r->response) r->broken = true;
+    http__resume(r);
+}
+
+static void complain(const struct http_request *r, struct buf *to, const char *sentence) {
+    buf_init(to, HTTP_ANSWER_MAX);
+    if (r->server->ops->complain)
+        r->server->ops->complain(to, sentence);
+    else
+        buf_printf(to, "{\"message\":\"%s\"}\n", sentence);
+}
+
+void http_answer(struct http_request *r, unsigned status, const char *type, struct buf *body) {
+    if (buf_error(body)) {
+        buf_fini(body);
+        complain(r, body, "the response is too large");
+        status = 500;
+    }
+    r->out = *body;
+    r->ended = true;
+    r->server->queued += body->len;
+    *body = (struct buf){0};
+    respond(r, status, type, r->out.len);
+    http__keep_to_limit(r);
+}
+
+void http_stream(struct http_request *r, unsigned status, const char *type,
+                 void (*drained)(void *ctx)) {
+    buf_init(&r->out, HTTP_ANSWER_MAX);
+    r->drained = drained;
+    respond(r, status, type, MHD_SIZE_UNKNOWN);
+}
+
+bool http_wants_upgrade(const struct http_request *r) {
+    const char *upgrade = http_header(r, "Upgrade");
+    return upgrade && strcasecmp(upgrade, "tcp") == 0;
+}
+
+void http_upgrade(struct http_request *r, const char *type,
+                  bool (*input)(void *ctx, const char *data, size_t n),
+                  void (*drained)(void *ctx)) {
+    buf_init(&r->out, HTTP_ANSWER_MAX);
+    r->input = input;
+    r->drained = drained;
+    respond(r, MHD_HTTP_SWITCHING_PROTOCOLS, type, 0);
+}
+
+void http_upgrade_websocket(struct http_request *r,
+                            bool (*input)(void *ctx, const char *data, size_t n),
+                            void (*drained)(void *ctx)) {
+    r->websocket = true;
+    http_upgrade(r, NULL, input, drained);
+}
+
+void http_write(struct http_request *r, const void *data, size_t n) {
+    if (r->broken || !n) return;
+    if (!r->out.max) buf_init(&r->out, HTTP_ANSWER_MAX);
+    if (buf_add(&r->out, data, n) < 0) {
+        http__cut_off(r);
+        return;
+    }
+    r->server->queued += n;
+    http__resume(r);
+    http__keep_to_limit(r);
+}
+
+void http_end(struct http_request *r) {
+    r->ended = true;
+    http__resume(r);
+}
+
+bool http_is_answered(const struct http_request *r) {
+    return r->answered;
+}
+
+void http_set_header(struct http_request *r, const char *name, const char *value) {
+    size_t i = 0;
+    while (i < OWN_HEADERS_MAX && r->headers[i].name && !str_eq(r->headers[i].name, name)) i++;
+    ensure(i < OWN_HEADERS_MAX);
+    mem_free(r->headers[i].value);
+    r->headers[i].name = name;
+    r->headers[i].value = mem_strdup(value); /* no memory: without it */
+}
+
+void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n)) {
+    r->take = take;
+}
+
+void http_break(struct http_request *r) {
+    r->broken = true;
+    http__resume(r);
+}
+
+/* --- reading ----------------------------------------------------------------------------------- */
+
+const char *http_method(const struct http_request *r) {
+    return r->method;
+}
+
+const char *http_path(const struct http_request *r) {
+    return r->path;
+}
+
+const char *http_query(const struct http_request *r, const char *name) {
+    return MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
+struct wanted {
+    const char *name; /* NULL: all, with their names */
+    struct strv *ret;
+};
+
+static enum MHD_Result add_value(void *ctx, enum MHD_ValueKind kind, const char *name,
+                                 const char *value) {
+    const struct wanted *w = ctx;
+    (void) kind;
+    if (value && !w->name) ensure(strv_add(w->ret, name) == 0);
+    if (value && (!w->name || str_eq(name, w->name))) ensure(strv_add(w->ret, value) == 0);
+    return MHD_YES;
+}
+
+void http_query_each(const struct http_request *r, const char *name, struct strv *ret) {
+    struct wanted w = {name, ret};
+    (void) MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, add_value, &w);
+}
+
+void http_query_all(const struct http_request *r, struct strv *ret) {
+    http_query_each(r, NULL, ret);
+}
+
+const char *http_header(const struct http_request *r, const char *name) {
+    return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
+}
+
+const char *http_body(const struct http_request *r) {
+    return buf_str(&r->body);
+}
+
+size_t http_body_len(const struct http_request *r) {
+    return r->body.len;
+}
+
+void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
+    r->gone = gone;
+    r->ctx = ctx;
+}
+
+static struct http_request *begin(struct http_server *s, struct MHD_Connection *c,
+                                  const char *method, const char *path) {
+    struct http_request *r = mem_zalloc(sizeof *r);
+    if (!r) return NULL;
+    r->server = s;
+    r->connection = c;
+    list_init(&r->unread);
+    r->method = mem_strdup(method);
+    r->path = mem_strdup(path);
+    buf_init(&r->body, HTTP_BODY_MAX);
+    r->streams = s->ops->streams && s->ops->streams(method, path);
+    list_add_tail(&s->requests, &r->all);
+    return r;
+}
+
+static bool says_too_much(const struct http_request *r) {
+    const char *text = http_header(r, "Content-Length");
+    uint64_t n;
+    return text && str_to_u64(text, HTTP_BODY_MAX, &n) < 0;
+}
+
+static enum MHD_Result refuse_body(struct http_request *r) {
+    struct buf b;
+    complain(r, &b, "the request body is too large");
+    http_answer(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
+    return r->broken ? MHD_NO : MHD_queue_response(r->connection, r->status, r->response);
+}
+
+/* True: there is more to come, or it is to wait. */
+static bool take_piece(struct http_request *r, const char *data, size_t *size) {
+    if (r->paused && !r->answered) {
+        suspend(r); /* something else has waked it */
+        return true;
+    }
+    if (r->taken || (r->answered && !*size)) return false;
+    size_t n = *size;
+    *size = 0;
+    r->taken = !n;
+    if (!r->take || r->answered) return n > 0;
+    r->paused = !r->take(r->ctx, data, n) && n;
+    if (r->paused) suspend(r);
+    return n > 0;
+}
+
+/* Called for the headers, for each piece of the body, at its end, and when it is resumed. */
+static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const char *path,
+                                  const char *method, const char *version, const char *data,
+                                  size_t *size, void **own) {
+    struct http_server *s = cls;
+    struct http_request *r = *own;
+    (void) version;
+    if (!r) {
+        *own = r = begin(s, c, method, path);
+        if (!r || !r->method || !r->path) return MHD_NO;
+        return !r->streams && says_too_much(r) ? refuse_body(r) : MHD_YES;
+    }
+    if (r->broken) return MHD_NO;
+    if (r->streams && !r->asked) {
+        r->asked = true;
+        s->ops->request(s->ctx, r);
+    }
+    if (r->streams && take_piece(r, data, size)) return r->broken ? MHD_NO : MHD_YES;
+    if (*size) {
+        size_t n = *size;
+        *size = 0;
+        if (buf_add(&r->body, data, n) < 0) return MHD_NO; /* no answer can be sent now */
+        http_keeps(r, 0);
+        return MHD_YES;
+    }
+    if (!r->asked) {
+        r->asked = true;
+        s->ops->request(s->ctx, r);
+    }
+    if (r->broken) return MHD_NO;
+    if (!r->answered) {
+        suspend(r);
+        return MHD_YES;
+    }
+    return MHD_queue_response(c, r->status, r->response);
+}
+
+static void on_completed(void *cls, struct MHD_Connection *c, void **own,
+                         enum MHD_RequestTerminationCode why) {
+    struct http_request *r = *own;
+    (void) cls, (void) c, (void) why;
+    if (!r) return;
+    *own = NULL;
+    list_del(&r->all);
+    list_del(&r->unread);
+    if (r->gone) r->gone(r->ctx);
+    if (r->response) MHD_destroy_response(r->response);
+    http__forget(r);
+    r->server->kept -= r->kept;
+    buf_fini(&r->body);
+    for (size_t i = 0; i < OWN_HEADERS_MAX; i++) mem_free(r->headers[i].value);
+    mem_free(r->method);
+    mem_free(r->path);
+    mem_free(r);
+}
+
+/* --- the loop ---------------------------------------------------------------------------------- */
+
+static void on_timer(uv_timer_t *t) {
+    http__wake(t->data);
+}
+
+/* A run serves all connections, but the bus reads only a few messages in a turn of the loop: answers would wait behind a tenant's
+ * output. So a long run is followed by turns for the others, at most for as long. Those without work take next to no time. */
+static void run(struct http_server *s) {
+    MHD_UNSIGNED_LONG_LONG ms;
+    int64_t began_ns = clock_mono_ns();
+    if (s->rests && began_ns < s->rests_until_ns) {
+        s->rests--;
+        http__wake(s);
+        return;
+    }
+    (void) uv_idle_stop(&s->woken);
+    (void) MHD_run(s->daemon); /* fails when it was not made for this */
+    int64_t took_ns = clock_mono_ns() - began_ns;
+    s->rests = took_ns / SHORT_RUN_NS;
+    s->rests_until_ns = began_ns + 2 * took_ns;
+    if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
+        (void) uv_timer_start(&s->timer, on_timer, ms, 0);
+    else
+        (void) uv_timer_stop(&s->timer);
+}
+
+static void on_woken(uv_idle_t *h) {
+    run(h->data);
+}
+
+static void on_traffic(uv_poll_t *p, int status, int events) {
+    (void) status, (void) events;
+    run(p->data);
+}
+
+static int watch(uv_loop_t *loop, struct http_server *s) {
+    const union MHD_DaemonInfo *i = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD);
+    s->hangups = epoll_create1(EPOLL_CLOEXEC);
+    if (!i || s->hangups < 0) return -EMFILE;
+    int r = uv_poll_init(loop, &s->traffic, i->epoll_fd);
+    if (r == 0) r = uv_poll_init(loop, &s->hangup, s->hangups);
+    if (r == 0) r = uv_idle_init(loop, &s->woken);
+    if (r == 0) r = uv_timer_init(loop, &s->timer);
+    if (r == 0) r = uv_timer_init(loop, &s->heads);
+    if (r == 0) r = uv_timer_init(loop, &s->late);
+    s->late.data = s->woken.data = s;
+    s->traffic.data = s->hangup.data = s->timer.data = s->heads.data = s;
+    if (r == 0) r = uv_poll_start(&s->traffic, UV_READABLE, on_traffic);
+    return r == 0 ? uv_poll_start(&s->hangup, UV_READABLE, on_hangup) : r;
+}
+
+int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, void *ctx,
+                    struct http_server **ret, struct err *err) {
+    struct http_server *s = mem_zalloc(sizeof *s);
+    if (!s) return err_set(err, -ENOMEM, "create the HTTP server");
+    s->ops = ops;
+    s->ctx = ctx;
+    list_init(&s->requests);
+    list_init(&s->unread);
+    list_init(&s->strangers);
+    list_init(&s->vouched);
+    s->daemon = MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0, NULL, NULL, on_request, s,
+        MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
+        MHD_OPTION_NOTIFY_CONNECTION, http__on_connection, s, MHD_OPTION_CONNECTION_LIMIT,
+        (unsigned) HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX,
+        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
+    if (!s->daemon) {
+        mem_free(s);
+        return err_say(err, -EIO, "cannot start libmicrohttpd");
+    }
+    int r = watch(loop, s);
+    if (r < 0) return err_set(err, r, "watch the connections"); /* the process ends */
+    *ret = s;
+    return 0;
+}
+
+unsigned http_server_connections(const struct http_server *s) {
+    const union MHD_DaemonInfo *i =
+        MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS);
+    return i ? i->num_connections : 0;
+}
+
+void http_server_quiesce(struct http_server *s) {
+    (void) MHD_quiesce_daemon(s->daemon);
+}

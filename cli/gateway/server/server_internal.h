@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Internals of the HTTP server. Event loop only. */
+#ifndef ORLOP_CLI_GATEWAY_SERVER_SERVER_INTERNAL_H
+#define ORLOP_CLI_GATEWAY_SERVER_SERVER_INTERNAL_H
+
+#include <microhttpd.h>
+
+#include "proto/base/list.h"
+#include "server.h"
+
+struct http_server {
+    struct MHD_Daemon *daemon;
+    uv_poll_t traffic, hangup;
+    uv_idle_t woken; /* runs the server in the next loop iteration */
+    uv_timer_t timer, heads;
+    int hangups;
+    int64_t rests, rests_until_ns; /* loop iterations to skip after a long run */
+    const struct http_ops *ops;
+    void *ctx;
+    struct list requests;
+    struct list unread; /* requests whose client has not read the headers yet */
+    size_t queued;      /* in all `out` */
+    size_t kept;        /* of all requests */
+    uv_timer_t late;
+    struct list strangers, vouched; /* struct http_guest, the oldest first */
+    unsigned n_strangers;
+};
+
+/* A connection on a public listener. */
+struct http_guest {
+    struct list link;
+    int fd;
+    uint64_t came_ms;
+    uint64_t group; /* a hash; 0: none */
+    char group_name[HTTP_GROUP_MAX];
+    const void *bearer;
+    bool stranger, vouched; /* unauthenticated, authenticated; neither: closing */
+};
+
+enum { OWN_HEADERS_MAX = 4 };
+
+struct http_request {
+    struct list all, unread;
+    struct http_server *server;
+    struct MHD_Connection *connection;
+    struct MHD_Response *response;
+    unsigned status;
+    char *method, *path;
+    struct buf body, out;
+    size_t sent; /* of OUT */
+    size_t kept; /* BODY plus http_keeps; 0 once evicted */
+    bool asked, answered, suspended;
+    bool streams; /* TAKE gets the body */
+    bool paused;  /* input is paused */
+    bool taken;   /* the body and its EOF were delivered */
+    bool (*take)(void *ctx, const char *data, size_t n);
+    struct {
+        const char *name; /* NULL: no more */
+        char *value;
+    } headers[OWN_HEADERS_MAX];
+    bool websocket;
+    bool ended;  /* no more output will be added */
+    bool broken; /* the client disconnected or was evicted */
+    void (*drained)(void *ctx);
+    void (*gone)(void *ctx);
+    void *ctx;
+    /* Once it is upgraded: */
+    struct MHD_UpgradeResponseHandle *plain; /* NULL: not yet, or closed */
+    int fd;
+    uint64_t head_until_ms; /* output waits until the client has read the headers; 0: it has */
+    uint32_t watched;       /* of EPOLLIN and EPOLLOUT */
+    bool (*input)(void *ctx, const char *data, size_t n);
+};
+
+/* server.c */
+int http__fd_of(const struct http_request *r);
+void http__wake(struct http_server *s);
+void http__resume(struct http_request *r);
+void http__forget(struct http_request *r); /* discards its output */
+
+/* server_upgrade.c */
+void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
+                       MHD_socket fd, struct MHD_UpgradeResponseHandle *h);
+void http__on_plain(struct http_request *r, uint32_t events);
+void http__pump(struct http_request *r);
+
+/* server_clients.c */
+void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
+                         enum MHD_ConnectionNotificationCode what);
+void http__cut_off(struct http_request *r);
+void http__keep_to_limit(const struct http_request *r); /* call after R's output grows */
+
+#endif

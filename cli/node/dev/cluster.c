@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cluster.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/client/anchor.h"
+#include "cli/client/enroll.h"
+#include "cli/client/open.h"
+#include "cli/client/token_create.h"
+#include "cli/core/ip_batch.h"
+#include "cli/core/signals.h"
+#include "dev_daemon.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+
+enum {
+    OUTPUT_MAX = 4096,
+    ENVIRONMENT_MAX = 4 << 20,
+    READY_MS = 60000,
+    RETRY_MS = 100,
+    OFF_MS = 10000,
+    TOKEN_MS = 600000
+};
+
+/* To join with; in memory that a child shares with us. */
+struct tokens {
+    struct pools_wish pools; /* of the first one */
+    char first[16];          /* the address of who gives them */
+    char scheduler[TOKEN_TEXT_MAX], node[TOKEN_TEXT_MAX];
+};
+
+bool cluster_is_there(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    return access(paths_run(p, "nodes", path), F_OK) == 0 ||
+           access(paths_state(p, "nodes", path), F_OK) == 0;
+}
+
+/* --- stop ------------------------------------------------------------------------------------- */
+
+static int end_lan(const struct paths *p) {
+    pid_t pid = anchor_holder(p, "lan");
+    if (pid <= 0) return 0;
+    auto_fd int fd = sys_pidfd_open(pid, 0);
+    if (fd < 0 || anchor_holder(p, "lan") != pid) return 0; /* it has just ended */
+    struct pollfd f = {.fd = fd, .events = POLLIN};
+    int r = sys_pidfd_send_signal(fd, SIGKILL);
+    if (r == 0 && poll(&f, 1, OFF_MS) == 1) return 0;
+    return cli_fail(EXIT_FAILED, "the cluster's network process (pid %d) did not exit", (int) pid);
+}
+
+static int remove_files(const struct paths *p) {
+    static const char *const of_run[] = {"api.sock", "api.sock.new", "lan.lock", "logs/lan.log",
+                                         "nodes"};
+    char path[PATHS_FULL_MAX];
+    int r = fd_remove_tree(AT_FDCWD, paths_state(p, "nodes", path));
+    for (size_t i = 0; i < array_len(of_run) && r == 0; i++)
+        r = fd_remove_tree(AT_FDCWD, paths_run(p, of_run[i], path));
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot remove %s: %s", path, err_text(r)) : 0;
+}
+
+int cluster_stop(const struct paths *p) {
+    int r = end_lan(p);
+    for (unsigned i = 1; i <= MACHINES_MAX && !r; i++) {
+        struct machine m;
+        r = machine_at(p, i, &m);
+        if (!r) r = machine_off(&m);
+    }
+    return r ? r : remove_files(p);
+}
+
+/* --- start ------------------------------------------------------------------------------------ */
+
+/* The images that this machine has are the first node's too: hard links, as nobody writes into one. */
+static void share_images(const struct paths *p, const struct machine *m) {
+    static const char *const parts[] = {"oci-layout", "blobs", "layers", "index.json"};
+    char from[array_len(parts)][PATHS_FULL_MAX], to[PATHS_FULL_MAX], output[OUTPUT_MAX];
+    char *argv[array_len(parts) + 4] = {(char[]){"cp"}, (char[]){"-al"}};
+    size_t n = 2;
+    for (size_t i = 0; i < array_len(parts); i++) {
+        char name[32];
+        snprintf(name, sizeof name, "images/%s", parts[i]);
+        argv[n++] = (char *) (uintptr_t) paths_state(p, name, from[i]);
+    }
+    argv[n] = to;
+    if (access(from[0], F_OK) < 0) return;
+    int r = fd_mkdirs(AT_FDCWD, paths_state(&m->paths, "images", to), 0700);
+    if (r == 0) r = program_run("/bin/cp", argv, "", READY_MS, output, sizeof output);
+    if (r == 0) return;
+    fprintf(stderr, "orlop: %s starts without the host's images: %s\n", m->name,
+            r < 0 ? err_text(r) : output);
+    (void) !fd_remove_tree(AT_FDCWD, to); /* half of them would be damaged ones */
+}
+
+static int start_orlop(struct cli *cli, void *ctx) {
+    char *argv[] = {(char[]){"dev"}, (char[]){"--detach"}, NULL};
+    (void) ctx;
+    return cmd_dev(cli, 2, argv);
+}
+
+/* `orlop init`, without its words. */
+static int found(struct cli *cli, void *ctx) {
+    struct tokens *t = ctx;
+    Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
+    const struct token_wish scheduler = {.role = "scheduler", .ttl_ms = TOKEN_MS},
+                            node = {.role = "node", .ttl_ms = TOKEN_MS};
+    char address[ADDRESS_MAX];
+    struct client *c = NULL;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    q.address = (char *) (uintptr_t) address_full(t->first, address);
+    int r = client_open(cli, &c);
+    if (!r) r = pools_set(c, &t->pools);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
+                        &answer);
+    if (!r) r = token_make(c, answer, &scheduler, t->scheduler);
+    if (!r) r = token_make(c, answer, &node, t->node);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+struct joining {
+    char *address, *token;
+};
+
+static int join(struct cli *cli, void *ctx) {
+    struct joining *j = ctx;
+    auto_free char *token = need(mem_strdup(j->token)); /* it is overwritten */
+    char *argv[] = {(char[]){"join"}, j->address, (char[]){"--token"}, token, NULL};
+    return cmd_join(cli, 4, argv);
+}
+
+static int add_machine(const struct paths *p, unsigned number, struct tokens *t) {
+    struct machine m;
+    int r = machine_at(p, number, &m);
+    if (!r) r = machine_on(&m, anchor_holder(p, "lan"));
+    if (r) return r;
+    if (number > 1) {
+        struct joining j = {t->first, number <= MACHINES_SCHEDULERS ? t->scheduler : t->node};
+        return machine_run(&m, join, &j);
+    }
+    memcpy(t->first, m.address, sizeof t->first);
+    share_images(p, &m);
+    r = machine_run(&m, start_orlop, NULL);
+    return r ? r : machine_run(&m, found, t);
+}
+
+/* All N are up, and those schedulers have a vote that will have one: never two. */
+static bool is_whole(struct client *c, unsigned n) {
+    struct arena a;
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    void *answer;
+    unsigned connected = 0, voters = 0;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
+                   &answer, NULL) == 0) {
+        const Orlop__NodeListAnswer *list = answer;
+        for (size_t i = 0; i < list->n_nodes; i++) {
+            connected += list->nodes[i]->connected ? 1 : 0;
+            voters += str_eq(list->nodes[i]->scheduler, "leader") ||
+                      str_eq(list->nodes[i]->scheduler, "follower");
+        }
+    }
+    arena_fini(&a);
+    return connected == n && voters == (n < MACHINES_SCHEDULERS ? 1 : MACHINES_SCHEDULERS);
+}
+
+static int wait_whole(struct cli *cli, unsigned n, int signals) {
+    struct client *c = NULL;
+    int64_t deadline_ms = clock_mono_ms() + READY_MS;
+    int r = client_open(cli, &c);
+    while (!r && !is_whole(c, n)) {
+        (void) client_wait(c, RETRY_MS); /* nobody catches ^C in there */
+        if (signals_readable(signals))
+            r = EXIT_INTERRUPTED;
+        else if (clock_mono_ms() > deadline_ms)
+            r = cli_fail(EXIT_FAILED, "the nodes did not form a cluster within %d s",
+                         READY_MS / 1000);
+    }
+    client_close(c);
+    return r;
+}
+
+int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools, int signals) {
+    const struct paths *p = &cli->paths;
+    struct err err = {0};
+    struct tokens *tokens =
+        mmap(NULL, sizeof *tokens, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ensure(tokens != MAP_FAILED);
+    tokens->pools = *pools;
+    int r = cluster_stop(p); /* what a kill or a reboot has left */
+    if (!r) r = anchor_make_dirs(p);
+    if (!r && paths_check_state(p, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!r) r = role_start(p, "lan");
+    bool begun = !r;
+    for (unsigned i = 1; i <= n && !r; i++)
+        r = signals_readable(signals) ? EXIT_INTERRUPTED : add_machine(p, i, tokens);
+    if (!r) r = wait_whole(cli, n, signals);
+    if (!r) return 0;
+    if (r == EXIT_INTERRUPTED)
+        fprintf(stderr, "\norlop: interrupted; stopping what was started\n");
+    else if (begun && anchor_holder(p, "lan") <= 0) /* its machines died without a word */
+        r = cli_fail(EXIT_FAILED, "the cluster was stopped during startup");
+    int stopped = cluster_stop(p); /* nothing half-made stays */
+    return stopped ? stopped : r;
+}
+
+/* --- power ------------------------------------------------------------------------------------ */
+
+static int find(const struct paths *p, const char *node, struct machine *ret) {
+    char path[PATHS_FULL_MAX];
+    for (unsigned i = 1; i <= MACHINES_MAX; i++) {
+        int r = machine_at(p, i, ret);
+        if (r) return r;
+        if (str_eq(ret->name, node) && access(paths_state(&ret->paths, "", path), F_OK) == 0)
+            return 0;
+    }
+    return cli_fail(EXIT_NOT_FOUND,
+                    cluster_is_there(p) ? "no such node '%s': 'orlop node ls' lists the nodes"
+                                        : "cannot kill or revive node '%s': no development cluster "
+                                          "exists; 'orlop dev --nodes 3' creates one",
+                    node);
+}
+
+int cluster_kill(const struct paths *p, const char *node) {
+    struct machine m;
+    int r = find(p, node, &m);
+    if (r) return r;
+    pid_t init = machine_init(&m);
+    if (init <= 0) return cli_fail(EXIT_FAILED, "%s is already powered off", node);
+    /* First: the kernel takes its time with a namespace that nobody is in, and --revive needs the name. */
+    r = ip_batch(init, "link delete eth0\n");
+    if (!r) r = machine_off(&m);
+    if (!r) printf("%s is powered off; 'orlop dev --revive %s' restarts it\n", node, node);
+    return r;
+}
+
+/* What the cluster was started with, as --docker-api: the process of its network still has it. */
+static int take_environment(pid_t lan) {
+    char path[64];
+    auto_free char *all = NULL;
+    size_t len = 0;
+    snprintf(path, sizeof path, "/proc/%d/environ", (int) lan);
+    int r = fd_read_file(AT_FDCWD, path, ENVIRONMENT_MAX, &all, &len);
+    for (size_t at = 0; r == 0 && at < len; at += strlen(all + at) + 1) {
+        char *value = strchr(all + at, '=');
+        if (!value || !str_starts(all + at, "ORLOP_")) continue;
+        *value = '\0';
+        r = setenv(all + at, value + 1, 0) < 0 ? -errno : 0;
+        *value = '=';
+    }
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot read %s: %s", path, err_text(r)) : 0;
+}
+
+int cluster_revive(const struct paths *p, const char *node) {
+    struct machine m;
+    int r = find(p, node, &m);
+    if (r) return r;
+    bool powered =
+        machine_init(&m) > 0; /* and nothing of Orlop runs there: somebody has killed it */
+    if (powered && anchor_holder(&m.paths, "anchor") > 0)
+        return cli_fail(EXIT_FAILED, "%s is already running", node);
+    pid_t lan = anchor_holder(p, "lan");
+    if (lan <= 0)
+        return cli_fail(
+            EXIT_FAILED,
+            "the cluster's network process was killed; run 'orlop dev --stop' to clean up");
+    r = take_environment(lan);
+    if (!r && !powered) r = machine_on(&m, lan);
+    if (!r) r = machine_run(&m, start_orlop, NULL);
+    if (!r) printf("%s is running again\n", node);
+    return r;
+}

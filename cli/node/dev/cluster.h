@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop dev --nodes N`: a disposable cluster on one host. Creates simulated nodes (machine.h) and their network
+ * (lan.h), and joins them with the ordinary commands. Functions return 0, or an exit code after printing the error. */
+#ifndef ORLOP_CLI_NODE_DEV_CLUSTER_H
+#define ORLOP_CLI_NODE_DEV_CLUSTER_H
+
+#include "cli/client/pools.h"
+#include "machine.h"
+
+/* True if RUN and STATE hold a cluster or its remains. */
+bool cluster_is_there(const struct paths *p);
+
+/* Blocks until all N nodes have joined. Aborts when SIGNALS becomes readable. */
+must_use int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools,
+                           int signals);
+/* Removes the whole cluster, even if parts of it were killed. */
+must_use int cluster_stop(const struct paths *p);
+
+/* Simulate a power failure of NODE, and power it on again. */
+must_use int cluster_kill(const struct paths *p, const char *node);
+must_use int cluster_revive(const struct paths *p, const char *node);
+
+#endif

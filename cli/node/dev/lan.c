@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "lan.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "cli/core/ip_batch.h"
+#include "dev_daemon.h"
+#include "ports.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+
+enum { LOOK_MS = 100 };
+
+struct lan {
+    const struct paths *paths;
+    struct machine machines[MACHINES_MAX];
+    struct ports ports;
+    uv_loop_t loop;
+    uv_timer_t timer;
+};
+
+/* RUN/api.sock: as it is, while the machine that it leads to has power; else the next one. */
+static void lead_api(const struct lan *l) {
+    char link[PATHS_FULL_MAX], fresh[PATHS_FULL_MAX], now[PATHS_FULL_MAX] = "", to[64] = "";
+    paths_run(l->paths, "api.sock", link);
+    if (readlink(link, now, sizeof now - 1) < 0) *now = 0;
+    for (unsigned i = 0; i < MACHINES_SCHEDULERS; i++) {
+        char target[64];
+        if (machine_init(&l->machines[i]) <= 0) continue;
+        snprintf(target, sizeof target, "nodes/%s/api.sock", l->machines[i].name);
+        if (str_eq(target, now)) return;
+        if (!*to) memcpy(to, target, sizeof to);
+    }
+    if (!*to) return;
+    paths_run(l->paths, "api.sock.new", fresh);
+    (void) unlink(fresh);
+    if (symlink(to, fresh) < 0 || rename(fresh, link) < 0)
+        log_warn("api.lead", "to=%s err=\"%s\"", to, err_text(errno));
+}
+
+static void on_time(uv_timer_t *t) {
+    struct lan *l = t->data;
+    lead_api(l);
+    ports_look(&l->ports);
+}
+
+static int open_net(int *ret) {
+    *ret = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+    return *ret < 0 ? -errno : 0;
+}
+
+static int make_switch(int *ret_host, int *ret_here) {
+    char text[256];
+    int r = open_net(ret_host);
+    if (r == 0 && unshare(CLONE_NEWNET) < 0) r = -errno;
+    if (r == 0) r = open_net(ret_here);
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(r));
+    snprintf(text, sizeof text,
+             "link set lo up\n"
+             "link add name " LAN_BRIDGE " type bridge\n"
+             "address add " LAN_ADDRESS "/%d dev " LAN_BRIDGE "\n"
+             "link set " LAN_BRIDGE " up\n",
+             LAN_SELF, LAN_PREFIX);
+    return ip_batch(0, text);
+}
+
+int lan_main(const struct paths *p) {
+    static struct lan l;
+    int host = -1, here = -1;
+    l.paths = p;
+    log_init("lan");
+    int r = role_leave_parent();
+    for (unsigned i = 0; i < MACHINES_MAX && !r; i++) r = machine_at(p, i + 1, &l.machines[i]);
+    if (!r) r = make_switch(&host, &here);
+    if (!r && uv_loop_init(&l.loop) < 0) r = cli_fail(EXIT_FAILED, "cannot create an event loop");
+    if (!r) r = role_ready(p, "lan");
+    if (r) return r;
+    ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);
+    (void) uv_timer_init(&l.loop, &l.timer); /* fails without a callback only, as its start */
+    l.timer.data = &l;
+    (void) uv_timer_start(&l.timer, on_time, 0, LOOK_MS);
+    (void) uv_run(&l.loop, UV_RUN_DEFAULT); /* until it is killed */
+    return EXIT_FAILED;
+}

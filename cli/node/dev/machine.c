@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "machine.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <glob.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/client/anchor.h"
+#include "cli/core/ip_batch.h"
+#include "dev_daemon.h"
+#include "lan.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+
+#define BOOT_ID "/proc/sys/kernel/random/boot_id"
+
+enum {
+    NAMESPACES = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC,
+    UUID_MAX = 64,
+    OFF_MS = 30000,
+    THAW_INTERVAL_MS = 200,
+    TREE_DEPTH = 16, /* descriptors that nftw may use */
+};
+
+int machine_at(const struct paths *whole, unsigned number, struct machine *ret) {
+    char run[PATHS_FULL_MAX], state[PATHS_FULL_MAX], name[32];
+    struct err err = {0};
+    *ret = (struct machine){.number = number};
+    snprintf(ret->name, sizeof ret->name, "node%u", number);
+    snprintf(ret->address, sizeof ret->address, LAN_ADDRESS, number);
+    snprintf(name, sizeof name, "nodes/%s", ret->name);
+    if (paths_init(&ret->paths, paths_state(whole, name, state), paths_run(whole, name, run),
+                   &err) < 0)
+        return cli_fail(EXIT_USAGE, "%s", err.text);
+    return 0;
+}
+
+pid_t machine_init(const struct machine *m) {
+    return anchor_holder(&m->paths, "machine");
+}
+
+/* --- on --------------------------------------------------------------------------------------- */
+
+/* The peer comes into the namespace of the switch with its end already named. */
+static int plug_in(const struct machine *m, pid_t lan) {
+    char text[512];
+    pid_t init = machine_init(m);
+    snprintf(text, sizeof text,
+             "link add %s type veth peer name eth0 netns %d\n"
+             "link set %s master " LAN_BRIDGE " up\n",
+             m->name, (int) init, m->name);
+    int r = ip_batch(lan, text);
+    if (r) return r;
+    snprintf(text, sizeof text,
+             "link set lo up\n"
+             "address add %s/%d dev eth0\n"
+             "link set eth0 up\n"
+             "route add default via " LAN_ADDRESS "\n",
+             m->address, LAN_PREFIX, LAN_SELF);
+    return ip_batch(init, text);
+}
+
+int machine_on(const struct machine *m, pid_t lan) {
+    int r = anchor_make_dirs(&m->paths);
+    if (!r) r = role_start(&m->paths, "machine");
+    return r ? r : plug_in(m, lan);
+}
+
+/* --- off -------------------------------------------------------------------------------------- */
+
+static int remove_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
+    (void) st;
+    (void) at;
+    if (type == FTW_DP) (void) rmdir(path); /* the next boot's agent meets what is left */
+    return 0;
+}
+
+/* With cgroup v1, a frozen process does not act on SIGKILL until it is thawed. */
+static int thaw_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
+    static const char thawed[] = "THAWED";
+    (void) st;
+    if (type != FTW_F || strcmp(path + at->base, "freezer.state") != 0) return 0;
+    auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) (void) !write(fd, thawed, sizeof thawed - 1); /* the caller retries */
+    return 0;
+}
+
+/* In every hierarchy: they have no namespace, and no boot empties them here. */
+static void walk_cgroups(const struct paths *p,
+                         int (*visit)(const char *, const struct stat *, int, struct FTW *)) {
+    for (int each = 0; each < 2; each++) { /* v2 alone; v1 */
+        char pattern[128];
+        glob_t found = {0};
+        snprintf(pattern, sizeof pattern, "/sys/fs/cgroup/%s%s", each ? "*/" : "", p->cgroup);
+        if (glob(pattern, 0, NULL, &found) == 0)
+            for (size_t i = 0; i < found.gl_pathc; i++)
+                (void) nftw(found.gl_pathv[i], visit, TREE_DEPTH, FTW_DEPTH | FTW_PHYS);
+        globfree(&found);
+    }
+}
+
+/* With pid 1 the kernel ends all others, and says so when the last is gone. */
+static int cut_power(const struct machine *m, pid_t init) {
+    auto_fd int fd = sys_pidfd_open(init, 0);
+    if (fd < 0 || machine_init(m) != init) return 0; /* it has just ended */
+    struct pollfd f = {.fd = fd, .events = POLLIN};
+    int r = sys_pidfd_send_signal(fd, SIGKILL);
+    for (int waited = 0; r == 0 && waited < OFF_MS; waited += THAW_INTERVAL_MS) {
+        if (poll(&f, 1, THAW_INTERVAL_MS) == 1) return 0;
+        walk_cgroups(&m->paths, thaw_cgroup);
+    }
+    return cli_fail(EXIT_FAILED, "the processes of %s (pid %d) did not exit", m->name, (int) init);
+}
+
+int machine_off(const struct machine *m) {
+    pid_t init = machine_init(m);
+    int r = init > 0 ? cut_power(m, init) : 0;
+    if (r) return r;
+    walk_cgroups(&m->paths, remove_cgroup);
+    r = fd_remove_tree(AT_FDCWD, m->paths.run);
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot remove %s: %s", m->paths.run, err_text(r)) : 0;
+}
+
+/* --- a command there -------------------------------------------------------------------------- */
+
+struct errand {
+    const struct machine *machine;
+    int (*run)(struct cli *cli, void *ctx);
+    void *ctx;
+};
+
+static int in_child(int (*run)(const struct errand *e), const struct errand *e) {
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
+    if (pid == 0) {
+        int r = run(e);
+        fflush(NULL);
+        _exit(r);
+    }
+    int status = program_wait(pid);
+    return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+}
+
+static int run_quietly(const struct errand *e) {
+    struct cli cli = {.run_dir = e->machine->paths.run,
+                      .state_dir = e->machine->paths.state,
+                      .context = "default"};
+    auto_fd int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (null < 0 || dup2(null, STDOUT_FILENO) < 0)
+        return cli_fail(EXIT_FAILED, "cannot open /dev/null: %s", err_text(errno));
+    return e->run(&cli, e->ctx);
+}
+
+/* A process can't come back from these namespaces, and only its children are in the one of pids. */
+static int go_there(const struct errand *e) {
+    auto_fd int init = sys_pidfd_open(machine_init(e->machine), 0);
+    if (init < 0 || setns(init, NAMESPACES) < 0)
+        return cli_fail(EXIT_FAILED, "cannot enter %s: %s", e->machine->name, err_text(errno));
+    return in_child(run_quietly, e);
+}
+
+int machine_run(const struct machine *m, int (*run)(struct cli *cli, void *ctx), void *ctx) {
+    const struct errand e = {m, run, ctx};
+    return in_child(go_there, &e);
+}
+
+/* --- pid 1 ------------------------------------------------------------------------------------ */
+
+/* Who runs here must see that it was booted: a boot id of its own over the kernel's. */
+static int new_boot_id(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    auto_free char *uuid = NULL;
+    size_t n;
+    int r = fd_read_file(AT_FDCWD, "/proc/sys/kernel/random/uuid", UUID_MAX, &uuid, &n);
+    if (r == 0) r = fd_replace_file(AT_FDCWD, paths_run(p, "boot_id", path), uuid, n, 0444);
+    return r ? r : sys_mount(path, BOOT_ID, NULL, MS_BIND, NULL);
+}
+
+static int move_in(const struct paths *p) {
+    const char *name = strrchr(p->run, '/') + 1;
+    int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
+    if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+    if (r == 0) r = new_boot_id(p);
+    if (r == 0 && sethostname(name, strlen(name)) < 0) r = -errno;
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot set up %s: %s", name, err_text(r)) : 0;
+}
+
+static int reap_for_ever(void) {
+    sigset_t child;
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    if (sigprocmask(SIG_BLOCK, &child, NULL) < 0) return EXIT_FAILED;
+    for (;;) {
+        while (waitpid(-1, NULL, WNOHANG) > 0) {
+        }
+        (void) sigwaitinfo(&child, NULL);
+    }
+}
+
+int machine_main(const struct paths *p) {
+    if (unshare(NAMESPACES) < 0)
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
+    int r = role_leave_parent(); /* the child is pid 1 */
+    if (!r) r = move_in(p);
+    if (!r) r = role_ready(p, "machine");
+    return r ? r : reap_for_ever();
+}

@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "doctor.h"
+
+#include <ctype.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/core/cli.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { FILE_MAX = 16 << 20, KERNEL_MAJOR = 6, KERNEL_MINOR = 1, WATCHES_WANTED = 65536 };
+#define FREE_WANTED (UINT64_C(2) << 30)
+
+struct look {
+    const struct doctor_machine *m;
+    doctor_says say;
+    void *ctx;
+};
+
+static void say(const struct look *l, enum doctor_grade grade, const char *what, const char *mend,
+                const char *fmt, ...) printf_like(5, 6);
+static void say(const struct look *l, enum doctor_grade grade, const char *what, const char *mend,
+                const char *fmt, ...) {
+    char *text = NULL;
+    va_list ap;
+    va_start(ap, fmt);
+    ensure(vasprintf(&text, fmt, ap) >= 0);
+    va_end(ap);
+    l->say(l->ctx, grade, what, text, mend);
+    free(text);
+}
+
+/* "" when it is not there. */
+static char *read_text(const struct look *l, const char *path) {
+    auto_free char *full = need(mem_printf("%s%s", l->m->root, path));
+    char *text = NULL;
+    return fd_read_file(AT_FDCWD, full, FILE_MAX, &text, NULL) == 0 ? text : need(mem_strdup(""));
+}
+
+static bool exists(const struct look *l, const char *path) {
+    auto_free char *full = need(mem_printf("%s%s", l->m->root, path));
+    return access(full, F_OK) == 0;
+}
+
+/* --- the kernel ------------------------------------------------------------------------------- */
+
+static void look_at_release(const struct look *l) {
+    unsigned major = 0, minor = 0;
+    bool known = sscanf(l->m->release, "%5u.%5u", &major, &minor) == 2;
+    if (known && (major > KERNEL_MAJOR || (major == KERNEL_MAJOR && minor >= KERNEL_MINOR)))
+        say(l, DOCTOR_FINE, "kernel", "", "Linux %s", l->m->release);
+    else
+        say(l, DOCTOR_LACKS, "kernel", "apt-get install linux-image-$(dpkg --print-architecture)",
+            "Linux %s is older than %d.%d, which Orlop needs", l->m->release, KERNEL_MAJOR,
+            KERNEL_MINOR);
+}
+
+struct modules {
+    char *loaded, *built_in, *loadable;
+};
+
+/* Lists write "-" and "_" as they like. */
+static bool has_module(const struct modules *m, const char *name) {
+    auto_free char *line = need(mem_printf("\n%s ", name));
+    auto_free char *file = need(mem_printf("/%s.ko", name));
+    auto_free char *dashed = need(mem_strdup(file));
+    for (char *c = dashed; *c; c++)
+        if (*c == '_') *c = '-';
+    bool loaded = str_starts(m->loaded, line + 1) || strstr(m->loaded, line);
+    return loaded || strstr(m->built_in, file) || strstr(m->built_in, dashed) ||
+           strstr(m->loadable, file) || strstr(m->loadable, dashed);
+}
+
+static void look_at_modules(const struct look *l) {
+    static const struct {
+        const char *name, *what;
+        bool needed;
+    } modules[] = {
+        {"overlay", "images cannot be unpacked into containers", true},
+        {"veth", "containers have no network", true},
+        {"bridge", "containers have no network", true},
+        {"nf_tables", "services have no addresses, and ports are not published", true},
+        {"nf_nat", "services have no addresses, and ports are not published", true},
+        {"nf_conntrack", "services have no addresses, and ports are not published", true},
+        {"vxlan", "containers on different nodes cannot reach each other", false},
+        {"wireguard", "container traffic between nodes is not encrypted", false},
+    };
+    auto_free char *built_in = need(mem_printf("/lib/modules/%s/modules.builtin", l->m->release));
+    auto_free char *loadable = need(mem_printf("/lib/modules/%s/modules.dep", l->m->release));
+    auto_free char *a = read_text(l, "/proc/modules");
+    auto_free char *b = read_text(l, built_in);
+    auto_free char *c = read_text(l, loadable);
+    const struct modules m = {a, b, c};
+    size_t missing = 0;
+    if (!*b && !*c) {
+        say(l, DOCTOR_NOTE, "modules", "",
+            "/lib/modules/%s is missing: cannot check the kernel modules", l->m->release);
+        return;
+    }
+    for (size_t i = 0; i < array_len(modules); i++) {
+        if (has_module(&m, modules[i].name)) continue;
+        missing++;
+        say(l, modules[i].needed ? DOCTOR_LACKS : DOCTOR_NOTE, "modules",
+            "apt-get install linux-image-$(dpkg --print-architecture)", "this kernel has no %s: %s",
+            modules[i].name, modules[i].what);
+    }
+    if (!missing) say(l, DOCTOR_FINE, "modules", "", "all required modules are available");
+}
+
+/* A line "memory 4 162 1" of /proc/cgroups: the last number says whether it is on. */
+static int controller(const char *text, const char *name) {
+    auto_free char *key = need(mem_printf("\n%s\t", name));
+    const char *line = strstr(text, key);
+    if (!line) return -1;
+    size_t len = strcspn(line + 1, "\n");
+    return line[len] == '1';
+}
+
+static void look_at_cgroups(const struct look *l) {
+    static const char *const names[] = {"cpu", "memory", "pids"};
+    auto_free char *mounts = read_text(l, "/proc/self/mountinfo");
+    auto_free char *list = read_text(l, "/proc/cgroups");
+    bool any = strstr(mounts, " - cgroup2 ") || strstr(mounts, " - cgroup "), fine = any;
+    if (!any)
+        say(l, DOCTOR_LACKS, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
+            "no cgroup file system is mounted");
+    for (size_t i = 0; i < array_len(names); i++) {
+        int on = controller(list, names[i]);
+        if (on == 1 || (on < 0 && !*list)) continue;
+        fine = false;
+        auto_free char *mend = need(
+            on < 0 ? mem_strdup("")
+                   : mem_printf("add cgroup_enable=%s to the kernel's command line", names[i]));
+        say(l, DOCTOR_LACKS, "cgroups", mend, "the %s controller is %s", names[i],
+            on < 0 ? "not in this kernel" : "disabled");
+    }
+    if (fine)
+        say(l, DOCTOR_FINE, "cgroups", "",
+            !strstr(mounts, " - cgroup ")   ? "v2"
+            : strstr(mounts, " - cgroup2 ") ? "v1 and v2"
+                                            : "v1");
+}
+
+/* --- settings --------------------------------------------------------------------------------- */
+
+/* UINT64_MAX: it has none. */
+static uint64_t setting(const struct look *l, const char *name) {
+    uint64_t value = UINT64_MAX;
+    auto_free char *path = need(mem_printf("/proc/sys/%s", name));
+    for (char *c = path; *c; c++)
+        if (*c == '.') *c = '/';
+    auto_free char *text = read_text(l, path);
+    text[strcspn(text, "\n")] = 0;
+    return str_to_u64(text, UINT64_MAX, &value) == 0 ? value : UINT64_MAX;
+}
+
+static void look_at_settings(const struct look *l) {
+    static const struct {
+        const char *name, *what;
+        uint64_t least, better;
+        bool needed;
+    } settings[] = {
+        {"user.max_net_namespaces", "no container gets a network", 1, 10000, true},
+        {"user.max_pid_namespaces", "no container can start", 1, 10000, true},
+        {"user.max_mnt_namespaces", "no container can start", 1, 10000, true},
+        {"fs.inotify.max_user_watches", "'orlop watch' may miss directories of a large project",
+         WATCHES_WANTED, 524288, false},
+        {"kernel.pid_max", "containers may run out of PIDs", 32768, 4194304, false},
+    };
+    bool fine = true;
+    for (size_t i = 0; i < array_len(settings); i++) {
+        uint64_t value = setting(l, settings[i].name);
+        if (value >= settings[i].least) continue;
+        fine = false;
+        auto_free char *mend = need(mem_printf("sysctl -w %s=%llu", settings[i].name,
+                                               (unsigned long long) settings[i].better));
+        say(l, settings[i].needed ? DOCTOR_LACKS : DOCTOR_NOTE, "sysctls", mend, "%s is %llu: %s",
+            settings[i].name, (unsigned long long) value, settings[i].what);
+    }
+    if (!exists(l, "/proc/sys/kernel/seccomp")) {
+        fine = false;
+        say(l, DOCTOR_LACKS, "sysctls", "apt-get install linux-image-$(dpkg --print-architecture)",
+            "this kernel has no seccomp filters, which container isolation requires");
+    }
+    if (fine) say(l, DOCTOR_FINE, "sysctls", "", "limits are sufficient");
+}
+
+/* --- programs --------------------------------------------------------------------------------- */
+
+static bool has_program(const struct look *l, const char *name) {
+    static const char *const dirs[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
+                                       "/usr/bin",        "/sbin",          "/bin"};
+    for (size_t i = 0; i < array_len(dirs); i++) {
+        auto_free char *path = need(mem_printf("%s/%s", dirs[i], name));
+        if (exists(l, path)) return true;
+    }
+    return false;
+}
+
+static void look_at_programs(const struct look *l) {
+    static const struct {
+        const char *program, *what;
+    } programs[] = {
+        {"buildah", "'build:' of a Compose file needs it"},
+        {"crun", "it runs the build steps"},
+        {"slirp4netns", "build steps have no network without it"},
+    };
+    bool fine = true;
+    for (size_t i = 0; i < array_len(programs); i++) {
+        if (has_program(l, programs[i].program)) continue;
+        fine = false;
+        auto_free char *mend = need(mem_printf("apt-get install %s", programs[i].program));
+        say(l, DOCTOR_NOTE, "packages", mend, "%s is not installed: %s", programs[i].program,
+            programs[i].what);
+    }
+    if (fine) say(l, DOCTOR_FINE, "packages", "", "the build tools are installed");
+}
+
+/* --- time, disk ------------------------------------------------------------------------------- */
+
+static void look_at_clock(const struct look *l) {
+    if (l->m->clock_is_set)
+        say(l, DOCTOR_FINE, "time", "", "the clock is synchronized");
+    else
+        say(l, DOCTOR_NOTE, "time", "apt-get install systemd-timesyncd",
+            "the clock is not synchronized: certificates and log timestamps depend on it");
+}
+
+static void look_at_disk(const struct look *l) {
+    const char *state = l->m->state;
+    const struct disk_space *d = &l->m->disk;
+    char text[DISK_TEXT_MAX];
+    unsigned long long mib = d->free_bytes >> 20;
+    if (l->m->state_on_overlay)
+        say(l, DOCTOR_LACKS, "disk", "mount a volume or a tmpfs there",
+            "%s is on overlayfs, which cannot hold container file systems", state);
+    else if (disk_level(d) != DISK_OK)
+        say(l, disk_level(d) == DISK_FULL ? DOCTOR_LACKS : DOCTOR_NOTE, "disk", "orlop system df",
+            "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
+            disk_describe(d, text));
+    else if (d->free_bytes < FREE_WANTED)
+        say(l, DOCTOR_NOTE, "disk", "orlop system df",
+            "%s has %llu MiB left, which images will soon fill", state, mib);
+    else
+        say(l, DOCTOR_FINE, "disk", "", "%llu GiB left for %s", mib >> 10, state);
+}
+
+/* --- network ---------------------------------------------------------------------------------- */
+
+/* "   0: 00000000:1DF6 ...": somebody has PORT. TCP: and listens. */
+static bool is_taken(const char *text, unsigned port, bool tcp) {
+    for (const char *line = text; (line = strchr(line, '\n')) && *++line;) {
+        unsigned local, state;
+        if (sscanf(line, " %*u: %*[0-9A-F]:%x %*[0-9A-F]:%*x %x", &local, &state) == 2 &&
+            local == port && (!tcp || state == 10))
+            return true;
+    }
+    return false;
+}
+
+static void look_at_ports(const struct look *l) {
+    static const struct {
+        unsigned port;
+        bool tcp;
+        const char *what;
+    } ports[] = {{7670, true, "schedulers need it"},
+                 {7671, true, "image transfers between nodes need it"},
+                 {7671, false, "the overlay network needs it"},
+                 {7672, false, "the encrypted overlay network needs it"}};
+    bool fine = true;
+    for (size_t i = 0; i < array_len(ports) && !l->m->orlop_runs; i++) {
+        const char *protocol = ports[i].tcp ? "tcp" : "udp";
+        auto_free char *four = need(mem_printf("/proc/net/%s", protocol));
+        auto_free char *six = need(mem_printf("/proc/net/%s6", protocol));
+        auto_free char *a = read_text(l, four);
+        auto_free char *b = read_text(l, six);
+        if (!is_taken(a, ports[i].port, ports[i].tcp) && !is_taken(b, ports[i].port, ports[i].tcp))
+            continue;
+        fine = false;
+        auto_free char *mend = need(mem_printf("ss -lnp%c sport = :%u", *protocol, ports[i].port));
+        say(l, DOCTOR_NOTE, "ports", mend, "%u/%s is in use: %s; this command shows the process",
+            ports[i].port, protocol, ports[i].what);
+    }
+    if (fine) say(l, DOCTOR_FINE, "ports", "", "cluster ports are free or used by Orlop");
+}
+
+static void look_at_firewalls(const struct look *l) {
+    auto_free char *ufw = read_text(l, "/etc/ufw/ufw.conf");
+    bool closed = strstr(ufw, "\nENABLED=yes") || str_starts(ufw, "ENABLED=yes");
+    bool firewalld = exists(l, "/run/firewalld");
+    if (closed)
+        say(l, DOCTOR_NOTE, "firewall", "ufw allow 7670:7671/tcp",
+            "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+            "command for published ports");
+    if (firewalld)
+        say(l, DOCTOR_NOTE, "firewall",
+            "firewall-cmd --add-port=7670-7671/tcp --add-port=7671-7672/udp",
+            "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+            "command for published ports");
+    if (!closed && !firewalld) say(l, DOCTOR_FINE, "firewall", "", "neither ufw nor firewalld");
+}
+
+static void look_at_pools(const struct look *l) {
+    const struct pools *p = l->m->pools;
+    struct pools next;
+    char sentence[POOLS_TEXT_MAX], cidr[POOLS_CIDR_MAX];
+    bool fine = true;
+    if (!l->m->reaches) return;
+    if (!p && !pools_choose(l->m->reaches, &next)) {
+        say(l, DOCTOR_NOTE, "addresses", "orlop dev --pool CIDR --vip-pool CIDR",
+            "this machine has IP routes to all private ranges: specify the container address "
+            "pools");
+        return;
+    }
+    for (size_t i = 0; p && i < l->m->reaches->n; i++) {
+        if (!pools_meet(p, &l->m->reaches->v[i], sentence)) continue;
+        fine = false;
+        say(l, DOCTOR_NOTE, "addresses", "", "this machine %s", sentence);
+    }
+    if (!p) p = &next;
+    if (fine)
+        say(l, DOCTOR_FINE, "addresses", "", "no conflicts with the container address pool %s",
+            pools_cidr(p->networks, p->networks_len, cidr));
+}
+
+void doctor_look(const struct doctor_machine *m, doctor_says to, void *ctx) {
+    const struct look l = {m, to, ctx};
+    look_at_release(&l);
+    look_at_modules(&l);
+    look_at_cgroups(&l);
+    look_at_settings(&l);
+    look_at_programs(&l);
+    look_at_clock(&l);
+    look_at_disk(&l);
+    look_at_ports(&l);
+    look_at_firewalls(&l);
+    look_at_pools(&l);
+}

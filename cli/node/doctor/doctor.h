@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Read-only checks of a host's prerequisites, each with a suggested fix. */
+#ifndef ORLOP_CLI_NODE_DOCTOR_DOCTOR_H
+#define ORLOP_CLI_NODE_DOCTOR_DOCTOR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/disk.h"
+#include "proto/model/pools.h"
+
+enum doctor_grade {
+    DOCTOR_FINE,
+    DOCTOR_NOTE,  /* Orlop runs, but an optional feature does not */
+    DOCTOR_LACKS, /* containers cannot run, or not for long */
+};
+
+struct doctor_machine {
+    const char *root;    /* "" for this host; tests pass a directory with mock files */
+    const char *release; /* kernel release: "6.1.0-30-amd64" */
+    bool orlop_runs;     /* Orlop itself may be using the cluster ports */
+    bool clock_is_set;   /* synchronized, for example by NTP */
+    const char *state;   /* the state directory; `disk` describes its file system */
+    struct disk_space disk;
+    bool state_on_overlay;
+    const struct reaches *reaches; /* address ranges that the host can reach; NULL if unknown */
+    const struct pools *pools;     /* the cluster's address pools; NULL if there are none yet */
+};
+
+/* Receives one result. MEND is the suggested fix, or "". */
+typedef void (*doctor_says)(void *ctx, enum doctor_grade grade, const char *what, const char *text,
+                            const char *mend);
+
+void doctor_look(const struct doctor_machine *m, doctor_says say, void *ctx);
+
+#endif

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Compares Compose files with the running containers. Files and variables may have changed since `docker compose
+ * up`; sudo drops most variables. */
+#include <strings.h>
+
+#include "cli/compose/compose.h"
+#include "cli/docker/inspect.h"
+#include "describe.h"
+#include "proto/base/image_name.h"
+#include "proto/model/template.h"
+#include "proto/validate/check_service.h"
+
+struct compared {
+    const Orlop__App *app;
+    const Orlop__Service *s;
+    const json_t *container, *config, *image, *volumes;
+    struct strv *ret;
+};
+
+static void differs(const struct compared *x, const char *what, const char *which) {
+    found_say(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
+}
+
+static bool is_same_image(const char *a, const char *b) {
+    auto_free char *x = NULL, *y = NULL;
+    char hex[IMAGE_HEX_MAX];
+    return image_name_parse(a, &x, hex, NULL) == 0 && image_name_parse(b, &y, hex, NULL) == 0 &&
+           x && y && str_eq(x, y);
+}
+
+/* HAS false: the file leaves it to the image. */
+static void compare_words(const struct compared *x, const char *member, const char *what, bool has,
+                          char **words, size_t n) {
+    json_t *runs = json_object_get(x->config, member), *said = docker_texts(words, n);
+    const json_t *wanted = has && n ? said : json_object_get(x->image, member);
+    if (create_is_default(runs) ? has && n : !json_equal(runs, wanted)) differs(x, what, "");
+    json_decref(said);
+}
+
+static void compare_environment(const struct compared *x) {
+    json_t *said = need(json_array()), *runs = json_object_get(x->config, "Env"), *each;
+    size_t i;
+    for (i = 0; i < x->s->n_environment; i++) {
+        const Orlop__KeyValue *v = x->s->environment[i];
+        auto_free char *pair = need(mem_printf("%s=%s", v->key, v->value));
+        if (!found_has(runs, pair)) differs(x, "the variable", v->key);
+        found_add(said, pair);
+    }
+    json_array_foreach(runs, i, each) {
+        const char *pair = json_string_value(each);
+        if (!pair || !strchr(pair, '=') || found_has(said, pair) ||
+            found_has(json_object_get(x->image, "Env"), pair))
+            continue;
+        auto_free char *name = need(mem_strndup(pair, strcspn(pair, "=")));
+        differs(x, "the variable", name);
+    }
+    json_decref(said);
+}
+
+/* Docker Compose mounts secrets and configs from their files. */
+static bool is_content(const Orlop__Service *s, const char *target) {
+    for (size_t i = 0; i < s->n_secrets; i++)
+        if (str_eq(s->secrets[i]->target, target)) return true;
+    for (size_t i = 0; i < s->n_configs; i++)
+        if (str_eq(s->configs[i]->target, target)) return true;
+    return false;
+}
+
+/* With them a volume is any folder of the machine. */
+static bool has_options_of(const json_t *runs, const Orlop__Volume *v) {
+    for (size_t i = 0; i < v->n_options; i++)
+        if (!str_eq(shape_text(json_object_get(runs, "Options"), v->options[i]->key),
+                    v->options[i]->value))
+            return false;
+    return true;
+}
+
+static bool is_same_mount(const struct compared *x, const json_t *runs, const Orlop__Mount *m) {
+    char name[TEMPLATE_VOLUME_MAX];
+    const char *target = shape_text(runs, "Destination"), *volume = shape_text(runs, "Name");
+    if (m && !m->read_only && json_is_false(json_object_get(runs, "RW"))) return false;
+    if (str_eq(shape_text(runs, "Type"), "bind"))
+        return m ? m->kind == ORLOP__MOUNT__KIND__BIND &&
+                       str_eq(m->source, shape_text(runs, "Source"))
+                 : is_content(x->s, target);
+    if (!str_eq(shape_text(runs, "Type"), "volume"))
+        return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
+    if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
+    if (!m && !json_object_get(json_object_get(x->image, "Volumes"), target)) return false;
+    const Orlop__Volume *v = m ? found_volume_in(x->app, m->source) : NULL;
+    uint32_t slot = (uint32_t) shape_integer(x->container, "Slot");
+    return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume) &&
+                   has_options_of(json_object_get(x->volumes, volume), v)
+             : found_is_anonymous(volume);
+}
+
+static void compare_mounts(const struct compared *x) {
+    json_t *seen = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(json_object_get(x->container, "Mounts"), i, each) {
+        const char *target = shape_text(each, "Destination");
+        const Orlop__Mount *m = found_mount_in(x->s, target);
+        if (m) found_add(seen, m->target);
+        if (!is_same_mount(x, each, m)) differs(x, "the mount at", target);
+    }
+    for (i = 0; i < x->s->n_mounts; i++) {
+        const Orlop__Mount *m = x->s->mounts[i];
+        if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !found_has(seen, m->target))
+            differs(x, "the mount at", m->target);
+    }
+    json_decref(seen);
+}
+
+/* What one of two lists of texts has alone. Both are taken. */
+static void compare_lists(const struct compared *x, const char *what, json_t *a, json_t *b) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(a, i, each) {
+        if (!found_has(b, json_string_value(each))) differs(x, what, json_string_value(each));
+    }
+    json_array_foreach(b, i, each) {
+        if (!found_has(a, json_string_value(each))) differs(x, what, json_string_value(each));
+    }
+    json_decref(a);
+    json_decref(b);
+}
+
+static json_t *port_text(const char *address, uint32_t published, const char *target) {
+    bool any = !*address || str_eq(address, "0.0.0.0");
+    return json_sprintf("%s%s%u:%s", any ? "" : address, any ? "" : ":", published, target);
+}
+
+/* Those that are named: not those that are chosen, of all or of a range. */
+static void compare_ports(const struct compared *x) {
+    json_t *runs = need(json_array()), *said = need(json_array()), *list, *each;
+    const char *target;
+    size_t i;
+    uint32_t published;
+    json_object_foreach(swarm_get(x->container, "HostConfig.PortBindings"), target, list) {
+        json_array_foreach(list, i, each) {
+            if (str_to_u32(shape_text(each, "HostPort"), UINT16_MAX, &published) == 0 && published)
+                create_push(runs, port_text(shape_text(each, "HostIp"), published, target));
+        }
+    }
+    for (i = 0; i < x->s->n_ports; i++) {
+        const Orlop__Port *p = x->s->ports[i];
+        auto_free char *to = need(mem_printf("%u/%s", p->target, docker_protocol(p->protocol)));
+        if (p->published && !p->first) create_push(said, port_text(p->host_ip, p->published, to));
+    }
+    compare_lists(x, "the port", runs, said);
+}
+
+static void compare_networks(const struct compared *x) {
+    json_t *runs = need(json_array()), *said = need(json_array()), *each;
+    const char *name;
+    json_object_foreach(swarm_get(x->container, "NetworkSettings.Networks"), name, each) {
+        if (!str_eq(name, x->s->network_mode)) found_add(runs, name);
+    }
+    for (size_t i = 0; i < x->s->n_networks; i++)
+        for (size_t k = 0; k < x->app->n_networks; k++)
+            if (str_eq(x->app->networks[k]->key, x->s->networks[i]->network))
+                found_add(said, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
+                                    ? "bridge"
+                                    : x->app->networks[k]->name);
+    compare_lists(x, "the network", runs, said);
+}
+
+/* --- rights: a container may be able to write its own Compose file ------------------------------ */
+
+/* A text of LIST, or the MEMBER of an object of it, is TEXT. */
+static bool has_word(const json_t *list, const char *member, const char *text) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        const char *word = member ? shape_text(each, member) : json_string_value(each);
+        if (word && strcasecmp(word + (str_starts(word, "CAP_") ? 4 : 0), text) == 0) return true;
+    }
+    return false;
+}
+
+/* What follows "KEY=" or "KEY:" in SecurityOpt; "": it is not there. */
+static const char *security_option(const json_t *host, const char *key) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(host, "SecurityOpt"), i, each) {
+        const char *text = json_string_value(each);
+        if (text && str_starts(text, key) && text[strlen(key)]) return text + strlen(key) + 1;
+    }
+    return "";
+}
+
+static bool has_rule(const json_t *host, const Orlop__DeviceRule *r) {
+    char major[24] = "*", minor[24] = "*";
+    if (r->major >= 0) snprintf(major, sizeof major, "%lld", (long long) r->major);
+    if (r->minor >= 0) snprintf(minor, sizeof minor, "%lld", (long long) r->minor);
+    auto_free char *text = need(mem_printf("%s %s:%s %s", r->type, major, minor, r->access));
+    return has_word(json_object_get(host, "DeviceCgroupRules"), NULL, text);
+}
+
+static void drop_lists_of(const json_t *host, Orlop__Service *s) {
+    while (s->n_cap_add &&
+           has_word(json_object_get(host, "CapAdd"), NULL, s->cap_add[s->n_cap_add - 1]))
+        s->n_cap_add--;
+    while (s->n_devices && has_word(json_object_get(host, "Devices"), "PathOnHost",
+                                    s->devices[s->n_devices - 1]->source))
+        s->n_devices--;
+    while (s->n_device_rules && has_rule(host, s->device_rules[s->n_device_rules - 1]))
+        s->n_device_rules--;
+    if (json_array_size(json_object_get(host, "DeviceRequests"))) s->n_device_requests = 0;
+    if (has_word(json_object_get(host, "Ulimits"), "Name", "rtprio")) s->n_ulimits = 0;
+}
+
+/* What Docker's container has too is taken away. Whatever then still leads to the node is a difference, also one that is
+ * not known here. */
+static void compare_rights(const struct compared *x) {
+    static char none[] = "";
+    const json_t *host = json_object_get(x->container, "HostConfig");
+    const char *seccomp = security_option(host, "seccomp");
+    Orlop__Service rest = *x->s;
+    if (shape_flag(host, "Privileged")) return;
+    rest.n_mounts = 0;     /* compare_mounts */
+    rest.resources = NULL; /* they only limit */
+    drop_lists_of(host, &rest);
+    if (str_eq(rest.pid_mode, shape_text(host, "PidMode"))) rest.pid_mode = none;
+    if (str_eq(rest.ipc_mode, shape_text(host, "IpcMode"))) rest.ipc_mode = none;
+    if (str_eq(rest.network_mode, shape_text(host, "NetworkMode"))) rest.network_mode = none;
+    if (str_eq(rest.apparmor, security_option(host, "apparmor"))) rest.apparmor = none;
+    if (str_eq(shape_text(host, "UTSMode"), "host")) rest.host_uts = false;
+    if (str_eq(shape_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
+    if (str_eq(seccomp, "unconfined")) rest.seccomp_unconfined = false;
+    if (*seccomp) rest.seccomp_profile = NULL;
+    if (rest.oom_score_adj >= shape_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
+    if (rest.logging && str_eq(rest.logging->driver, found_text(host, "LogConfig.Type")))
+        rest.logging = NULL;
+    if (check_opens_node(&rest)) differs(x, "only the file has", check_opens_node(&rest));
+}
+
+static bool is_depended_on(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_depends_on; k++)
+            if (str_eq(app->services[i]->depends_on[k]->service, name)) return true;
+    return false;
+}
+
+/* It has no container, and is started for those that depend on it. What Docker lacks may be another app's here. */
+static void compare_idle(const struct compared *x, const json_t *found) {
+    const char *what = check_opens_node(x->s);
+    for (size_t i = 0; !what && i < x->s->n_mounts; i++) {
+        const Orlop__Volume *v = found_volume_in(x->app, x->s->mounts[i]->source);
+        if (v && v->n_options) what = "driver_opts of a volume";
+        if (v && !json_object_get(json_object_get(found, "Volumes"), v->name))
+            differs(x, "only the file has the volume", v->name);
+    }
+    for (size_t i = 0; i < x->s->n_networks; i++)
+        for (size_t k = 0; k < x->app->n_networks; k++) {
+            const Orlop__Network *n = x->app->networks[k];
+            if (str_eq(n->key, x->s->networks[i]->network) &&
+                !json_object_get(json_object_get(found, "Networks"), n->name))
+                differs(x, "only the file has the network", n->name);
+        }
+    if (what) differs(x, "only the file has", what);
+}
+
+static bool has_bind(const json_t *container, const char *source, const char *target) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(container, "Mounts"), i, each) {
+        if (str_eq(shape_text(each, "Type"), "bind") &&
+            str_eq(shape_text(each, "Source"), source) &&
+            str_eq(shape_text(each, "Destination"), target))
+            return true;
+    }
+    return false;
+}
+
+/* Root reads the file. Docker Compose has no external ones. */
+static void compare_contents(const struct compared *x, const json_t *declared,
+                             Orlop__ContentUse *const *uses, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        const json_t *its = json_object_get(declared, uses[i]->source);
+        const char *file = shape_text(its, "file");
+        if (!its || shape_flag(its, "external") ||
+            (*file && !has_bind(x->container, file, uses[i]->target)))
+            differs(x, "the mount at", uses[i]->target);
+    }
+}
+
+void describe_contents(const json_t *found, const Orlop__App *app, const json_t *model,
+                       struct strv *ret) {
+    for (size_t i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        const struct compared x = {.s = s, .container = found_first(found, s->name), .ret = ret};
+        if (!x.container && !is_depended_on(app, s->name)) continue;
+        compare_contents(&x, json_object_get(model, "secrets"), s->secrets, s->n_secrets);
+        compare_contents(&x, json_object_get(model, "configs"), s->configs, s->n_configs);
+    }
+}
+
+/* --- all of it --------------------------------------------------------------------------------- */
+
+static void compare_container(const struct compared *x, bool of_stack) {
+    const Orlop__Service *s = x->s;
+    const char *user = shape_text(x->config, "User");
+    if (!is_same_image(s->image, shape_text(x->config, "Image"))) differs(x, "the image", "");
+    compare_words(x, "Entrypoint", "the entrypoint", s->has_entrypoint, s->entrypoint,
+                  s->n_entrypoint);
+    compare_words(x, "Cmd", "the command", s->has_command, s->command, s->n_command);
+    if (!str_eq(user, s->user) && (*s->user || !str_eq(user, shape_text(x->image, "User"))))
+        differs(x, "the user", "");
+    compare_environment(x);
+    compare_mounts(x);
+    if (of_stack) return; /* the rest is its service's there */
+    compare_ports(x);
+    compare_networks(x);
+    compare_rights(x);
+}
+
+void describe_differences(const json_t *found, const Orlop__App *app, struct strv *ret) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(found, "Containers"), i, each) {
+        const struct compared x = {.app = app,
+                                   .s = found_service_in(app, shape_text(each, "Service")),
+                                   .container = each,
+                                   .config = json_object_get(each, "Config"),
+                                   .image = found_image(found, each),
+                                   .volumes = json_object_get(found, "Volumes"),
+                                   .ret = ret};
+        if (x.s) compare_container(&x, shape_flag(found, "Stack"));
+        if (!x.s) found_say(ret, "%s: the whole service", shape_text(each, "Service"));
+    }
+    for (i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++)
+        if (!found_first(found, app->services[i]->name) &&
+            is_depended_on(app, app->services[i]->name))
+            compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);
+}

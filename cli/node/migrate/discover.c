@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "discover.h"
+
+#include "inventory.h"
+
+struct overview {
+    json_t *info, *containers, *services;
+};
+
+static int overview_read(const struct engine *e, struct overview *o) {
+    int r = engine_json(e, "info --format {{.|json}}", NULL, &o->info);
+    if (!r) r = engine_all(e, "ps -aq --no-trunc", "container inspect", &o->containers);
+    if (!r && json_is_true(swarm_get(o->info, "Swarm.ControlAvailable")))
+        r = engine_all(e, "service ls -q", "service inspect", &o->services);
+    return r;
+}
+
+static void overview_fini(struct overview *o) {
+    json_decref(o->info);
+    json_decref(o->containers);
+    json_decref(o->services);
+}
+
+/* A project comes first: a stack of the same name is seen once that has gone. */
+static void count_in(json_t *apps, const char *name, bool stack, const char *service, bool runs) {
+    if (!*name) return;
+    if (!json_object_get(apps, name) && *service)
+        create_set(apps, name, json_pack("{s:b, s:[]}", "Stack", stack, "Services"));
+    json_t *app = json_object_get(apps, name);
+    if (!app || shape_flag(app, "Stack") != stack) return;
+    if (*service) found_add(json_object_get(app, "Services"), service);
+    create_set(app, "Running", json_integer(shape_integer(app, "Running") + runs));
+}
+
+static json_t *apps_of(const struct overview *o) {
+    json_t *apps = need(json_object()), *each;
+    size_t i;
+    json_array_foreach(o->containers, i, each) {
+        if (found_is_of_compose(each))
+            count_in(apps, found_label(each, FOUND_PROJECT), false,
+                     found_label(each, FOUND_COMPOSE "service"), found_runs(each));
+    }
+    json_array_foreach(o->services, i, each) {
+        count_in(apps, found_label(each, SWARM_STACK), true, found_text(each, "Spec.Name"), false);
+    }
+    json_array_foreach(o->containers, i, each) {
+        count_in(apps, found_label(each, SWARM_STACK), true, "", found_runs(each));
+    }
+    return apps;
+}
+
+int survey_apps(const struct engine *e, json_t **ret) {
+    struct overview o = {0};
+    int r = overview_read(e, &o);
+    if (!r) *ret = apps_of(&o);
+    overview_fini(&o);
+    return r;
+}
+
+/* LIST, which is taken, becomes FOUND's member TO, by the text at KEY of each. */
+static void keep_by(json_t *found, const char *to, json_t *list, const char *key) {
+    json_t *all = need(json_object()), *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        if (*found_text(each, key)) create_set(all, found_text(each, key), json_incref(each));
+    }
+    create_set(found, to, all);
+    json_decref(list);
+}
+
+static int read_stack(const struct engine *e, const struct overview *o, json_t *found) {
+    json_t *own = need(json_array()), *ids = need(json_array()), *configs = need(json_array()),
+           *names = NULL, *tasks = NULL, *contents = NULL, *each, *config;
+    size_t i, k;
+    json_array_foreach(o->services, i, each) {
+        if (!found_is_own(found, each)) continue;
+        create_push(own, json_incref(each));
+        found_add(ids, shape_text(each, "ID"));
+        json_array_foreach(swarm_get(each, "Spec.TaskTemplate.ContainerSpec.Configs"), k, config) {
+            found_add(configs, shape_text(config, "ConfigID"));
+        }
+    }
+    create_set(found, "Services", own);
+    int r = engine_lines(e, "service ps -q --no-trunc", ids, &names);
+    if (!r) r = engine_json(e, "inspect --type task", names, &tasks);
+    if (!r) r = engine_json(e, "config inspect", configs, &contents);
+    keep_by(found, "Configs", contents, "Spec.Name");
+    found_sort_stack(found, o->containers, tasks);
+    json_decref(ids);
+    json_decref(configs);
+    json_decref(names);
+    json_decref(tasks);
+    return r;
+}
+
+static int read_things(const struct engine *e, json_t *found) {
+    json_t *ids = need(json_array()), *images = NULL, *networks = NULL, *volumes = NULL, *each;
+    size_t i;
+    json_array_foreach(json_object_get(found, "Containers"), i, each) {
+        found_add(ids, shape_text(each, "Image"));
+    }
+    int r = engine_json(e, "image inspect", ids, &images);
+    if (!r) r = engine_all(e, "network ls -q --no-trunc", "network inspect", &networks);
+    if (!r) r = engine_all(e, "volume ls -q", "volume inspect", &volumes);
+    keep_by(found, "Images", images, "Id");
+    keep_by(found, "Networks", networks, "Name");
+    keep_by(found, "Volumes", volumes, "Name");
+    json_decref(ids);
+    return r;
+}
+
+/* Its files belong to other numbers on the disk than in its containers. */
+static int check_owners(const json_t *info) {
+    const json_t *options = json_object_get(info, "SecurityOptions");
+    if (!found_has(options, "name=rootless") && !found_has(options, "name=userns")) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "this Docker is rootless or remaps users, so copied volumes would have the "
+                    "wrong owners: migrate manually, see 'orlop help migration'");
+}
+
+int survey_app(const struct engine *e, const char *name, json_t **ret) {
+    struct overview o = {0};
+    int r = overview_read(e, &o);
+    json_t *apps = apps_of(&o), *app = json_object_get(apps, name);
+    json_t *found =
+        need(json_pack("{s:s, s:b, s:s}", "Name", name, "Stack", shape_flag(app, "Stack"), "Node",
+                       found_text(o.info, "Swarm.NodeID")));
+    if (!r && !app)
+        r = cli_fail(EXIT_NOT_FOUND,
+                     "Docker has no Compose project %s and manages no such stack: 'orlop migrate' "
+                     "lists them",
+                     name);
+    if (!r) r = check_owners(o.info);
+    if (!r && shape_flag(app, "Stack")) r = read_stack(e, &o, found);
+    if (!r && !shape_flag(app, "Stack")) found_sort_project(found, o.containers);
+    if (!r) r = read_things(e, found);
+    if (!r) *ret = json_incref(found);
+    json_decref(found);
+    json_decref(apps);
+    overview_fini(&o);
+    return r;
+}

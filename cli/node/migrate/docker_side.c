@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "docker_side.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+#include "plan.h"
+#include "proto/base/clock.h"
+
+enum { LOOK_MS = 250 };
+
+static char *filter_of(const json_t *steps) {
+    return need(mem_printf("--filter label=%s=%s",
+                           shape_flag(steps, "Stack") ? SWARM_STACK : FOUND_PROJECT,
+                           shape_text(steps, "Name")));
+}
+
+static int list_own(const struct engine *e, const json_t *steps, const char *verb, json_t **ret) {
+    auto_free char *filter = filter_of(steps), *words = need(mem_printf("%s %s", verb, filter));
+    return engine_lines(e, words, NULL, ret);
+}
+
+static int do_with(const struct engine *e, const char *verb, const char *id) {
+    json_t *one = need(json_pack("[s]", id));
+    int r = engine_do(e, verb, one);
+    json_decref(one);
+    return r;
+}
+
+/* --- a project --------------------------------------------------------------------------------- */
+
+/* *RET: those of the plan that Docker still has. */
+static int present_containers(const struct engine *e, const json_t *steps, json_t **ret) {
+    json_t *ids = NULL, *each;
+    size_t i;
+    int r = list_own(e, steps, "ps -aq --no-trunc", &ids);
+    *ret = need(json_array());
+    json_array_foreach(json_object_get(steps, "Containers"), i, each) {
+        if (found_has(ids, shape_text(each, "Id"))) create_push(*ret, json_incref(each));
+    }
+    json_decref(ids);
+    return r;
+}
+
+/* Those of one depth together. UPWARDS: what others depend on first, and only those that ran. */
+static int in_order(const struct engine *e, const char *verb, const json_t *containers,
+                    bool upwards) {
+    json_t *each;
+    json_int_t deepest = 0;
+    size_t i;
+    int r = 0;
+    json_array_foreach(containers, i, each) {
+        if (shape_integer(each, "Depth") > deepest) deepest = shape_integer(each, "Depth");
+    }
+    for (json_int_t n = 0; n <= deepest; n++) {
+        json_t *ids = need(json_array());
+        json_array_foreach(containers, i, each) {
+            if (shape_integer(each, "Depth") == (upwards ? n : deepest - n) &&
+                (!upwards || shape_flag(each, "Running")))
+                found_add(ids, shape_text(each, "Id"));
+        }
+        int one = engine_do(e, verb, ids); /* one that fails does not keep the others down */
+        if (!r) r = one;
+        json_decref(ids);
+    }
+    return r;
+}
+
+static int set_restarts(const struct engine *e, const json_t *containers, bool as_before) {
+    json_t *each;
+    size_t i;
+    int r = 0;
+    json_array_foreach(containers, i, each) {
+        const char *policy = shape_text(each, "Restart");
+        auto_free char *verb =
+            need(mem_printf("update --restart %.*s", as_before ? (int) strcspn(policy, " ") : 2,
+                            as_before ? policy : "no"));
+        if (!r && *policy) r = do_with(e, verb, shape_text(each, "Id"));
+    }
+    return r;
+}
+
+static int stop_project(const struct engine *e, const json_t *steps) {
+    json_t *containers;
+    int r = present_containers(e, steps, &containers);
+    if (!r) r = set_restarts(e, containers, false);
+    if (!r) r = in_order(e, "stop", containers, false);
+    json_decref(containers);
+    return r;
+}
+
+static int start_project(const struct engine *e, const json_t *steps, bool stopping) {
+    json_t *containers;
+    int r = present_containers(e, steps, &containers);
+    size_t gone =
+        json_array_size(json_object_get(steps, "Containers")) - json_array_size(containers);
+    if (!r && gone)
+        fprintf(
+            stderr,
+            "%s: Docker no longer has %zu of its containers: 'docker compose up' recreates them\n",
+            shape_text(steps, "Name"), gone);
+    /* Docker goes on with a stop whose client is gone, and would end what seems to need no start. */
+    if (!r && stopping) (void) in_order(e, "stop", containers, false);
+    int restarts = r ? r : set_restarts(e, containers, true);
+    if (!r) r = in_order(e, "start", containers, true);
+    json_decref(containers);
+    return r ? r : restarts;
+}
+
+/* --- a stack ----------------------------------------------------------------------------------- */
+
+/* *RET: id -> service. */
+static int present_services(const struct engine *e, const json_t *steps, json_t **ret) {
+    json_t *ids = NULL, *all = NULL, *each;
+    size_t i;
+    int r = list_own(e, steps, "service ls -q", &ids);
+    if (!r) r = engine_json(e, "service inspect", ids, &all);
+    *ret = need(json_object());
+    json_array_foreach(all, i, each) {
+        create_set(*ret, shape_text(each, "ID"), json_incref(each));
+    }
+    json_decref(ids);
+    json_decref(all);
+    return r;
+}
+
+/* The label says whether it was done: a second update would take the place of what a rollback goes back to. */
+static int park_stack(const struct engine *e, const json_t *steps, bool park) {
+    json_t *services, *each;
+    size_t i;
+    int r = present_services(e, steps, &services);
+    json_array_foreach(json_object_get(steps, "Parked"), i, each) {
+        const json_t *now = json_object_get(services, shape_text(each, "Id"));
+        if (!now || park == (*found_label(now, PLAN_PARKED) != 0) || (r && park)) continue;
+        auto_free char *update = need(mem_printf(
+            "service update --detach --no-resolve-image --label-add " PLAN_PARKED "=true %s",
+            shape_text(each, "Options")));
+        int one = do_with(e, park ? update : "service rollback --detach", shape_text(each, "Id"));
+        if (!r) r = one;
+    }
+    json_decref(services);
+    return r;
+}
+
+static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
+    json_t *ids = NULL, *states = NULL, *each;
+    size_t i;
+    int r = list_own(e, steps, "service ls -q", &ids);
+    if (!r) r = engine_lines(e, "service ps --format {{.CurrentState}}", ids, &states);
+    json_array_foreach(states, i, each) {
+        *ret |= str_starts(json_string_value(each), "Running") ||
+                str_starts(json_string_value(each), "Starting");
+    }
+    json_decref(ids);
+    json_decref(states);
+    return r;
+}
+
+/* --- either ------------------------------------------------------------------------------------ */
+
+int old_count(const struct engine *e, const json_t *steps, size_t *ret) {
+    json_t *ids = NULL;
+    int r = list_own(e, steps, shape_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
+    *ret = json_array_size(ids);
+    json_decref(ids);
+    return r;
+}
+
+int old_runs(const struct engine *e, const json_t *steps, bool *ret) {
+    bool stack = shape_flag(steps, "Stack");
+    json_t *ids = NULL;
+    int r = list_own(e, steps,
+                     stack ? "ps -q" : "ps -q --filter label=" FOUND_COMPOSE "oneoff=False", &ids);
+    *ret = json_array_size(ids) > 0;
+    json_decref(ids);
+    return r || *ret || !stack ? r : tasks_run(e, steps, ret);
+}
+
+int old_stop(const struct engine *e, const json_t *steps, uint32_t wait_s) {
+    bool stack = shape_flag(steps, "Stack"), runs = true;
+    int r = stack ? park_stack(e, steps, true) : stop_project(e, steps);
+    int64_t until_ms = clock_mono_ms() + (int64_t) wait_s * 1000;
+    while (!r && !(r = old_runs(e, steps, &runs)) && runs) {
+        if (!stack || (wait_s && clock_mono_ms() > until_ms))
+            return cli_fail(EXIT_FAILED, "containers of %s still run in Docker",
+                            shape_text(steps, "Name"));
+        (void) poll(NULL, 0, LOOK_MS);
+    }
+    return r;
+}
+
+int old_start(const struct engine *e, const json_t *steps, bool stopping) {
+    return shape_flag(steps, "Stack") ? park_stack(e, steps, false)
+                                      : start_project(e, steps, stopping);
+}
+
+int old_remove(const struct engine *e, const json_t *steps) {
+    bool stack = shape_flag(steps, "Stack");
+    json_t *ids = NULL, *networks = NULL;
+    int r = list_own(
+        e, steps, stack ? "service ls -q" : "ps -aq --filter label=" FOUND_COMPOSE "oneoff=False",
+        &ids);
+    if (!r) r = engine_do(e, stack ? "service rm" : "rm", ids);
+    if (!r) r = list_own(e, steps, "network ls -q", &networks);
+    if (!r && engine_do(e, "network rm", networks)) /* others may be in it */
+        fprintf(stderr, "%s: a network could not be removed from Docker\n",
+                shape_text(steps, "Name"));
+    json_decref(ids);
+    json_decref(networks);
+    return r;
+}

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "inventory.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/image_name.h"
+
+enum { SENTENCE_MAX = 1024, SLOT_MAX = 1 << 20 };
+
+const char *found_text(const json_t *of, const char *path) {
+    const char *text = json_string_value(swarm_get(of, path));
+    return text ? text : "";
+}
+
+const char *found_label(const json_t *of, const char *key) {
+    const json_t *labels = swarm_get(of, "Config.Labels");
+    if (!labels) labels = swarm_get(of, "Spec.Labels");
+    return shape_text(labels ? labels : json_object_get(of, "Labels"), key);
+}
+
+bool found_is_own(const json_t *found, const json_t *thing) {
+    return str_eq(found_label(thing, shape_flag(found, "Stack") ? SWARM_STACK : FOUND_PROJECT),
+                  shape_text(found, "Name"));
+}
+
+const char *found_name(const json_t *container) {
+    const char *name = shape_text(container, "Name");
+    return name + (*name == '/');
+}
+
+bool found_runs(const json_t *container) {
+    return json_is_true(swarm_get(container, "State.Running"));
+}
+
+bool found_is_anonymous(const char *volume) {
+    return !*volume || (strlen(volume) == IMAGE_HEX_LEN && image_is_hex(volume, IMAGE_HEX_LEN));
+}
+
+const char *found_service_key(const json_t *found, const json_t *service) {
+    const char *name = found_text(service, "Spec.Name"), *stack = shape_text(found, "Name");
+    size_t n = strlen(stack);
+    return str_starts(name, stack) && name[n] == '_' ? name + n + 1 : name;
+}
+
+json_t *found_image(const json_t *found, const json_t *container) {
+    return json_object_get(
+        json_object_get(json_object_get(found, "Images"), shape_text(container, "Image")),
+        "Config");
+}
+
+json_t *found_first(const json_t *found, const char *service) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(found, "Containers"), i, each) {
+        if (str_eq(shape_text(each, "Service"), service)) return each;
+    }
+    return NULL;
+}
+
+size_t found_count(const json_t *found, const char *service) {
+    json_t *each;
+    size_t i, n = 0;
+    json_array_foreach(json_object_get(found, "Containers"), i, each) {
+        n += str_eq(shape_text(each, "Service"), service);
+    }
+    return n;
+}
+
+bool found_has(const json_t *texts, const char *text) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(texts, i, each) {
+        if (json_is_string(each) && str_eq(json_string_value(each), text)) return true;
+    }
+    return false;
+}
+
+void found_add(json_t *texts, const char *text) {
+    if (!found_has(texts, text)) create_push(texts, json_string_nocheck(text));
+}
+
+void found_say(struct strv *to, const char *fmt, ...) {
+    char text[SENTENCE_MAX];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    str_make_printable(text, "");
+    if (!strv_has(to, text)) ensure(strv_add(to, text) == 0);
+}
+
+const Orlop__Service *found_service_in(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return app->services[i];
+    return NULL;
+}
+
+static size_t path_len(const char *path) {
+    size_t n = strlen(path);
+    while (n > 1 && path[n - 1] == '/') n--;
+    return n;
+}
+
+const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target) {
+    size_t n = path_len(target);
+    for (size_t i = 0; s && i < s->n_mounts; i++)
+        if (path_len(s->mounts[i]->target) == n && strncmp(s->mounts[i]->target, target, n) == 0)
+            return s->mounts[i];
+    return NULL;
+}
+
+const Orlop__Volume *found_volume_in(const Orlop__App *app, const char *key) {
+    for (size_t i = 0; i < app->n_volumes; i++)
+        if (str_eq(app->volumes[i]->key, key)) return app->volumes[i];
+    return NULL;
+}
+
+/* --- whose they are ---------------------------------------------------------------------------- */
+
+static void add_own(json_t *found, json_t *container, const char *service, json_int_t slot) {
+    create_set(container, "Service", json_string(service));
+    create_set(container, "Slot", json_integer(slot > 0 && slot < SLOT_MAX ? slot : 1));
+    create_push(json_object_get(found, "Containers"), json_incref(container));
+}
+
+/* An image that Compose has built gives project and service to every container of it. */
+bool found_is_of_compose(const json_t *container) {
+    return str_eq(found_label(container, FOUND_COMPOSE "oneoff"), "False");
+}
+
+static bool is_replica(const json_t *found, const json_t *container) {
+    return found_is_own(found, container) && found_is_of_compose(container);
+}
+
+static uint32_t number_of(const json_t *container) {
+    uint32_t n;
+    return str_to_u32(found_label(container, FOUND_COMPOSE "container-number"), SLOT_MAX, &n) ? 0
+                                                                                              : n;
+}
+
+/* Docker's numbers may have gaps, slots have none. */
+static json_int_t slot_of(const json_t *found, const json_t *all, size_t at) {
+    const json_t *container = json_array_get(all, at);
+    const char *service = found_label(container, FOUND_COMPOSE "service");
+    json_t *each;
+    json_int_t slot = 1;
+    size_t i;
+    json_array_foreach(all, i, each) {
+        if (!is_replica(found, each) ||
+            !str_eq(found_label(each, FOUND_COMPOSE "service"), service))
+            continue;
+        slot += number_of(each) == number_of(container) ? i < at
+                                                        : number_of(each) < number_of(container);
+    }
+    return slot;
+}
+
+void found_sort_project(json_t *found, const json_t *all) {
+    json_t *each;
+    size_t i;
+    create_set(found, "Containers", json_array());
+    create_set(found, "Others", json_array());
+    json_array_foreach(all, i, each) {
+        if (is_replica(found, each))
+            add_own(found, each, found_label(each, FOUND_COMPOSE "service"),
+                    slot_of(found, all, i));
+        else
+            create_push(json_object_get(found, "Others"), json_incref(each));
+    }
+}
+
+static json_t *member_with(const json_t *list, const char *member, const char *value) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        if (*value && str_eq(shape_text(each, member), value)) return each;
+    }
+    return NULL;
+}
+
+/* Of each slot the newest: Swarm keeps those before it, too. */
+static json_t *newest_tasks(const json_t *tasks) {
+    json_t *slots = need(json_object()), *each;
+    size_t i;
+    json_array_foreach(tasks, i, each) {
+        json_int_t slot = shape_integer(each, "Slot");
+        auto_free char *key =
+            need(mem_printf("%s %lld %s", shape_text(each, "ServiceID"), (long long) slot,
+                            slot ? "" : shape_text(each, "NodeID")));
+        const json_t *other = json_object_get(slots, key);
+        if (!other || strcmp(shape_text(each, "CreatedAt"), shape_text(other, "CreatedAt")) > 0)
+            create_set(slots, key, json_incref(each));
+    }
+    return slots;
+}
+
+void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks) {
+    json_t *slots = newest_tasks(tasks), *each;
+    const char *key;
+    size_t i;
+    create_set(found, "Containers", json_array());
+    create_set(found, "Others", json_array());
+    create_set(found, "Tasks", json_array());
+    json_object_foreach(slots, key, each) {
+        const json_t *service =
+            member_with(json_object_get(found, "Services"), "ID", shape_text(each, "ServiceID"));
+        json_t *container =
+            member_with(all, "Id", found_text(each, "Status.ContainerStatus.ContainerID"));
+        if (!service) continue;
+        create_set(each, "Service", json_string(found_service_key(found, service)));
+        create_push(json_object_get(found, "Tasks"), json_incref(each));
+        if (container)
+            add_own(found, container, shape_text(each, "Service"), shape_integer(each, "Slot"));
+    }
+    json_array_foreach(all, i, each) {
+        if (!found_is_own(found, each))
+            create_push(json_object_get(found, "Others"), json_incref(each));
+    }
+    json_decref(slots);
+}

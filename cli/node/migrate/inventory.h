@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Accessors for the inventory of one app in Docker, a JSON object with these fields:
+ * - Name, Stack: the Compose project or stack
+ * - Node: this engine's Swarm node ID
+ * - Containers: `docker inspect` of the app's containers, each with Service and Slot
+ * - Others: the engine's other containers
+ * - Images by ID; Networks, Volumes and Configs by name
+ * - Services, Tasks: for a stack; one task per slot, with its Service
+ * The data is untrusted: a field of the wrong type reads as absent. No I/O. */
+#ifndef ORLOP_CLI_NODE_MIGRATE_INVENTORY_H
+#define ORLOP_CLI_NODE_MIGRATE_INVENTORY_H
+
+#include <jansson.h>
+
+#include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/service.h"
+#include "proto/base/mem.h"
+
+#define FOUND_COMPOSE "com.docker.compose."
+#define FOUND_PROJECT FOUND_COMPOSE "project"
+
+/* The string at the dotted PATH, or "". */
+const char *found_text(const json_t *of, const char *path);
+/* Of a container, a service, a network or a volume; "": none. */
+const char *found_label(const json_t *of, const char *key);
+/* True if THING's labels assign it to the app. */
+bool found_is_own(const json_t *found, const json_t *thing);
+const char *found_name(const json_t *container);
+bool found_is_of_compose(const json_t *container); /* made by `up`, not by `run` */
+bool found_runs(const json_t *container);
+bool found_is_anonymous(const char *volume);
+/* "db" for the service "shop_db" of the stack shop. */
+const char *found_service_key(const json_t *found, const json_t *service);
+/* The `Config` of CONTAINER's image. */
+json_t *found_image(const json_t *found, const json_t *container);
+/* The first container of SERVICE; NULL: it has none here. */
+json_t *found_first(const json_t *found, const char *service);
+size_t found_count(const json_t *found, const char *service);
+bool found_has(const json_t *texts, const char *text);
+/* Appends TEXT unless it is a duplicate. */
+void found_add(json_t *texts, const char *text);
+/* Appends a sanitized message unless it is a duplicate. */
+void found_say(struct strv *to, const char *fmt, ...) printf_like(2, 3);
+
+const Orlop__Service *found_service_in(const Orlop__App *app, const char *name);
+const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target);
+const Orlop__Volume *found_volume_in(const Orlop__App *app, const char *key);
+
+/* Splits ALL into Containers and Others, for a Compose project. */
+void found_sort_project(json_t *found, const json_t *all);
+/* The same for a stack, whose Services must be set. Also selects the relevant TASKS. */
+void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
+
+#endif

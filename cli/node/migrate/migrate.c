@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "migrate.h"
+
+#include <stdio.h>
+#include <sys/statvfs.h>
+
+#include "cli/output/render.h"
+#include "discover.h"
+#include "docker_side.h"
+#include "orlop_side.h"
+#include "runtime/fs/copy_tree.h"
+#include "source.h"
+#include "volume_dir.h"
+
+#define IN_THE_WAY "Blocking problems:"
+
+/* --- before anything is touched ---------------------------------------------------------------- */
+
+static uint64_t check_room(const struct move *m, struct migration *p) {
+    char needed[RENDER_BYTES_MAX], left[RENDER_BYTES_MAX];
+    struct statvfs disk;
+    uint64_t bytes = 0;
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
+        const char *path = shape_text(each, "Path");
+        int r = *path ? folder_measure(path, &bytes) : 0;
+        if (r < 0)
+            found_say(&p->obstacles, "the files of the volume %s are not on this node: %s: %s",
+                      shape_text(each, "From"), path, err_text(r));
+    }
+    if (statvfs(m->cli->paths.state, &disk) == 0 &&
+        bytes > (uint64_t) disk.f_bavail * disk.f_frsize)
+        found_say(&p->obstacles, "the volumes need %s, but %s has %s free",
+                  render_bytes(bytes, needed), m->cli->paths.state,
+                  render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
+    return bytes;
+}
+
+static void print_sentences(const char *heading, const struct strv *all) {
+    if (all->n) printf("%s\n", heading);
+    for (size_t i = 0; i < all->n; i++) printf("  - %s\n", all->v[i]);
+}
+
+/* LIST: texts. */
+static void print_row(FILE *out, const char *before, const json_t *list, const char *after) {
+    json_t *each;
+    size_t i;
+    if (!json_array_size(list)) return;
+    fputs(before, out);
+    json_array_foreach(list, i, each) {
+        auto_free char *text = need(mem_strdup(json_string_value(each)));
+        str_make_printable(text, "");
+        fprintf(out, " %s", text);
+    }
+    fprintf(out, "%s\n", after);
+}
+
+static void print_plan(const json_t *found, const struct source *s, const struct migration *p,
+                       uint64_t bytes) {
+    char size[RENDER_BYTES_MAX];
+    json_t *images = need(json_array()), *volumes = need(json_array()), *each;
+    const char *name;
+    size_t i;
+    json_object_foreach(json_object_get(p->steps, "Images"), name, each) found_add(images, name);
+    json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
+        auto_free char *place =
+            need(mem_printf("%s:%s", shape_text(each, "Service"), shape_text(each, "Target")));
+        if (*shape_text(each, "Path"))
+            found_add(volumes, *shape_text(each, "To") ? shape_text(each, "To") : place);
+    }
+    auto_free char *total = need(mem_printf(" (%s)", render_bytes(bytes, size)));
+    printf("%s is a %s\n", shape_text(found, "Name"),
+           shape_flag(found, "Stack") ? "Swarm stack" : "Compose project");
+    print_row(stdout, "  files:   ", json_object_get(s->place, "Files"),
+              s->made ? " (generated from the running app)" : "");
+    print_row(stdout, "  services:", json_object_get(p->steps, "Services"), "");
+    print_row(stdout, "  images:  ", images, "");
+    print_row(stdout, "  volumes: ", volumes, total);
+    print_sentences("Differences (see also 'orlop help compose'):", &p->notes);
+    print_sentences(IN_THE_WAY, &p->obstacles);
+    fflush(stdout);
+    json_decref(images);
+    json_decref(volumes);
+}
+
+/* Docker serves meanwhile. After 0 the journal has its steps, unless this is a dry run. */
+static int prepare_with(struct move *m, const json_t *found, const json_t *ours) {
+    auto_free char *usual = need(mem_printf("%s/compose.yaml", m->name));
+    struct migration p = {0};
+    struct source s;
+    int r = source_choose(m->cli, found, m->output ? m->output : usual, &p, &s);
+    const struct migration_input in = {.found = found,
+                                       .app = s.app,
+                                       .ours = ours,
+                                       .skipped = &m->skipped,
+                                       .is_empty = copy_is_empty};
+    if (!r && s.app) migration_plan(&in, &p);
+    if (!r) r = ours_compare_images(m->cli, found, &p);
+    /* The scheduler refuses an app whose networks and configs are not there yet. */
+    bool early = json_object_size(json_object_get(p.steps, "Networks")) ||
+                 json_array_size(json_object_get(p.steps, "Configs"));
+    if (!r && !p.obstacles.n && !early) r = ours_foresee(m->cli, s.app, &p);
+    if (!r) print_plan(found, &s, &p, check_room(m, &p));
+    if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n)) r = source_write(&s);
+    if (!r && !p.obstacles.n && !m->cli->dry_run) {
+        ensure(json_object_update(p.steps, s.place) == 0);
+        create_set(p.steps, "Meaning", source_fingerprint(s.app));
+        create_set(p.steps, "Host", json_string(m->engine.host));
+        r = ours_provide(m->cli, &m->engine, found, p.steps);
+        if (!r && early) r = ours_foresee(m->cli, s.app, &p);
+        print_sentences(IN_THE_WAY, &p.obstacles);
+    }
+    if (!r && p.obstacles.n)
+        r = cli_fail(EXIT_FAILED, "%s cannot be migrated yet; Docker was not touched", m->name);
+    if (!r && !m->cli->dry_run) m->journal.steps = json_incref(p.steps);
+    source_fini(&s);
+    migration_fini(&p);
+    return r;
+}
+
+static int prepare_move(struct move *m) {
+    json_t *found = NULL, *ours = NULL;
+    int r = ours_read(m->cli, &ours);
+    if (!r) r = survey_app(&m->engine, m->name, &found);
+    if (!r) r = prepare_with(m, found, ours);
+    json_decref(found);
+    json_decref(ours);
+    return r;
+}
+
+/* --- over, and back ---------------------------------------------------------------------------- */
+
+/* Two copies of the data have gone their own ways then. */
+static int check_stopped(const struct move *m) {
+    bool runs = false;
+    int r = old_runs(&m->engine, m->journal.steps, &runs);
+    if (r || !runs) return r;
+    return cli_fail(
+        EXIT_FAILED,
+        "%s was started in Docker again: stop it there, or revert with 'orlop migrate --undo %s'",
+        m->name, m->name);
+}
+
+/* By `orlop up` or `start`, on a copy that was not whole. To copy again would empty the volumes under it; and the way back has to keep
+ * what it has written. */
+static int check_not_started(struct move *m) {
+    bool ran = shape_flag(m->journal.steps, "Started");
+    int r = ran ? 0 : ours_has_run(m->cli, m->journal.steps, &ran);
+    if (r || !ran) return r;
+    create_set(m->journal.steps, "Started", json_true());
+    (void) !journal_enter(&m->journal, m->journal.phase); /* has said why not */
+    return cli_fail(EXIT_FAILED,
+                    "%s was started in Orlop before its volumes were fully copied: 'orlop migrate "
+                    "--undo %s' reverts, and keeps the data that it wrote",
+                    m->name, m->name);
+}
+
+/* The plan stands: nothing that it was made of may be different now. */
+static int check_unchanged(struct move *m) {
+    if (!source_is_unchanged(m->journal.steps))
+        return cli_fail(EXIT_FAILED,
+                        "the Compose files or their variables changed during the migration: "
+                        "restore them, or revert with 'orlop migrate --undo %s'",
+                        m->name);
+    if (m->cli->project.files.n || m->output || m->skipped.n)
+        fprintf(stderr, "%s: -f, --output and --skip-volume are ignored when resuming\n", m->name);
+    return m->journal.phase == PHASE_STARTING ? check_stopped(m) : check_not_started(m);
+}
+
+static int take_over(struct move *m) {
+    struct journal *j = &m->journal;
+    int r = 0;
+    if (j->phase < PHASE_STARTING) {
+        fprintf(stderr,
+                "%s: stopping it in Docker. If interrupted, it stays down until you resume with "
+                "'orlop migrate %s' or revert with --undo\n",
+                m->name, m->name);
+        r = journal_enter(j, PHASE_STOPPING);
+        if (!r) r = old_stop(&m->engine, j->steps, m->wait_s);
+        /* `up` reads them again, and until now a container may have been able to write them. */
+        if (!r && !source_is_unchanged(j->steps))
+            r = cli_fail(EXIT_FAILED, "the Compose files have changed since the plan was made");
+        if (!r) r = journal_enter(j, PHASE_COPYING);
+        if (!r) r = ours_copy(m->cli, j->steps);
+        if (!r) r = check_stopped(m);
+        if (!r) r = check_not_started(m);
+        if (!r) r = journal_enter(j, PHASE_STARTING);
+    }
+    if (!r) r = ours_start(m->cli, j->steps, m->wait_s);
+    return r ? r : journal_enter(j, PHASE_MOVED);
+}
+
+static int go_back(struct move *m) {
+    struct journal *j = &m->journal;
+    json_t *kept = need(json_array());
+    if (j->phase == PHASE_STOPPING) create_set(j->steps, "Stopping", json_true());
+    bool started = shape_flag(j->steps, "Started");
+    /* An Orlop that does not answer removes nothing either, and must not keep Docker's containers down. */
+    if (!started && ours_has_run(m->cli, j->steps, &started) == 0 && started)
+        create_set(j->steps, "Started", json_true());
+    /* A full disk must not keep Docker's containers down; who goes on from an older phase finds that they run. */
+    (void) !journal_enter(j, PHASE_UNDOING);
+    int r = ours_remove(m->cli, j->steps, kept);
+    /* Never both: bind mounts are the same files. */
+    int old = r && started ? r : old_start(&m->engine, j->steps, shape_flag(j->steps, "Stopping"));
+    if (!r) r = old ? old : journal_enter(j, PHASE_NONE);
+    if (!old)
+        printf("%s is back in Docker, with its data as it was when it stopped there\n", m->name);
+    print_row(stdout, "Data written since then remains in Orlop's volumes:", kept, "");
+    json_decref(kept);
+    return r ? cli_fail((enum exit_code) r,
+                        "the undo is incomplete: resume with 'orlop migrate --undo %s'", m->name)
+             : 0;
+}
+
+static int say_moved(const struct move *m) {
+    printf("%s runs in Orlop. Docker keeps it, stopped, until you choose:\n"
+           "  orlop migrate --confirm %s\n"
+           "  orlop migrate --undo %s\n",
+           m->name, m->name, m->name);
+    return 0;
+}
+
+int move_over(struct move *m) {
+    enum phase phase = m->journal.phase;
+    if (phase == PHASE_MOVED) return say_moved(m);
+    if (phase > PHASE_MOVED)
+        return cli_fail(EXIT_FAILED, "finish 'orlop migrate --%s %s' first",
+                        phase == PHASE_UNDOING ? "undo" : "confirm", m->name);
+    if (phase)
+        printf("%s: resuming a migration that was interrupted while %s\n", m->name,
+               journal_word(phase));
+    fflush(stdout);
+    int r = phase ? check_unchanged(m) : prepare_move(m);
+    if (r || m->cli->dry_run) return r;
+    r = take_over(m);
+    if (!r) return say_moved(m);
+    if (r == EXIT_INTERRUPTED)
+        return cli_fail(EXIT_INTERRUPTED,
+                        "resume with 'orlop migrate %s', or revert with 'orlop migrate --undo %s'",
+                        m->name, m->name);
+    if (!m->journal.phase) return r;
+    (void) cli_fail(EXIT_FAILED, "migration of %s failed: reverting", m->name);
+    (void) go_back(m);
+    return r;
+}
+
+int move_undo(struct move *m) {
+    size_t n = 1;
+    if (m->journal.phase == PHASE_CONFIRMING)
+        return cli_fail(EXIT_FAILED, "too late to undo: finish 'orlop migrate --confirm %s'",
+                        m->name);
+    int r = m->journal.phase == PHASE_MOVED ? old_count(&m->engine, m->journal.steps, &n) : 0;
+    if (!r && !n)
+        r = cli_fail(EXIT_FAILED,
+                     "cannot undo: Docker no longer has %s; run 'orlop migrate --confirm %s'",
+                     m->name, m->name);
+    return r ? r : go_back(m);
+}
+
+int move_confirm(struct move *m) {
+    struct journal *j = &m->journal;
+    json_t *each;
+    size_t i;
+    if (j->phase != PHASE_MOVED && j->phase != PHASE_CONFIRMING)
+        return cli_fail(EXIT_FAILED, "the migration of %s was interrupted while %s", m->name,
+                        journal_word(j->phase));
+    int r = check_stopped(m);
+    if (!r) r = journal_enter(j, PHASE_CONFIRMING);
+    if (!r) r = old_remove(&m->engine, j->steps);
+    if (!r) r = journal_enter(j, PHASE_NONE);
+    if (r) return r;
+    json_t *volumes = need(json_array());
+    json_array_foreach(json_object_get(j->steps, "Volumes"), i, each) {
+        if (*shape_text(each, "Path")) found_add(volumes, shape_text(each, "From"));
+    }
+    printf("%s is removed from Docker\n", m->name);
+    print_row(stdout, "To delete its old data, run: docker volume rm", volumes, "");
+    json_decref(volumes);
+    return 0;
+}

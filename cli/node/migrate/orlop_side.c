@@ -1,0 +1,505 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Each request uses a new connection, because nothing would keep one alive while files are copied. */
+#include "orlop_side.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/client/open.h"
+#include "cli/images/image_import.h"
+#include "inventory.h"
+#include "runtime/fs/copy_tree.h"
+#include "runtime/linux/anonymous_volume.h"
+#include "volume_dir.h"
+
+/* What one step asks with, and is answered in. */
+struct asker {
+    struct cli *cli;
+    const json_t *steps;
+    struct arena arena;
+};
+#define ASKER(k, cli_, steps_)                                                                     \
+    __attribute__((cleanup(asker_fini))) struct asker k = {.cli = (cli_), .steps = (steps_)};      \
+    arena_init(&(k).arena, CLIENT_ARENA_MAX)
+
+static void asker_fini(struct asker *k) {
+    arena_fini(&k->arena);
+}
+
+static char *text_in(struct asker *k, const char *text) {
+    return need(arena_strdup(&k->arena, text));
+}
+
+/* ID: of a write, within Q; else NULL. RET may be NULL. */
+static int ask_orlop(struct asker *k, uint32_t method, const ProtobufCMessage *q,
+                     Orlop__RequestId *id, const ProtobufCMessageDescriptor *desc, void **ret) {
+    struct client *c = NULL;
+    void *answer = NULL;
+    int r = client_open(k->cli, &c);
+    if (!r && id) client_request_id(c, id);
+    if (!r) r = client_call(c, method, q, desc, &k->arena, &answer);
+    client_close(c);
+    if (ret) *ret = answer;
+    return r;
+}
+
+static int list_of(struct asker *k, uint32_t method, const ProtobufCMessageDescriptor *desc,
+                   void **ret) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    return ask_orlop(k, method, &q.base, NULL, desc, ret);
+}
+
+/* --- verbs ------------------------------------------------------------------------------------- */
+
+static void add_texts(struct strv *to, const json_t *texts) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(texts, i, each) {
+        if (json_is_string(each)) ensure(strv_add(to, json_string_value(each)) == 0);
+    }
+}
+
+/* A verb of ours for the app, with WORDS, which are taken. */
+static int run_verb_for(const struct asker *k, int (*verb)(struct cli *, int, char **),
+                        json_t *words) {
+    struct cli cli = *k->cli;
+    struct strv argv = {0};
+    const char *directory = shape_text(k->steps, "Directory");
+    cli.project = (struct project_flags){.name = shape_text(k->steps, "Name"),
+                                         .directory = *directory ? directory : NULL};
+    add_texts(&cli.project.files, json_object_get(k->steps, "Files"));
+    add_texts(&cli.project.env_files, json_object_get(k->steps, "EnvFiles"));
+    add_texts(&argv, need(words));
+    int r = verb(&cli, (int) argv.n, argv.v);
+    strv_fini(&cli.project.files);
+    strv_fini(&cli.project.env_files);
+    strv_fini(&argv);
+    json_decref(words);
+    return r;
+}
+
+/* `up` with OPTION for the plan's list of services WHICH, and the images that are here. */
+static int run_up(const struct asker *k, const char *option, const char *which) {
+    json_t *services = json_object_get(k->steps, which), *each,
+           *words = need(json_pack("[s, s, s, s]", "up", option, "--no-build", "--pull=never"));
+    const char *name;
+    json_object_foreach(json_object_get(k->steps, "Scale"), name, each) {
+        if (found_has(services, name))
+            create_push(
+                words, json_sprintf("--scale=%s=%lld", name, (long long) json_integer_value(each)));
+    }
+    (void) json_array_extend(words, services);
+    return run_verb_for(k, cmd_up, words);
+}
+
+/* --- what is there ----------------------------------------------------------------------------- */
+
+static int read_names(struct asker *k, json_t *to) {
+    void *a = NULL, *v = NULL, *n = NULL, *c = NULL, *m = NULL;
+    int r = list_of(k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &a);
+    if (!r) r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &v);
+    if (!r)
+        r = list_of(k, ORLOP__METHOD__NETWORK_LIST, &orlop__network_list_answer__descriptor, &n);
+    if (!r)
+        r = list_of(k, ORLOP__METHOD__CONTENT_LIST, &orlop__content_list_answer__descriptor, &c);
+    if (!r) r = list_of(k, ORLOP__METHOD__NODE_LIST, &orlop__node_list_answer__descriptor, &m);
+    if (r) return r;
+    const Orlop__AppListAnswer *apps = a;
+    const Orlop__VolumeListAnswer *volumes = v;
+    const Orlop__NetworkListAnswer *networks = n;
+    const Orlop__ContentListAnswer *contents = c;
+    const Orlop__NodeListAnswer *nodes = m;
+    for (size_t i = 0; i < apps->n_apps; i++)
+        found_add(json_object_get(to, "Apps"), apps->apps[i]->name);
+    for (size_t i = 0; i < volumes->n_volumes; i++) /* a node may say too many to compare each */
+        create_push(json_object_get(to, "Volumes"), json_string(volumes->volumes[i]->name));
+    for (size_t i = 0; i < networks->n_networks; i++)
+        found_add(json_object_get(to, "Networks"), networks->networks[i]->name);
+    for (size_t i = 0; i < contents->n_contents; i++)
+        found_add(json_object_get(to, str_eq(contents->contents[i]->kind, "config") ? "config"
+                                                                                    : "secret"),
+                  contents->contents[i]->name);
+    create_set(to, "Cluster", json_boolean(nodes->n_nodes > 1));
+    return 0;
+}
+
+int ours_read(struct cli *cli, json_t **ret) {
+    ASKER(k, cli, NULL);
+    json_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes", "Networks",
+                                 "secret", "config"));
+    int r = read_names(&k, all);
+    if (!r) *ret = json_incref(all);
+    json_decref(all);
+    return r;
+}
+
+/* A name has one image, for all apps. */
+static void note_renamed(struct asker *k, struct client *c, const json_t *found,
+                         struct migration *p) {
+    json_t *id;
+    const char *name;
+    json_object_foreach(json_object_get(p->steps, "Images"), name, id) {
+        const json_t *its =
+            json_object_get(json_object_get(found, "Images"), json_string_value(id));
+        Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+        void *answer;
+        q.name = text_in(k, name);
+        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                       &k->arena, &answer, NULL) < 0)
+            continue;
+        json_t *ours = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
+        if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(its, "RootFS.Layers")))
+            found_say(&p->notes,
+                      "Docker's image %s replaces Orlop's: other apps get it with their next 'up'",
+                      name);
+        json_decref(ours);
+    }
+}
+
+int ours_compare_images(struct cli *cli, const json_t *found, struct migration *p) {
+    ASKER(k, cli, NULL);
+    struct client *c = NULL;
+    int r = client_open(cli, &c);
+    if (!r) note_renamed(&k, c, found, p);
+    client_close(c);
+    return r;
+}
+
+int ours_foresee(struct cli *cli, Orlop__App *app, struct migration *p) {
+    ASKER(k, cli, NULL);
+    Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct client *c = NULL;
+    struct err err = {0};
+    void *answer;
+    int r = client_open(cli, &c);
+    if (r) return r;
+    client_request_id(c, &id);
+    apply.request = &id;
+    apply.app = app;
+    apply.start = true;
+    q.apply = &apply;
+    r = client_try(c, ORLOP__METHOD__DRY_RUN, &q.base, &orlop__dry_run_answer__descriptor, &k.arena,
+                   &answer, &err);
+    client_close(c);
+    if (r < 0) found_say(&p->obstacles, "%s", err.text);
+    const Orlop__DryRunAnswer *m = r < 0 ? NULL : answer;
+    for (size_t i = 0; m && i < m->n_changes; i++) {
+        const Orlop__DryRunChange *e = m->changes[i];
+        /* No obstacle: it may wait for what Docker has until it stops. */
+        if (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__WAITING)
+            found_say(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
+    }
+    return 0;
+}
+
+/* --- while Docker serves ----------------------------------------------------------------------- */
+
+/* By its id: the name may mean a newer one by now. */
+static int copy_image(struct asker *k, const struct engine *e, const char *name, json_t *id) {
+    struct engine_run save = {.out = -1};
+    struct client *c = NULL;
+    json_t *ids = need(json_pack("[O]", id));
+    int r = engine_begin(e, "save", ids, &save);
+    json_decref(ids);
+    if (r) return r;
+    fprintf(stderr, "%s: copying the image %s\n", shape_text(k->steps, "Name"), name);
+    auto_free char *source = need(mem_printf("/proc/self/fd/%d", save.out));
+    r = client_open(k->cli, &c);
+    if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_SAYS_NOTHING);
+    client_close(c);
+    int ended = engine_end(&save, "save");
+    return r ? r : ended;
+}
+
+static int pull_missing(struct asker *k, const char *image) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    struct client *c = NULL;
+    void *answer;
+    q.name = text_in(k, image);
+    int r = client_open(k->cli, &c);
+    if (r) return r;
+    r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                   &k->arena, &answer, NULL);
+    client_close(c);
+    if (r == 0 && !((const Orlop__ImageInfo *) answer)->remote) return 0;
+    return run_verb_for(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
+}
+
+static int make_network(struct asker *k, const char *name, const json_t *how) {
+    Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
+    Orlop__Network network = ORLOP__NETWORK__INIT;
+    Orlop__RequestId id;
+    network.key = network.name = text_in(k, name);
+    network.internal = shape_flag(how, "Internal");
+    q.request = &id;
+    q.network = &network;
+    return ask_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id,
+                     &orlop__write_answer__descriptor, NULL);
+}
+
+static int make_config(struct asker *k, const char *name, const char *base64) {
+    Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
+    Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
+    Orlop__RequestId id;
+    size_t len = strlen(base64); /* less than an answer */
+    int padding = str_ends(base64, "==") ? 2 : str_ends(base64, "=");
+    content.data.data = need(arena_alloc(&k->arena, len + 1));
+    int n = EVP_DecodeBlock(content.data.data, (const unsigned char *) base64, (int) len);
+    if (n < padding) return cli_fail(EXIT_FAILED, "Docker's config %s cannot be read", name);
+    content.data.len = (size_t) (n - padding);
+    content.name = text_in(k, name);
+    content.config = true;
+    q.request = &id;
+    q.content = &content;
+    return ask_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id,
+                     &orlop__write_answer__descriptor, NULL);
+}
+
+int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
+                 const json_t *steps) {
+    ASKER(k, cli, steps);
+    json_t *each;
+    const char *name;
+    size_t i;
+    int r = 0;
+    json_object_foreach(json_object_get(steps, "Images"), name, each) {
+        if (!r) r = copy_image(&k, e, name, each);
+    }
+    json_array_foreach(json_object_get(steps, "Pull"), i, each) {
+        if (!r) r = pull_missing(&k, json_string_value(each));
+    }
+    json_object_foreach(json_object_get(steps, "Networks"), name, each) {
+        if (!r) r = make_network(&k, name, each);
+    }
+    json_array_foreach(json_object_get(steps, "Configs"), i, each) {
+        name = json_string_value(each);
+        const json_t *its = json_object_get(json_object_get(found, "Configs"), name);
+        if (!r) r = make_config(&k, name, found_text(its, "Spec.Data"));
+    }
+    return r;
+}
+
+/* --- volumes ----------------------------------------------------------------------------------- */
+
+/* Each node says the paths of its own rows, and what is found here is emptied, as root: so the path is ours. */
+const char *ours_folder_of(const struct paths *p, const Orlop__VolumeListAnswer *all,
+                           const char *volume) {
+    auto_free char *own = need(mem_printf("%s/volumes/%s/_data", p->state, volume));
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = all->volumes[i];
+        if (str_eq(v->name, volume) && str_eq(v->path, own) && access(own, F_OK) == 0)
+            return v->path;
+    }
+    return NULL;
+}
+
+static int find_folder(struct asker *k, const char *volume, const char **ret) {
+    void *answer;
+    int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &answer);
+    *ret = r ? NULL : ours_folder_of(&k->cli->paths, answer, volume);
+    return r;
+}
+
+static int make_by_hand(struct asker *k, const char *volume, json_t *options) {
+    Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+    json_t *each;
+    const char *key;
+    q.name = text_in(k, volume);
+    json_object_foreach(options, key, each) {
+        create_add_pair(&q.options, &q.n_options, key, shape_text(options, key), &k->arena);
+    }
+    return ask_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, &orlop__empty__descriptor,
+                     NULL);
+}
+
+static int discard(void *ctx, const uint8_t *body, size_t len) {
+    (void) ctx;
+    (void) body;
+    (void) len;
+    return 0;
+}
+
+/* A container that has never run gets a node when somebody looks at its files, and the volume that is looked into is made.
+ * Its next task then goes on with its anonymous volumes; these cannot be looked into, so a file that is not there has to do. */
+static int look_into(struct asker *k, const json_t *volume) {
+    enum { TRIES = 100, TRY_MS = 100 };
+    Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
+    struct client *c = NULL;
+    struct err err = {0};
+    q.app = text_in(k, shape_text(k->steps, "Name"));
+    q.service = text_in(k, shape_text(volume, "Service"));
+    q.slot = (uint32_t) shape_integer(volume, "Slot");
+    q.path =
+        text_in(k, *shape_text(volume, "To") ? shape_text(volume, "Target") : "/.orlop-migrate");
+    int r = client_open(k->cli, &c);
+    if (r) return r;
+    for (int n = 0; n < TRIES; n++) {
+        r = client_stream(c, ORLOP__METHOD__COPY, &q.base, discard, NULL, &err);
+        if (r != -EAGAIN || client_wait(c, TRY_MS) < 0) break;
+    }
+    client_close(c);
+    return r < 0 && r != -ENOENT
+               ? cli_fail(cli_exit_of(r), "create the volumes of %s: %s", q.service, err.text)
+               : 0;
+}
+
+static int list_tasks(struct asker *k, void **ret) {
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    q.app = text_in(k, shape_text(k->steps, "Name"));
+    q.all = true;
+    return ask_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
+                     &orlop__task_list_answer__descriptor, ret);
+}
+
+/* *RET: where the files of the anonymous VOLUME are, or will be; NULL: there is no such container. */
+static int find_anonymous(struct asker *k, const json_t *volume, const char **ret) {
+    char dir[2 * PATHS_FULL_MAX];
+    void *answer;
+    int r = list_tasks(k, &answer);
+    const Orlop__TaskListAnswer *all = answer;
+    *ret = NULL;
+    for (size_t i = 0; !r && i < all->n_tasks; i++) {
+        const Orlop__TaskInfo *t = all->tasks[i];
+        if (t->oneoff || !*t->node || !str_eq(t->service, shape_text(volume, "Service")) ||
+            t->slot != shape_integer(volume, "Slot"))
+            continue;
+        anonymous_volume_dir(&k->cli->paths, t->task, shape_text(volume, "Target"), dir,
+                             sizeof dir);
+        auto_free char *data = need(mem_printf("%s/_data", dir));
+        /* A task takes it from the one before only when it starts. */
+        if (access(data, F_OK) == 0 || (t->newest && !*ret)) *ret = text_in(k, data);
+    }
+    return r;
+}
+
+static int find_place(struct asker *k, const json_t *volume, const char **ret) {
+    const char *to = shape_text(volume, "To");
+    return *to ? find_folder(k, to, ret) : find_anonymous(k, volume, ret);
+}
+
+static int copy_volume(struct asker *k, const json_t *volume) {
+    const char *to = shape_text(volume, "To"), *folder;
+    struct strv line = {0};
+    int r = find_place(k, volume, &folder);
+    if (!r && !folder && *shape_text(volume, "Service")) {
+        r = look_into(k, volume);
+        if (!r) r = find_place(k, volume, &folder);
+    }
+    if (r) return r;
+    if (*to)
+        found_say(&line, "the volume %s", to);
+    else
+        found_say(&line, "the volume of %s at %s", shape_text(volume, "Service"),
+                  shape_text(volume, "Target"));
+    if (folder) fprintf(stderr, "%s: copying %s\n", shape_text(k->steps, "Name"), line.v[0]);
+    r = folder ? folder_copy(shape_text(volume, "Path"), folder)
+               : cli_fail(EXIT_FAILED, "%s is not on this node", line.v[0]);
+    strv_fini(&line);
+    return r;
+}
+
+int ours_has_run(struct cli *cli, const json_t *steps, bool *ret) {
+    ASKER(k, cli, steps);
+    void *answer = NULL;
+    bool exists = false;
+    int r = list_of(&k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &answer);
+    const Orlop__AppListAnswer *apps = answer;
+    for (size_t i = 0; !r && i < apps->n_apps; i++)
+        exists |= str_eq(apps->apps[i]->name, shape_text(steps, "Name"));
+    *ret = false;
+    if (!exists) return r;
+    r = list_tasks(&k, &answer);
+    const Orlop__TaskListAnswer *all = answer;
+    for (size_t i = 0; !r && i < all->n_tasks; i++)
+        *ret |= all->tasks[i]->status && all->tasks[i]->status->started_unix_ms;
+    return r;
+}
+
+int ours_copy(struct cli *cli, const json_t *steps) {
+    ASKER(k, cli, steps);
+    json_t *each;
+    size_t i;
+    int r = 0;
+    json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
+        if (!r && !*shape_text(each, "Service"))
+            r = make_by_hand(&k, shape_text(each, "To"), json_object_get(each, "Options"));
+    }
+    if (!r) r = run_up(&k, "--no-start", "Services");
+    json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
+        if (!r && *shape_text(each, "Path")) r = copy_volume(&k, each);
+    }
+    return r;
+}
+
+int ours_start(struct cli *cli, const json_t *steps, uint32_t wait_s) {
+    ASKER(k, cli, steps);
+    auto_free char *option = need(mem_printf("--wait-timeout=%u", wait_s));
+    return json_array_size(json_object_get(steps, "Start")) ? run_up(&k, option, "Start") : 0;
+}
+
+/* --- back -------------------------------------------------------------------------------------- */
+
+/* An anonymous volume goes with its app: its files get a volume with a name that no other has. */
+static int keep_anonymous(struct asker *k, const json_t *volume, json_t *kept) {
+    const char *from, *to = NULL;
+    int r = find_anonymous(k, volume, &from);
+    if (r || !from || copy_is_empty(from) || access(from, F_OK) < 0) return r;
+    auto_free char *name = need(mem_printf(
+        "%s_%s-%lld_%08x", shape_text(k->steps, "Name"), shape_text(volume, "Service"),
+        (long long) shape_integer(volume, "Slot"), (unsigned) str_hash(from, strlen(from))));
+    r = make_by_hand(k, name, NULL);
+    if (!r) r = find_folder(k, name, &to);
+    if (!r)
+        r = to ? folder_copy(from, to)
+               : cli_fail(EXIT_FAILED, "the volume %s is not on this node", name);
+    if (!r) found_add(kept, name);
+    return r;
+}
+
+static int remove_app_here(struct asker *k, json_t *kept) {
+    json_t *each;
+    size_t i;
+    bool stopped = false;
+    int r = 0;
+    json_array_foreach(json_object_get(k->steps, "Volumes"), i, each) {
+        if (r || *shape_text(each, "To") || !shape_flag(k->steps, "Started")) continue;
+        if (!stopped) r = run_verb_for(k, cmd_stop, json_pack("[s]", "stop"));
+        stopped = true;
+        if (!r) r = keep_anonymous(k, each, kept);
+    }
+    return r ? r : run_verb_for(k, cmd_down, json_pack("[s]", "down"));
+}
+
+static int remove_copy(struct asker *k, const char *volume) {
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.name = text_in(k, volume);
+    return ask_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, &orlop__empty__descriptor,
+                     NULL);
+}
+
+int ours_remove(struct cli *cli, const json_t *steps, json_t *kept) {
+    ASKER(k, cli, NULL);
+    json_t *has = NULL, *each;
+    size_t i;
+    /* By its name alone: its files may be gone. */
+    json_t *named = need(json_deep_copy(steps));
+    (void) json_object_del(named, "Files");
+    (void) json_object_del(named, "EnvFiles");
+    (void) json_object_del(named, "Directory");
+    k.steps = named;
+    int r = ours_read(cli, &has);
+    if (!r && found_has(json_object_get(has, "Apps"), shape_text(steps, "Name")))
+        r = remove_app_here(&k, kept);
+    json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
+        const char *to = shape_text(each, "To");
+        if (r || !found_has(json_object_get(has, "Volumes"), to)) continue;
+        if (shape_flag(steps, "Started") || remove_copy(&k, to)) found_add(kept, to);
+    }
+    json_decref(has);
+    json_decref(named);
+    return r;
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/build/files.h"
+#include "cli/client/client.h"
+#include "cli/compose/compose.h"
+#include "cli/compose/owner.h"
+#include "describe.h"
+#include "proto/base/fd.h"
+
+enum { FILE_MAX = 8 << 20, DIFFERENCES_SAID = 3 };
+
+/* The journal is read from any folder. */
+static json_t *absolute(const char *path) {
+    auto_free char *here = *path == '/' ? NULL : get_current_dir_name();
+    auto_free char *whole = need(mem_printf("%s%s%s", here ? here : "", here ? "/" : "", path));
+    return json_string(whole); /* NULL: no UTF-8 */
+}
+
+static int add_path(json_t *list, const char *path) {
+    json_t *whole = str_eq(path, "-") ? NULL : absolute(path);
+    if (!whole) return cli_fail(EXIT_USAGE, "'%s' is not a file that can be read again", path);
+    create_push(list, whole);
+    return 0;
+}
+
+static json_t *new_place(const char *directory) {
+    return need(json_pack("{s:[], s:[], s:o?}", "Files", "EnvFiles", "Directory",
+                          str_empty(directory) ? NULL : absolute(directory)));
+}
+
+static void add_all(struct strv *to, const json_t *list, const char *member) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        ensure(strv_add(to, member ? shape_text(each, member) : json_string_value(each)) == 0);
+    }
+}
+
+static void compare(const json_t *found, const struct compose_project *p, const Orlop__App *app,
+                    struct strv *ret) {
+    char *text = NULL;
+    size_t n = 0;
+    FILE *out = need(open_memstream(&text, &n));
+    int r = compose_print_json(p, out);
+    ensure(fclose(out) == 0);
+    json_t *model =
+        r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* without it each content differs */
+    describe_differences(found, app, ret);
+    describe_contents(found, app, model, ret);
+    json_decref(model);
+    mem_free(text);
+}
+
+/* Errors go to WRONG, warnings to NOTES; DIFFERENCES may be NULL. With TEXT that is the file. FOUND may be the journal,
+ * too. */
+static Orlop__App *load_app(const json_t *found, struct source *s, const char *text,
+                            struct strv *notes, struct strv *wrong, struct strv *differences) {
+    struct compose_project *p = NULL;
+    struct compose_options o = {.project_name = shape_text(found, "Name"),
+                                .more = text,
+                                .no_files = text != NULL,
+                                .environ = text ? NULL : environ};
+    const struct compose_issue *issues = NULL;
+    Orlop__App *app = NULL;
+    if (!text) {
+        o.project_directory = json_string_value(json_object_get(s->place, "Directory"));
+        add_all(&o.files, json_object_get(s->place, "Files"), NULL);
+        add_all(&o.env_files, json_object_get(s->place, "EnvFiles"), NULL);
+        add_all(&o.services, json_object_get(found, "Containers"), "Service"); /* their profiles */
+    }
+    int r = compose_load(&o, &p);
+    if (r == 0) r = compose_to_manifest(p, &s->arena, &app);
+    for (size_t i = 0, n = p ? compose_issues(p, &issues) : 0; i < n; i++) {
+        const struct compose_issue *e = &issues[i];
+        auto_free char *at = need(text || str_empty(e->file) ? mem_strdup("")
+                                  : e->line ? mem_printf("%s:%u:%u: ", e->file, e->line, e->column)
+                                            : mem_printf("%s: ", e->file));
+        found_say(e->warning ? notes : wrong, "%s%s%s%s", at, str_empty(e->path) ? "" : e->path,
+                  str_empty(e->path) ? "" : ": ", e->text);
+    }
+    if (r < 0 && !wrong->n) found_say(wrong, "the Compose file cannot be read: %s", err_text(r));
+    if (r == 0 && differences) compare(found, p, app, differences);
+    compose_project_free(p);
+    strv_fini(&o.files);
+    strv_fini(&o.env_files);
+    strv_fini(&o.services);
+    return r < 0 ? NULL : app;
+}
+
+/* --- the three kinds --------------------------------------------------------------------------- */
+
+static int use_named(const struct project_flags *flags, const json_t *found, struct migration *p,
+                     struct source *s) {
+    struct strv differences = {0};
+    int r = 0;
+    s->place = new_place(flags->directory);
+    for (size_t i = 0; !r && i < flags->files.n; i++)
+        r = add_path(json_object_get(s->place, "Files"), flags->files.v[i]);
+    for (size_t i = 0; !r && i < flags->env_files.n; i++)
+        r = add_path(json_object_get(s->place, "EnvFiles"), flags->env_files.v[i]);
+    if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles, &differences);
+    for (size_t i = 0; i < differences.n; i++)
+        found_say(&p->notes, "differs from the running app: %s", differences.v[i]);
+    strv_fini(&differences);
+    return r;
+}
+
+/* LIST has commas between paths, which Docker Compose 1 wrote as they were typed. */
+static void add_labelled(json_t *to, const char *directory, const char *list) {
+    for (const char *at = list; *at; at += strspn(at, ",")) {
+        int n = (int) strcspn(at, ",");
+        bool whole = *at == '/';
+        create_push(to, json_sprintf("%s%s%.*s", whole ? "" : directory, whole ? "" : "/", n, at));
+        at += n;
+    }
+}
+
+/* False: why not is a note. */
+static bool use_own(const json_t *found, struct migration *p, struct source *s) {
+    const json_t *first = json_array_get(json_object_get(found, "Containers"), 0);
+    const char *directory = found_label(first, FOUND_PROJECT ".working_dir"),
+               *files = found_label(first, FOUND_PROJECT ".config_files");
+    struct strv notes = {0}, wrong = {0};
+    if (shape_flag(found, "Stack") || *directory != '/' || !*files) return false;
+    s->place = new_place(directory);
+    add_labelled(json_object_get(s->place, "Files"), directory, files);
+    /* Compose sets this label only with --env-file: else it may be the image's. */
+    const char *env = found_label(first, FOUND_PROJECT ".environment_file");
+    if (!str_eq(env, found_label(found_image(found, first), FOUND_PROJECT ".environment_file")))
+        add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
+    Orlop__App *app = load_app(found, s, NULL, &notes, &wrong, &wrong);
+    if (!wrong.n) s->app = app;
+    for (size_t i = 0; s->app && i < notes.n; i++) found_say(&p->notes, "%s", notes.v[i]);
+    for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
+        found_say(&p->notes, "the project's files are not used%s: %s",
+                  app ? ", as they differ from the running app" : "", wrong.v[i]);
+    strv_fini(&notes);
+    strv_fini(&wrong);
+    return s->app;
+}
+
+/* As YAML where it can be read; else as JSON, which can be mended and read, too. */
+static char *text_of(const char *json, const char *name) {
+    const struct compose_options o = {
+        .more = json, .no_files = true, .project_name = name, .no_consistency = true};
+    struct compose_project *p = NULL;
+    char *text = NULL;
+    size_t n = 0;
+    FILE *out = need(open_memstream(&text, &n));
+    fputs("# Made by 'orlop migrate' of what ran in Docker.\n", out);
+    if (compose_load(&o, &p) < 0 || compose_print_yaml(p, out) < 0) fputs(json, out);
+    ensure(fclose(out) == 0);
+    compose_project_free(p);
+    return text;
+}
+
+static int use_made(const json_t *found, const char *output, struct migration *p,
+                    struct source *s) {
+    json_t *file = describe_app(found, &p->obstacles);
+    struct buf json;
+    buf_init(&json, FILE_MAX);
+    create_write(file, &json);
+    json_decref(s->place);
+    s->place = new_place(NULL);
+    int r = add_path(json_object_get(s->place, "Files"), output);
+    if (!r && buf_error(&json))
+        r = cli_fail(EXIT_FAILED, "the app is too large for a Compose file");
+    if (!r) s->made = text_of(buf_str(&json), shape_text(found, "Name"));
+    if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
+    if (!r && !s->app)
+        found_say(
+            &p->obstacles,
+            "write the generated file with --dry-run --output FILE, fix it, and pass it with -f");
+    buf_fini(&json);
+    json_decref(file);
+    return r;
+}
+
+int source_choose(const struct cli *cli, const json_t *found, const char *output,
+                  struct migration *p, struct source *ret) {
+    *ret = (struct source){0};
+    arena_init(&ret->arena, CLIENT_ARENA_MAX);
+    if (cli->project.files.n) return use_named(&cli->project, found, p, ret);
+    return use_own(found, p, ret) ? 0 : use_made(found, output, p, ret);
+}
+
+static int say_planted(const char *path) {
+    return cli_fail(
+        EXIT_FAILED,
+        "another user created %s in a shared directory: choose another path with --output", path);
+}
+
+/* Those of PATH. Whose they are can replace the file before `up` reads it. Who works in one has chosen it. */
+static int make_folders(const char *path) {
+    auto_free char *here = get_current_dir_name();
+    for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
+        size_t n = (size_t) (end - path);
+        auto_free char *folder = need(mem_strndup(path, n));
+        if (here && str_starts(here, folder) && (!here[n] || here[n] == '/')) continue;
+        int r = fd_mkdirs(AT_FDCWD, folder, 0755);
+        if (r == 0 && (r = owner_check(folder)) == -EPERM) return say_planted(folder);
+        if (r < 0) return cli_fail(EXIT_FAILED, "create %s: %s", folder, err_text(r));
+    }
+    return 0;
+}
+
+int source_write(const struct source *s) {
+    const char *path = json_string_value(json_array_get(json_object_get(s->place, "Files"), 0));
+    auto_free char *before = NULL;
+    if (!s->made) return 0;
+    int r = make_folders(path);
+    if (r) return r;
+    r = owner_check(path);
+    if (r == -EPERM) return say_planted(path);
+    if (r == 0) r = fd_read_file(AT_FDCWD, path, FILE_MAX, &before, NULL);
+    if (r == 0 && str_eq(before, s->made)) return 0;
+    if (r != -ENOENT)
+        return cli_fail(EXIT_FAILED,
+                        "%s already exists: use it with -f, or choose another path with --output",
+                        path);
+    /* It has the values of the containers' variables. */
+    r = fd_replace_file(AT_FDCWD, path, s->made, strlen(s->made), 0600);
+    return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
+}
+
+json_t *source_fingerprint(const Orlop__App *app) {
+    char hex[FILES_HEX];
+    size_t n = 0;
+    auto_free uint8_t *packed = need(pb_pack(&app->base, &n));
+    files_sha256(packed, n, hex);
+    return json_string(hex);
+}
+
+bool source_is_unchanged(const json_t *steps) {
+    struct strv said = {0};
+    struct source s = {.place = need(json_deep_copy(steps))};
+    arena_init(&s.arena, CLIENT_ARENA_MAX);
+    const Orlop__App *app = load_app(steps, &s, NULL, &said, &said, NULL);
+    json_t *now = app ? source_fingerprint(app) : NULL;
+    bool same = json_equal(now, json_object_get(steps, "Meaning"));
+    json_decref(now);
+    strv_fini(&said);
+    source_fini(&s);
+    return same;
+}
+
+void source_fini(struct source *s) {
+    arena_fini(&s->arena);
+    json_decref(s->place);
+    mem_free(s->made);
+}

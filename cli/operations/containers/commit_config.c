@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "commit_config.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "proto/base/mem.h"
+
+static void set(json_t *o, const char *key, json_t *value) {
+    ensure(json_object_set_new(o, key, need(value)) == 0);
+}
+
+static json_t *words(char *const *v, size_t n) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < n; i++)
+        ensure(json_array_append_new(list, need(json_string(v[i]))) == 0);
+    return list;
+}
+
+/* The list or object KEY of CONFIG, made when it is missing, or when an image has something else there. */
+static json_t *part(json_t *config, const char *key, json_t *(*make)(void) ) {
+    json_t *have = json_object_get(config, key), *empty = need(make());
+    if (!have || json_typeof(have) != json_typeof(empty)) set(config, key, json_incref(empty));
+    json_decref(empty);
+    return json_object_get(config, key);
+}
+
+static void set_env(json_t *config, const char *name, size_t len, const char *value) {
+    json_t *env = part(config, "Env", json_array), *old;
+    size_t i;
+    auto_free char *text = need(mem_printf("%.*s=%s", (int) len, name, value));
+    json_array_foreach(env, i, old) {
+        const char *s = json_string_value(old);
+        if (s && strncmp(s, text, len + 1) == 0) break;
+    }
+    json_t *entry = need(json_string(text));
+    ensure((i < json_array_size(env) ? json_array_set_new(env, i, entry)
+                                     : json_array_append_new(env, entry)) == 0);
+}
+
+/* --- lines of a Dockerfile ------------------------------------------------------------------ */
+
+/* ["a", "b"], or a line for a shell. */
+static json_t *command(const char *rest) {
+    json_t *list = *rest == '[' ? json_loads(rest, 0, NULL) : NULL;
+    return json_is_array(list) ? list : json_pack("[s, s, s]", "/bin/sh", "-c", rest);
+}
+
+static void set_one(json_t *config, bool env, const char *name, const char *value) {
+    if (env)
+        set_env(config, name, strlen(name), value);
+    else
+        set(part(config, "Labels", json_object), name, json_string(value));
+}
+
+/* A word without its quotes, up to STOP or a blank; *AT goes behind it. */
+static char *unquoted(const char **at, char stop) {
+    const char *s = *at;
+    char *word = need(mem_zalloc(strlen(s) + 1)), *to = word, quote = 0;
+    for (; *s && (quote || (*s != stop && *s != ' ')); s++) {
+        if (*s == quote)
+            quote = 0;
+        else if (!quote && (*s == '"' || *s == '\''))
+            quote = *s;
+        else
+            *to++ = *s == '\\' && quote != '\'' && s[1] ? *++s : *s;
+    }
+    *at = s;
+    return word;
+}
+
+/* NAME=VALUE ..., or one NAME and the rest of the line. */
+static bool set_pairs(json_t *config, const char *rest, bool env) {
+    const char *at = rest;
+    auto_free char *first = unquoted(&at, '=');
+    if (*first && *at == ' ') {
+        set_one(config, env, first, at + strspn(at, " "));
+        return true;
+    }
+    for (at = rest; *at; at += strspn(at, " ")) {
+        auto_free char *name = unquoted(&at, '=');
+        if (!*name || *at != '=') return false;
+        at++;
+        auto_free char *value = unquoted(&at, ' ');
+        set_one(config, env, name, value);
+    }
+    return true;
+}
+
+static bool add_each(json_t *to, const char *rest, const char *more) {
+    for (const char *at = rest; *at; at += strspn(at, " ")) {
+        size_t len = strcspn(at, " ");
+        bool whole = memchr(at, '/', len) || !*more;
+        auto_free char *name = need(mem_printf("%.*s%s", (int) len, at, whole ? "" : more));
+        set(to, name, json_object());
+        at += len;
+    }
+    return true;
+}
+
+bool commit_change(json_t *config, const char *line) {
+    static const struct {
+        const char *word, *key;
+    } texts[] = {{"USER", "User"}, {"WORKDIR", "WorkingDir"}, {"STOPSIGNAL", "StopSignal"}};
+    if (!str_is_utf8(line, strlen(line))) return false;
+    size_t len = strcspn(line, " ");
+    const char *rest = line + len + strspn(line + len, " ");
+    auto_free char *word = need(mem_printf("%.*s", (int) len, line));
+    for (char *p = word; *p; p++)
+        if (*p >= 'a' && *p <= 'z') *p = (char) (*p - 'a' + 'A');
+    if (!*rest) return false;
+    for (size_t i = 0; i < array_len(texts); i++) {
+        if (!str_eq(word, texts[i].word)) continue;
+        set(config, texts[i].key, json_string(rest));
+        return true;
+    }
+    if (str_eq(word, "ENV")) return set_pairs(config, rest, true);
+    if (str_eq(word, "LABEL")) return set_pairs(config, rest, false);
+    if (str_eq(word, "EXPOSE"))
+        return add_each(part(config, "ExposedPorts", json_object), rest, "/tcp");
+    if (str_eq(word, "VOLUME")) return add_each(part(config, "Volumes", json_object), rest, "");
+    if (!str_eq(word, "CMD") && !str_eq(word, "ENTRYPOINT")) return false;
+    set(config, *word == 'C' ? "Cmd" : "Entrypoint", command(rest));
+    return true;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+static void take_service(json_t *config, const Orlop__Service *s) {
+    if (s->has_entrypoint) set(config, "Entrypoint", words(s->entrypoint, s->n_entrypoint));
+    if (s->has_entrypoint && !s->has_command) (void) json_object_del(config, "Cmd");
+    if (s->has_command) set(config, "Cmd", words(s->command, s->n_command));
+    if (!str_empty(s->user)) set(config, "User", json_string(s->user));
+    if (!str_empty(s->working_dir)) set(config, "WorkingDir", json_string(s->working_dir));
+    for (size_t i = 0; i < s->n_environment; i++)
+        set_env(config, s->environment[i]->key, strlen(s->environment[i]->key),
+                s->environment[i]->value);
+}
+
+static void now(char ret[static 32]) {
+    time_t t = time(NULL);
+    struct tm tm;
+    ensure(gmtime_r(&t, &tm) && strftime(ret, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0);
+}
+
+json_t *commit_config_of(const Orlop__ImageInfo *image, const Orlop__Service *spec,
+                         const struct strv *changes, const char *author, const char *message,
+                         const char **ret_wrong) {
+    json_t *old = json_loads(image->config_json, 0, NULL), *all = need(json_object());
+    json_t *config = json_object_get(old, "config");
+    char created[32];
+    now(created);
+    set(all, "architecture", json_string(image->arch));
+    set(all, "os", json_string(image->os));
+    set(all, "created", json_string(created));
+    if (author) set(all, "author", json_string(author));
+    set(all, "history",
+        json_pack("[{s:s, s:s, s:s}]", "created", created, "created_by", "orlop commit", "comment",
+                  message ? message : ""));
+    set(all, "config", json_is_object(config) ? json_deep_copy(config) : json_object());
+    json_decref(old);
+    config = json_object_get(all, "config");
+    take_service(config, spec);
+    for (size_t i = 0; i < changes->n; i++) {
+        if (commit_change(config, changes->v[i])) continue;
+        *ret_wrong = changes->v[i];
+        json_decref(all);
+        return NULL;
+    }
+    return all;
+}
+
+int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
+                  const struct strv *changes, const char *author, const char *message,
+                  struct arena *a, json_t **ret) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = from->info->image_digest;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
+                        &answer);
+    if (r) return r;
+    const char *wrong = "";
+    *ret = commit_config_of(answer, from->spec, changes, author, message, &wrong);
+    return *ret ? 0
+                : cli_fail(EXIT_USAGE, "--change: invalid or unsupported instruction '%s'", wrong);
+}

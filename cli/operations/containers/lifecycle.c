@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "lifecycle.h"
+
+#include "proto/base/str.h"
+
+const struct life_words *life_words(Orlop__LifeVerb verb) {
+    static const struct life_words words[] = {
+        [ORLOP__LIFE_VERB__LIFE_STOP] = {"Stopping", "Stopped"},
+        [ORLOP__LIFE_VERB__LIFE_START] = {"Starting", "Started"},
+        [ORLOP__LIFE_VERB__LIFE_RESTART] = {"Restarting", "Started"},
+        [ORLOP__LIFE_VERB__LIFE_KILL] = {"Killing", "Killed"},
+        [ORLOP__LIFE_VERB__LIFE_PAUSE] = {NULL, "Paused"},
+        [ORLOP__LIFE_VERB__LIFE_UNPAUSE] = {NULL, "Unpaused"},
+        [ORLOP__LIFE_VERB__LIFE_REMOVE] = {"Removing", "Removed"},
+        [ORLOP__LIFE_VERB__LIFE_RENAME] = {NULL, "Renamed"},
+    };
+    return &words[verb];
+}
+
+static Orlop__TaskState state_of(const Orlop__TaskInfo *t) {
+    return t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
+}
+
+static bool has_ended(const Orlop__TaskInfo *t) {
+    return state_of(t) >= ORLOP__TASK_STATE__COMPLETE;
+}
+
+static bool runs(const Orlop__TaskInfo *t) {
+    return state_of(t) == ORLOP__TASK_STATE__RUNNING;
+}
+
+bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
+    switch (verb) {
+    case ORLOP__LIFE_VERB__LIFE_STOP:
+    case ORLOP__LIFE_VERB__LIFE_RESTART:
+    case ORLOP__LIFE_VERB__LIFE_RENAME:
+        return true;
+    case ORLOP__LIFE_VERB__LIFE_START:
+        return has_ended(t) || t->stopped;
+    case ORLOP__LIFE_VERB__LIFE_KILL:
+        return !has_ended(t);
+    case ORLOP__LIFE_VERB__LIFE_PAUSE:
+        return runs(t) && !t->paused;
+    case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
+        return runs(t) && t->paused;
+    case ORLOP__LIFE_VERB__LIFE_REMOVE:
+        return has_ended(t) || (t->leftover && t->stopped);
+    case ORLOP__LIFE_VERB__LIFE_UNSET:
+    case _ORLOP__LIFE_VERB_IS_INT_SIZE:
+        break;
+    }
+    return false;
+}
+
+const char *life_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
+    if (life_concerns(verb, t)) return NULL;
+    if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && runs(t)) return "is already paused";
+    if (verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE && runs(t)) return "is not paused";
+    if (!by_name || verb == ORLOP__LIFE_VERB__LIFE_START) return NULL;
+    return verb == ORLOP__LIFE_VERB__LIFE_REMOVE ? "is running: stop it first, or use -f"
+                                                 : "is not running";
+}
+
+/* Another one follows it. Not so when it was told to stop and to start before it heard of it. */
+static bool is_to_go(const Orlop__TaskInfo *t) {
+    return has_ended(t) || !t->current || t->want != ORLOP__WANT__WANT_RUN;
+}
+
+static enum progress_mark look_at_start(enum life_wait wait, const Orlop__TaskInfo *t) {
+    const Orlop__TaskStatus *s = t->status;
+    if (has_ended(t)) {
+        bool well = s->started_unix_ms && !(t->stopped && wait != LIFE_STARTED) &&
+                    (wait < LIFE_SUCCEEDED || s->state == ORLOP__TASK_STATE__COMPLETE);
+        return well ? PROGRESS_DONE : PROGRESS_FAILED;
+    }
+    if (!runs(t)) return PROGRESS_BUSY;
+    if (wait == LIFE_STARTED || t->paused) return PROGRESS_DONE;
+    if (wait == LIFE_COMPLETED) return PROGRESS_BUSY;
+    if (s->health == ORLOP__HEALTH__HEALTH_UNHEALTHY) return PROGRESS_FAILED;
+    return s->health == ORLOP__HEALTH__HEALTH_STARTING ? PROGRESS_BUSY : PROGRESS_DONE;
+}
+
+enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Orlop__TaskInfo *t,
+                             const char *before) {
+    switch (verb) {
+    case ORLOP__LIFE_VERB__LIFE_START:
+    case ORLOP__LIFE_VERB__LIFE_RESTART:
+        if (!t) return PROGRESS_FAILED;
+        if (str_eq(t->task, before) && is_to_go(t)) return PROGRESS_BUSY;
+        return look_at_start(wait, t);
+    case ORLOP__LIFE_VERB__LIFE_STOP:
+    case ORLOP__LIFE_VERB__LIFE_KILL:
+        /* Another one: somebody has started it again meanwhile. */
+        return !t || has_ended(t) || !str_eq(t->task, before) ? PROGRESS_DONE : PROGRESS_BUSY;
+    case ORLOP__LIFE_VERB__LIFE_PAUSE:
+        return !t || !runs(t) || t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
+    case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
+        /* t->paused clears with the request; the status clears when the node has thawed it. */
+        return !t || !(t->paused || (runs(t) && t->status->paused)) ? PROGRESS_DONE : PROGRESS_BUSY;
+    case ORLOP__LIFE_VERB__LIFE_REMOVE:
+        return t && str_eq(t->task, before) ? PROGRESS_BUSY : PROGRESS_DONE;
+    case ORLOP__LIFE_VERB__LIFE_RENAME: /* it is done at once */
+    case ORLOP__LIFE_VERB__LIFE_UNSET:
+    case _ORLOP__LIFE_VERB_IS_INT_SIZE:
+        break;
+    }
+    return PROGRESS_DONE;
+}
+
+bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
+    return s->failed && !str_empty(t->waiting) && str_eq(t->waiting, s->detail);
+}
+
+bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
+                       const char *before) {
+    bool stuck = false;
+    if (!str_eq(t->task, before) || t->current) return false;
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        const Orlop__TaskInfo *other = s->tasks[i];
+        if (!other->newest || has_ended(other)) continue;
+        if (life_is_stuck(s, other))
+            stuck = true;
+        else if (!runs(other) || other->want != ORLOP__WANT__WANT_RUN ||
+                 other->status->health == ORLOP__HEALTH__HEALTH_STARTING)
+            return false; /* it may go on after that one */
+    }
+    return stuck;
+}
+
+const char *life_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                         const Orlop__TaskInfo *t, const char *before) {
+    if (!t) return "";
+    if (!str_empty(t->blocker)) return t->blocker;
+    if (!str_empty(t->unknown)) return t->unknown; /* schedulers before 0.4.0 report no blockers */
+    if (!s || (verb != ORLOP__LIFE_VERB__LIFE_START && verb != ORLOP__LIFE_VERB__LIFE_RESTART))
+        return "";
+    /* Once it is stopping or starting, other replicas no longer matter. */
+    bool queued = str_eq(t->task, before) && (has_ended(t) || t->want == ORLOP__WANT__WANT_RUN);
+    return queued || state_of(t) == ORLOP__TASK_STATE__PENDING ? s->blocker : "";
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "transfer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "runtime/fs/tree.h"
+
+static int say_left_out(size_t n) {
+    tree_tell_left_out(n, STDERR_FILENO);
+    return EXIT_OK;
+}
+
+static int pack(const char *path, int top, int out) {
+    char name[TREE_NAME_MAX];
+    struct err err = {0};
+    size_t left_out;
+    const struct tree_pack how = {.top = top, .name = tree_name_of(path, name), .out = out};
+    int r = tree_pack(&how, &left_out, &err);
+    if (r == -EPIPE) return EXIT_OK; /* the other end has said why */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
+}
+
+static int unpack(const char *from, const char *path, bool owners, int in) {
+    char name[TREE_NAME_MAX];
+    struct err err = {0};
+    size_t left_out;
+    const struct tree_unpack how = {
+        .in = in, .root = -1, .to = path, .name = tree_name_of(from, name), .owners = owners};
+    int r = tree_unpack(&how, &left_out, &err);
+    if (r == -ENODATA) return EXIT_FAILED; /* the other end has said why */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
+}
+
+static int pass(const char *from, int in, int out) {
+    struct err err = {0};
+    int r = tree_pass(in, out, from, &err);
+    if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end has said why */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : EXIT_OK;
+}
+
+/* *RET_CHILD: in the child, its end of the pipe; else -1. */
+static int begin(bool child_writes, struct transfer *ret, int *ret_child) {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
+    fflush(NULL);
+    ret->pid = fork();
+    if (ret->pid < 0) return cli_fail(EXIT_FAILED, "fork: %s", err_text(errno));
+    bool child = ret->pid == 0;
+    int mine = child == child_writes ? 1 : 0;
+    fd_close(&ends[!mine]);
+    *ret_child = child ? ends[mine] : -1;
+    ret->fd = child ? -1 : ends[mine];
+    return 0;
+}
+
+int transfer_read(const char *path, bool follow, struct transfer *ret) {
+    bool itself = !follow && !str_ends(path, "/");
+    auto_fd int top = open(path, O_PATH | O_CLOEXEC | (itself ? O_NOFOLLOW : 0));
+    if (top < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
+    int out, r = begin(true, ret, &out);
+    if (!r && out >= 0) _exit(pack(path, top, out));
+    return r;
+}
+
+int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret) {
+    int in, r = begin(false, ret, &in);
+    if (!r && in >= 0) _exit(unpack(from, path, owners, in));
+    return r;
+}
+
+int transfer_pass(const char *from, int in, struct transfer *ret) {
+    int out, r = begin(true, ret, &out);
+    if (!r && out >= 0) _exit(pass(from, in, out));
+    return r;
+}
+
+int transfer_end(struct transfer *t) {
+    int status = 0;
+    fd_close(&t->fd);
+    while (t->pid > 0 && waitpid(t->pid, &status, 0) < 0 && errno == EINTR) continue;
+    t->pid = 0;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "usage_poll.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/client/open.h"
+#include "proto/base/mem.h"
+
+enum { FIRST_MS = 500, EACH_MS = 1000, SCREEN_BYTES = 64 << 10 };
+
+const Orlop__TaskUsage *live_usage(const Orlop__TaskUsageAnswer *a, const char *task) {
+    for (size_t i = 0; a && i < a->n_tasks; i++)
+        if (str_eq(a->tasks[i]->task, task)) return a->tasks[i];
+    return NULL;
+}
+
+static int look(struct client *c, const struct live *l, struct arena *a, struct live_look *ret) {
+    Orlop__TaskListAnswer *list;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    int r = containers_list(c, &l->of, a, &list);
+    if (r) return r;
+    char **tasks = need(arena_alloc(a, (list->n_tasks + 1) * sizeof *tasks));
+    for (size_t i = 0; i < list->n_tasks; i++) tasks[i] = list->tasks[i]->task;
+    q.tasks = tasks;
+    q.n_tasks = list->n_tasks;
+    q.processes = l->processes;
+    void *answer = NULL;
+    if (list->n_tasks)
+        r = client_call(c, ORLOP__METHOD__TASK_USAGE, &q.base,
+                        &orlop__task_usage_answer__descriptor, a, &answer);
+    ret->containers = list;
+    ret->before = ret->now;
+    ret->now = answer;
+    return r;
+}
+
+/* One write a picture: nothing flickers. */
+static int draw(const struct live *l, const struct live_look *seen) {
+    bool redraw = l->stream && isatty(STDOUT_FILENO);
+    if (redraw) fputs("\033[H\033[J", stdout);
+    int r = l->print(l->ctx, seen);
+    if (fflush(stdout) != 0 && !r) r = EXIT_FAILED; /* nobody reads any more */
+    return r;
+}
+
+static int follow(struct client *c, const struct live *l, struct arena arenas[static 2]) {
+    struct live_look seen = {0};
+    unsigned round = 0;
+    int r = look(c, l, &arenas[0], &seen);
+    if (!r && !l->rates) r = draw(l, &seen);
+    while (!r && (l->stream || (l->rates && !round))) {
+        if (client_wait(c, round ? EACH_MS : FIRST_MS) < 0) return 0;
+        struct arena *a = &arenas[++round % 2]; /* the other one has what was before */
+        arena_fini(a);
+        arena_init(a, CLIENT_ARENA_MAX);
+        r = look(c, l, a, &seen);
+        if (client_interrupted(c)) return 0;
+        if (!r) r = draw(l, &seen);
+    }
+    return r;
+}
+
+int live_run(struct cli *cli, const struct live *l) {
+    static char screen[SCREEN_BYTES];
+    struct client *c = NULL;
+    struct arena arenas[2];
+    for (size_t i = 0; i < 2; i++) arena_init(&arenas[i], CLIENT_ARENA_MAX);
+    int r = client_open(cli, &c);
+    if (!r && l->stream) {
+        client_catch_interrupt(c);
+        (void) setvbuf(stdout, screen, _IOFBF, sizeof screen); /* else it is drawn in pieces */
+    }
+    if (!r) r = follow(c, l, arenas);
+    for (size_t i = 0; i < 2; i++) arena_fini(&arenas[i]);
+    client_close(c);
+    return r;
+}

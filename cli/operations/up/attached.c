@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Long-polls the app's status while following its logs, also after reconnecting. Exits are printed immediately,
+ * except the final one, which follows the last log lines. */
+#include "attached.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "attached_rules.h"
+#include "cli/client/client.h"
+#include "cli/output/render.h"
+#include "cli/output/sink.h"
+#include "lifecycle.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "wait_started.h"
+
+/* PAUSE_MS: the last lines of who has ended come before it is said. */
+enum { HOLD_MS = 60000, RETRY_MS = 500, PAUSE_MS = 250 };
+
+struct run {
+    struct logview_beside beside;
+    const struct attached *a;
+    struct cli *cli;
+    const struct usage *usage;
+    struct sink *sink;
+    struct bus_stream *stream; /* of the question */
+    struct buf answer;
+    uv_timer_t retry;
+    uv_poll_t pressed;
+    uint64_t seen_mark, seen_idx;
+    struct map told;    /* tasks whose end was said */
+    struct map blocked; /* services whose blocker was printed */
+    bool interrupted;
+    int code;
+};
+
+static void ask(struct run *x);
+
+/* --- what is said ------------------------------------------------------------------------------ */
+
+static void say_ends(struct run *x, struct sink *s, const Orlop__AppStatusAnswer *now) {
+    for (size_t i = 0; i < now->n_services; i++)
+        for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
+            const Orlop__TaskInfo *t = now->services[i]->tasks[k];
+            if (!strv_has(x->a->shown, t->service) || !t->newest || !attached_has_ended(t) ||
+                started_is_old(x->a->before, t) || map_get(&x->told, t->task))
+                continue;
+            ensure(map_set(&x->told, t->task, x) == 0);
+            const char *name = t->name;
+            size_t n = strlen(x->a->app);
+            if (x->a->how.short_names && str_starts(name, x->a->app) && name[n] == '-')
+                name += n + 1;
+            if (t->status->exit_known)
+                logview_say(s, "%s exited with code %d", name, t->status->exit_code);
+            else
+                logview_say(s, "%s ended: %s", name, t->status->reason);
+        }
+}
+
+/* Like `logs -f`, an attached `up` keeps waiting. It prints why nothing happens. */
+static void print_blockers(struct run *x, const Orlop__AppStatusAnswer *now) {
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        if (str_empty(s->blocker)) {
+            map_del(&x->blocked, s->service);
+        } else if (strv_has(x->a->services, s->service) && !map_get(&x->blocked, s->service)) {
+            ensure(map_set(&x->blocked, s->service, x) == 0);
+            render_say("orlop: service %s is blocked: %s", s->service, s->blocker);
+        }
+    }
+}
+
+static void look(struct run *x, const Orlop__AppStatusAnswer *now) {
+    x->seen_mark = now->mark;
+    x->seen_idx = now->version ? now->version->idx : 0;
+    if (attached_is_over(x->a, now, &x->code)) {
+        sink_stop(x->sink);
+        return;
+    }
+    say_ends(x, x->sink, now);
+    print_blockers(x, now);
+}
+
+/* --- the question ------------------------------------------------------------------------------ */
+
+static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct run *x = ctx;
+    if (buf_add(&x->answer, body, len) < 0) bus_cancel(s);
+}
+
+static void on_pause(uv_timer_t *t) {
+    struct run *x = t->data;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    const Orlop__AppStatusAnswer *now =
+        arena_unpack(&a, &orlop__app_status_answer__descriptor,
+                     (const uint8_t *) buf_str(&x->answer), x->answer.len);
+    if (now && x->answer.len) look(x, now);
+    arena_fini(&a);
+    if (!x->sink->stopped) ask(x);
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct run *x = ctx;
+    (void) s;
+    x->stream = NULL;
+    if (!x->sink) return;
+    if (err->code) buf_reset(&x->answer);
+    (void) uv_timer_start(&x->retry, on_pause, err->code ? RETRY_MS : PAUSE_MS, 0);
+}
+
+static void ask(struct run *x) {
+    static const struct bus_stream_ops ops = {on_data, NULL, NULL, on_closed};
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = (char *) (uintptr_t) x->a->app;
+    q.hold_ms = HOLD_MS;
+    q.seen_mark = x->seen_mark;
+    q.seen_idx = x->seen_idx;
+    buf_reset(&x->answer);
+    if (client_request(x->sink->client, ORLOP__METHOD__APP_STATUS, &q.base, &ops, x, &x->stream) <
+        0)
+        (void) uv_timer_start(&x->retry, on_pause, RETRY_MS, 0);
+}
+
+/* --- beside the logs --------------------------------------------------------------------------- */
+
+/* From "Attaching" on ^C and SIGTERM mean the containers, also while there is no loop yet that hears them. An
+ * eventfd remembers one whichever thread it has met, and however long that thread takes to say so. */
+static int pressed = -1;
+
+static void on_signal(int signum) {
+    int e = errno;
+    const uint64_t one = 1;
+    (void) signum;
+    (void) !write(pressed, &one, sizeof one);
+    errno = e;
+}
+
+static void catch_signals(bool caught) {
+    static const int signals[] = {SIGINT, SIGTERM};
+    const struct sigaction how = {.sa_handler = caught ? on_signal : SIG_DFL,
+                                  .sa_flags = SA_RESTART};
+    if (pressed < 0) pressed = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    ensure(pressed >= 0);
+    for (size_t i = 0; i < array_len(signals); i++) ensure(sigaction(signals[i], &how, NULL) == 0);
+}
+
+static void on_pressed(uv_poll_t *p, int status, int events) {
+    struct run *x = p->data;
+    uint64_t n;
+    (void) status;
+    (void) events;
+    if (read(pressed, &n, sizeof n) < 0) return;
+    x->interrupted = true;
+    sink_stop(x->sink);
+}
+
+static void joined(struct logview_beside *b, struct sink *s) {
+    struct run *x = container_of(b, struct run, beside);
+    uv_loop_t *loop = client_loop(s->client);
+    x->sink = s;
+    x->seen_mark = x->seen_idx = 0;
+    (void) uv_timer_init(loop, &x->retry);
+    x->retry.data = x;
+    ensure(uv_poll_init(loop, &x->pressed, pressed) == 0);
+    x->pressed.data = x;
+    ensure(uv_poll_start(&x->pressed, UV_READABLE, on_pressed) == 0);
+    ask(x);
+}
+
+static void leaving(struct logview_beside *b) {
+    struct run *x = container_of(b, struct run, beside);
+    x->sink = NULL;
+    uv_close((uv_handle_t *) &x->retry, NULL);
+    uv_close((uv_handle_t *) &x->pressed, NULL);
+}
+
+static int stop(struct run *x, Orlop__LifeVerb verb) {
+    const struct life l = {.verb = verb,
+                           .timeout = verb == ORLOP__LIFE_VERB__LIFE_STOP ? x->a->timeout : NULL};
+    const struct args names = {.operands = x->a->services->v, .n = (int) x->a->services->n};
+    return life_run(x->cli, x->usage, &l, &names);
+}
+
+static int finish(struct logview_beside *b) {
+    struct run *x = container_of(b, struct run, beside);
+    if (x->interrupted)
+        fprintf(stderr, "Gracefully stopping... (press Ctrl+C again to force)\n");
+    else if (x->a->end != ATTACHED_ALL)
+        fprintf(stderr, "Aborting on container exit...\n");
+    else
+        return EXIT_OK;
+    int r = stop(x, ORLOP__LIFE_VERB__LIFE_STOP);
+    return r == EXIT_INTERRUPTED ? stop(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
+}
+
+static void last(struct logview_beside *b, struct sink *s) {
+    struct run *x = container_of(b, struct run, beside);
+    struct arena a;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = (char *) (uintptr_t) x->a->app;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q.base,
+                   &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
+        const Orlop__AppStatusAnswer *now = answer;
+        say_ends(x, s, now);
+        for (size_t i = 0; x->a->code_from && i < now->n_services; i++)
+            for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
+                const Orlop__TaskInfo *t = now->services[i]->tasks[k];
+                if (t->newest && str_eq(t->service, x->a->code_from) && attached_has_ended(t))
+                    x->code = attached_code(t);
+            }
+    }
+    arena_fini(&a);
+}
+
+static void say_attached(const struct attached *a) {
+    fputs("Attaching to ", stdout);
+    for (size_t i = 0; i < a->names->n; i++) printf("%s%s", i ? ", " : "", a->names->v[i]);
+    putchar('\n');
+    fflush(stdout);
+}
+
+int attached_run(struct cli *cli, const struct usage *u, const struct attached *a) {
+    struct run x = {.beside = {joined, leaving, finish, last}, .a = a, .cli = cli, .usage = u};
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    struct logview how = a->how;
+    how.beside = &x.beside;
+    q.app = (char *) (uintptr_t) a->app;
+    q.services = a->shown->v;
+    q.n_services = a->shown->n;
+    q.follow = true;
+    q.tail = LOGVIEW_ALL;
+    q.since_unix_ns = a->since_unix_ns;
+    buf_init(&x.answer, CLIENT_ANSWER_MAX);
+    catch_signals(true);
+    say_attached(a);
+    int r = logview_run(cli, how, &q);
+    catch_signals(false);
+    buf_fini(&x.answer);
+    map_fini(&x.blocked);
+    map_fini(&x.told);
+    if (r) return r;
+    cli->code_is_the_commands = x.code != 0;
+    return x.interrupted ? EXIT_INTERRUPTED : x.code;
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "file_changed.h"
+
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/project.h"
+#include "proto/base/mem.h"
+
+static const Orlop__Service *find(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return app->services[i];
+    return NULL;
+}
+
+/* Whether an image is another one now is not the question. */
+static void take_images(Orlop__App *app, const Orlop__App *runs) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        Orlop__Service *s = app->services[i];
+        const Orlop__Service *was = find(runs, s->name);
+        if (!was) continue;
+        if (str_eq(s->image, was->image)) s->image_digest = was->image_digest;
+        for (size_t k = 0; k < s->n_mounts && k < was->n_mounts; k++)
+            if (str_eq(s->mounts[k]->source, was->mounts[k]->source))
+                s->mounts[k]->image_digest = was->mounts[k]->image_digest;
+    }
+}
+
+static bool is_meant(const struct args *names, const Orlop__DryRunChange *c) {
+    for (int i = 0; i < names->n; i++)
+        if (str_eq(names->operands[i], c->service) || str_eq(names->operands[i], c->name))
+            return true;
+    return names->n == 0;
+}
+
+static void say(const Orlop__DryRunAnswer *a, const struct args *names) {
+    struct strv changed = {0};
+    for (size_t i = 0; i < a->n_changes; i++)
+        if (a->changes[i]->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED &&
+            is_meant(names, a->changes[i]) && !strv_has(&changed, a->changes[i]->service))
+            ensure(strv_add(&changed, a->changes[i]->service) == 0);
+    for (size_t i = 0; i < changed.n; i++)
+        fprintf(stderr, "%s%s",
+                i ? ", " : "orlop: the Compose file, or an env_file, has changed for ",
+                changed.v[i]);
+    if (changed.n) fputs(": run 'orlop up' to apply it, a restart does not\n", stderr);
+    strv_fini(&changed);
+}
+
+static void compare(struct client *c, const struct compose_project *p, Orlop__App *app,
+                    const struct args *names, struct arena *a) {
+    Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct strv keep = {0}, ranked = {0};
+    void *answer;
+    spec.app = app->name;
+    if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor, a,
+                   &answer, NULL) < 0)
+        return;
+    take_images(app, ((const Orlop__AppSpecAnswer *) answer)->app);
+    client_request_id(c, &id);
+    ensure(compose_inactive(p, &keep) == 0);
+    ensure(compose_ranked(p, &ranked) == 0);
+    q.ranked = ranked.v;
+    q.n_ranked = ranked.n;
+    q.request = &id;
+    q.app = app;
+    q.remove_orphans = true;
+    q.keep = keep.v;
+    q.n_keep = keep.n;
+    dry.apply = &q;
+    if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor, a,
+                   &answer, NULL) == 0)
+        say(answer, names);
+    strv_fini(&keep);
+    strv_fini(&ranked);
+}
+
+void file_changed_say(struct cli *cli, const struct args *names) {
+    struct compose_project *p = NULL;
+    struct client *c = NULL;
+    struct arena a;
+    Orlop__App *app;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, &a, &app) == 0 &&
+        client_open(cli, &c) == 0)
+        compare(c, p, app, names, &a);
+    client_close(c);
+    arena_fini(&a);
+    compose_project_free(p);
+}

@@ -1,0 +1,637 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "lifecycle.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/dry_run.h"
+#include "cli/client/open.h"
+#include "cli/core/mode.h"
+#include "cli/core/project.h"
+#include "deploy.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum {
+    POLL_FIRST_MS = 10,
+    POLL_MAX_MS = 200,
+    HELD_MS = 2000, /* the planner may not have come to it yet */
+    KEY_MAX = 512,
+};
+
+struct container {
+    const char *app, *name, *service, *before;
+    bool ended, hidden, oneoff;
+    bool older; /* NAME is its id: another one has its name */
+    enum progress_mark mark;
+    int64_t held_ms; /* since when a failed replica holds back its restart; 0: none does */
+    const Orlop__TaskInfo *now; /* of the present look */
+    const Orlop__ServiceStatus *of;
+};
+
+/* What one app is asked for. */
+struct part {
+    const char *app;
+    bool whole;
+    struct strv services, containers;
+};
+
+struct run {
+    const struct life *life;
+    struct client *client;
+    struct arena arena; /* all that is pointed to */
+    char *app;          /* at hand; NULL: none */
+    const struct args *names;
+    bool by_file;
+    struct strv jobs; /* services of APP with a schedule */
+    struct strv file; /* its services: all others are left alone */
+    struct part *parts;
+    size_t n_parts;
+    struct container *list;
+    size_t n, room;
+    struct map by_key; /* "<app>/<name>" -> index + 1 */
+    bool by_service;   /* somebody has named more than single containers */
+    uint64_t timeout_ms;
+    struct wait wait;
+    bool dry_run;
+    int code;
+};
+
+/* --- which containers ------------------------------------------------------------------------ */
+
+static const char *key_of(const char *app, const char *name, char buf[KEY_MAX]) {
+    snprintf(buf, KEY_MAX, "%s/%s", app, name);
+    return buf;
+}
+
+static void add(struct run *x, struct container c) {
+    char key[KEY_MAX];
+    key_of(c.app, c.name, key);
+    if (map_get(&x->by_key, key)) return;
+    if (x->n == x->room) {
+        struct container *more = need(mem_array(2 * x->room + 16, sizeof *more));
+        for (size_t i = 0; i < x->n; i++) more[i] = x->list[i];
+        mem_free(x->list);
+        x->list = more;
+        x->room = 2 * x->room + 16;
+    }
+    x->list[x->n++] = c;
+    ensure(map_set(&x->by_key, key, (void *) (uintptr_t) x->n) == 0);
+}
+
+static struct part *part_of(struct run *x, const char *app) {
+    for (size_t i = 0; i < x->n_parts; i++)
+        if (str_eq(x->parts[i].app, app)) return &x->parts[i];
+    x->parts[x->n_parts].app = app;
+    return &x->parts[x->n_parts++];
+}
+
+static bool starts(Orlop__LifeVerb verb) {
+    return verb == ORLOP__LIFE_VERB__LIFE_START || verb == ORLOP__LIFE_VERB__LIFE_RESTART;
+}
+
+static bool is_here(const struct run *x, const Orlop__TaskInfo *t) {
+    return x->app && str_eq(t->app, x->app);
+}
+
+/* A job is stopped and started though it has no container. A scheduler of an older release has none. */
+static void find_jobs(struct run *x) {
+    Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
+    void *answer;
+    if (!x->app || x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE) return;
+    q.app = x->app;
+    if (client_try(x->client, ORLOP__METHOD__JOB_LIST, &q.base, &orlop__job_list_answer__descriptor,
+                   &x->arena, &answer, NULL) < 0)
+        return;
+    const Orlop__JobListAnswer *a = answer;
+    for (size_t i = 0; i < a->n_jobs; i++) ensure(strv_add(&x->jobs, a->jobs[i]->service) == 0);
+}
+
+static bool is_chosen_job(const struct run *x, const char *job) {
+    for (size_t i = 0; i < x->n_parts; i++)
+        if (x->parts[i].whole || strv_has(&x->parts[i].services, job)) return true;
+    return false;
+}
+
+static bool has_chosen_job(const struct run *x) {
+    for (size_t i = 0; i < x->jobs.n; i++)
+        if (is_chosen_job(x, x->jobs.v[i])) return true;
+    return false;
+}
+
+static void say_jobs(const struct run *x, Orlop__LifeVerb verb) {
+    if (x->dry_run || (verb != ORLOP__LIFE_VERB__LIFE_STOP && !starts(verb))) return;
+    for (size_t i = 0; i < x->jobs.n; i++)
+        if (is_chosen_job(x, x->jobs.v[i]))
+            fprintf(stderr, " Schedule %s  %s\n", x->jobs.v[i],
+                    starts(verb) ? "Started" : "Stopped");
+}
+
+/* OPERAND as the scheduler reads it; services of other apps are not meant. */
+static bool choose_service(struct run *x, const Orlop__TaskListAnswer *a, const char *operand) {
+    bool is = strv_has(&x->jobs, operand);
+    for (size_t i = 0; i < a->n_tasks && !is; i++)
+        is = is_here(x, a->tasks[i]) && !a->tasks[i]->oneoff &&
+             str_eq(a->tasks[i]->service, operand);
+    if (is) ensure(strv_add(&part_of(x, x->app)->services, operand) == 0);
+    return is;
+}
+
+/* T is meant by its id, and another container has its name now: a kill is for T alone. */
+static bool is_older(const struct run *x, const Orlop__TaskListAnswer *a, const Orlop__TaskInfo *t,
+                     const char *operand) {
+    if (x->life->verb != ORLOP__LIFE_VERB__LIFE_KILL || str_eq(t->name, operand) ||
+        !life_concerns(x->life->verb, t))
+        return false;
+    for (size_t i = 0; i < a->n_tasks; i++)
+        if (a->tasks[i]->newest && str_eq(a->tasks[i]->container, t->container)) return false;
+    return true;
+}
+
+static bool choose_container(struct run *x, const Orlop__TaskListAnswer *a, const char *operand) {
+    for (size_t i = 0; i < a->n_tasks; i++) {
+        const Orlop__TaskInfo *t = a->tasks[i];
+        if (!str_eq(t->name, operand) && !str_eq(t->task, operand) &&
+            !str_starts(t->container, operand))
+            continue;
+        bool older = is_older(x, a, t, operand);
+        ensure(strv_add(&part_of(x, t->app)->containers, older ? t->task : t->name) == 0);
+        if (older)
+            add(x, (struct container){.app = t->app,
+                                      .name = t->task,
+                                      .service = t->service,
+                                      .before = t->task,
+                                      .older = true});
+        return true;
+    }
+    return false;
+}
+
+static void choose_app(struct run *x, const Orlop__TaskListAnswer *a) {
+    struct part *p = part_of(x, x->app);
+    p->whole = true;
+    for (size_t i = 0; x->by_file && i < a->n_tasks; i++)
+        if (!a->tasks[i]->oneoff && !strv_has(&x->file, a->tasks[i]->service)) p->whole = false;
+    for (size_t i = 0; x->by_file && i < x->jobs.n; i++)
+        if (!strv_has(&x->file, x->jobs.v[i])) p->whole = false;
+    for (size_t i = 0; !p->whole && i < x->jobs.n; i++)
+        if (strv_has(&x->file, x->jobs.v[i])) ensure(strv_add(&p->services, x->jobs.v[i]) == 0);
+    for (size_t i = 0; !p->whole && i < a->n_tasks; i++) {
+        const char *service = a->tasks[i]->service;
+        if (strv_has(&x->file, service) && !strv_has(&p->services, service))
+            ensure(strv_add(&p->services, service) == 0);
+    }
+}
+
+static int choose_parts(struct run *x, const Orlop__TaskListAnswer *a) {
+    x->parts = need(arena_alloc(&x->arena, ((size_t) x->names->n + 1) * sizeof *x->parts));
+    for (int i = 0; i <= x->names->n; i++) x->parts[i] = (struct part){0};
+    if (!x->names->n) choose_app(x, a);
+    for (int i = 0; i < x->names->n; i++) {
+        const char *operand = x->names->operands[i];
+        if (choose_service(x, a, operand) || choose_container(x, a, operand) || x->app) continue;
+        return cli_fail(EXIT_NOT_FOUND,
+                        "no compose.yaml here or above for service %s: name its app with -p, or "
+                        "use a container name from 'orlop ps'",
+                        operand);
+    }
+    return 0;
+}
+
+/* True: T is of the chosen ones. BY_NAME: as a container, not as one of its service, which a one-off never
+ * is, but for the run of a job that is to end or freeze. */
+static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name) {
+    for (size_t i = 0; i < x->n_parts; i++) {
+        const struct part *p = &x->parts[i];
+        if (!str_eq(p->app, t->app)) continue;
+        bool of_job = t->run && x->jobs.n && !starts(x->life->verb);
+        *ret_by_name = (t->oneoff && !of_job) || (!p->whole && !strv_has(&p->services, t->service));
+        return !*ret_by_name || strv_has(&p->containers, t->name);
+    }
+    return false;
+}
+
+/* An earlier command has asked for it already, but `start` succeeds only once it runs. */
+static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
+    return verb == ORLOP__LIFE_VERB__LIFE_START && t->status &&
+           t->status->state < ORLOP__TASK_STATE__RUNNING && !t->status->started_unix_ms &&
+           !t->status->failures;
+}
+
+static int choose(struct run *x) {
+    const struct life *l = x->life;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    if (x->app) q.app = x->app;
+    q.services = x->names->operands;
+    q.n_services = (size_t) x->names->n;
+    q.all = true;
+    void *answer;
+    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
+                        &orlop__task_list_answer__descriptor, &x->arena, &answer);
+    if (!r) find_jobs(x);
+    if (!r) r = choose_parts(x, answer);
+    const Orlop__TaskListAnswer *a = answer;
+    for (size_t i = 0; !r && i < a->n_tasks; i++) {
+        const Orlop__TaskInfo *t = a->tasks[i];
+        bool by_name = false;
+        if (!t->newest || !is_chosen(x, t, &by_name)) continue;
+        bool ended = life_concerns(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
+        if (t->run && ended && !by_name) continue; /* the history of its job */
+        bool end_first = l->stop || (l->force && by_name);
+        const char *why_not = end_first ? NULL : life_refusal(l->verb, t, by_name);
+        if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
+        x->by_service |= !by_name;
+        if (end_first || life_concerns(l->verb, t) || is_start_pending(l->verb, t))
+            add(x, (struct container){.app = t->app,
+                                      .name = t->name,
+                                      .service = t->service,
+                                      .before = t->task,
+                                      .ended = ended,
+                                      .oneoff = t->oneoff});
+    }
+    return r;
+}
+
+/* --- the write ------------------------------------------------------------------------------- */
+
+/* A start takes along what the services depend on. */
+static void add_more(struct run *x, const struct part *p, const Orlop__AppLifeAnswer *a) {
+    for (size_t i = 0; i < a->n_containers; i++) {
+        const Orlop__LifeContainer *c = a->containers[i];
+        add(x, (struct container){
+                   .app = p->app, .name = c->name, .service = c->service, .before = c->task});
+    }
+}
+
+/* N = 0: the whole app. MAY_BE_GONE: then it is done. */
+static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb, char **names,
+                       size_t n, bool may_be_gone) {
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    q.names = names;
+    q.n_names = n;
+    client_request_id(x->client, &id);
+    q.request = &id;
+    q.app = (char *) (uintptr_t) p->app;
+    q.verb = verb;
+    q.signal = x->life->signal;
+    q.has_timeout = x->life->timeout != NULL;
+    q.timeout_ms = x->timeout_ms;
+    q.no_deps = x->life->no_deps;
+    if (x->dry_run) {
+        Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+        dry.life = &q;
+        return dry_run_ask(x->client, &dry);
+    }
+    void *answer;
+    struct err err = {0};
+    int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
+                       &orlop__app_life_answer__descriptor, &x->arena, &answer, &err);
+    if (r == -ENOENT && may_be_gone) return 0;
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    add_more(x, p, answer);
+    return 0;
+}
+
+static bool is_oneoff(const struct run *x, const struct part *p, const char *name) {
+    char key[KEY_MAX];
+    uintptr_t at = (uintptr_t) map_get(&x->by_key, key_of(p->app, name, key));
+    return at && x->list[at - 1].oneoff;
+}
+
+static int write_part(struct run *x, const struct part *p, Orlop__LifeVerb verb, bool by_name) {
+    size_t n = 0;
+    char **names =
+        need(arena_alloc(&x->arena, (p->services.n + p->containers.n + 1) * sizeof *names));
+    for (size_t i = 0; i < p->services.n && !by_name; i++) names[n++] = p->services.v[i];
+    for (size_t i = 0; i < p->containers.n; i++) {
+        char *name = p->containers.v[i];
+        if (verb != ORLOP__LIFE_VERB__LIFE_REMOVE || !is_oneoff(x, p, name)) {
+            names[n++] = name;
+            continue;
+        }
+        int r = write_names(x, p, verb, &name, 1, true); /* `run --rm` may have been quicker */
+        if (r) return r;
+    }
+    return n || (p->whole && !by_name) ? write_names(x, p, verb, names, n, false) : 0;
+}
+
+/* --- following it ---------------------------------------------------------------------------- */
+
+/* A signal that does not end it has done its work when it is sent. */
+static bool takes_time(const struct run *x, Orlop__LifeVerb verb) {
+    return verb != ORLOP__LIFE_VERB__LIFE_KILL || !x->life->signal || x->life->signal == SIGKILL;
+}
+
+static void see(struct run *x, const Orlop__AppStatusAnswer *a) {
+    char key[KEY_MAX];
+    for (size_t i = 0; i < a->n_services; i++)
+        for (size_t k = 0; k < a->services[i]->n_tasks; k++) {
+            const Orlop__TaskInfo *t = a->services[i]->tasks[k];
+            uintptr_t at = (uintptr_t) map_get(&x->by_key, key_of(a->app, t->name, key));
+            if (!at || !t->newest) continue;
+            x->list[at - 1].now = t;
+            x->list[at - 1].of = a->services[i];
+        }
+}
+
+/* An app's status has no one-offs, and of each name the newest. */
+static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = (char *) (uintptr_t) c->before;
+    void *answer;
+    if (client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                   &orlop__task_inspect_answer__descriptor, arena, &answer, NULL) == 0)
+        c->now = ((const Orlop__TaskInspectAnswer *) answer)->info;
+}
+
+/* It waits for what cannot come any more. */
+static bool is_hopeless(const struct container *c) {
+    if (!c->of || !c->now) return false;
+    return c->of->blocked || life_is_stuck(c->of, c->now) ||
+           (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
+}
+
+/* What has to complete is not there while it runs, as with `up`. */
+static enum life_wait wait_of(const struct run *x, const struct container *c) {
+    enum life_wait wait = x->life->wait;
+    return wait != LIFE_STARTED && c->of && c->of->awaited ? LIFE_COMPLETED : wait;
+}
+
+static void show(struct run *x, struct progress *p, Orlop__LifeVerb verb) {
+    const struct life_words *words = life_words(verb);
+    size_t done = 0;
+    for (size_t i = 0; i < x->n; i++) done += x->list[i].mark == PROGRESS_DONE;
+    progress_title(p, "[+] %s %zu/%zu", words->doing ? words->doing : words->done, done, x->n);
+    for (size_t i = 0; i < x->n; i++) {
+        const struct container *c = &x->list[i];
+        const char *word = c->mark == PROGRESS_DONE     ? words->done
+                           : c->mark == PROGRESS_FAILED ? "Error"
+                                                        : words->doing;
+        if (word && !c->hidden) progress_line(p, c->mark, c->name, "%s", word);
+    }
+    progress_show(p);
+}
+
+static bool is_unhealthy(const struct container *c) {
+    return c->now && c->now->status && c->now->status->health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
+}
+
+/* Some wait for what is not healthy: as with `up`, that is told, not waited for. */
+static void blame_unhealthy(struct run *x) {
+    bool waits = false;
+    for (size_t i = 0; i < x->n; i++)
+        waits |= x->list[i].mark == PROGRESS_BUSY && x->list[i].now &&
+                 !str_empty(x->list[i].now->waiting);
+    for (size_t i = 0; i < x->n && waits; i++)
+        if (is_unhealthy(&x->list[i])) x->list[i].mark = PROGRESS_FAILED;
+}
+
+static int say_failed(struct run *x, const struct container *c) {
+    const char *why = !c->now                       ? "it no longer exists"
+                      : !str_empty(c->now->unknown) ? c->now->unknown
+                      : !str_empty(c->now->waiting) ? c->now->waiting
+                      : c->of && c->of->blocked     ? c->of->detail
+                      : is_unhealthy(c)             ? "its health check fails"
+                      : c->now->stopped             ? "another command has stopped it"
+                      : c->now->status              ? c->now->status->reason
+                                                    : "";
+    if (c->held_ms) why = c->of->detail;
+    if (c->of && *why && strstr(c->of->blocker, why)) why = c->of->blocker; /* adds the remedy */
+    if (c->held_ms)
+        (void) cli_fail(EXIT_DEPLOYMENT,
+                        "container %s is not restarted until all replicas of %s run: %s", c->name,
+                        c->service, why);
+    else
+        (void) cli_fail(EXIT_DEPLOYMENT, "container %s failed: %s", c->name,
+                        str_empty(why) ? "unknown reason" : why);
+    deploy_print_why(x->client, c->app, c->service);
+    return EXIT_DEPLOYMENT;
+}
+
+/* It IS so, and has been for MS. */
+static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
+    if (!is || !*since_ms) *since_ms = is ? clock_mono_ms() : 0;
+    return is && clock_mono_ms() - *since_ms >= ms;
+}
+
+/* Another replica lacks room, so the service has failed, as with `up`. */
+static bool is_held_back(struct container *c, Orlop__LifeVerb verb) {
+    bool held = verb == ORLOP__LIFE_VERB__LIFE_RESTART && c->now && c->of &&
+                life_is_held_back(c->of, c->now, c->before);
+    return lasts(held, &c->held_ms, HELD_MS);
+}
+
+static const char *blocker_of(const struct container *c, Orlop__LifeVerb verb) {
+    return c->mark == PROGRESS_BUSY ? life_blocker(verb, c->of, c->now, c->before) : "";
+}
+
+/* VERB only prepares a removal, which does not need C's node. */
+static bool can_be_removed_unstopped(const struct run *x, const struct container *c,
+                                     Orlop__LifeVerb verb) {
+    if (x->life->before_removal) return *blocker_of(c, verb);
+    return x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && verb != x->life->verb && c->now &&
+           life_concerns(x->life->verb, c->now);
+}
+
+/* Some containers are not done. -1: keep waiting. */
+static int check_wait(struct run *x, Orlop__LifeVerb verb) {
+    size_t i = 0;
+    while (i < x->n && !*blocker_of(&x->list[i], verb)) i++;
+    enum wait_result result = wait_check(&x->wait, i < x->n, clock_mono_ms());
+    if (result == WAIT_CONTINUE) return -1;
+    for (const char *last = ""; i < x->n; i++) {
+        const char *blocker = blocker_of(&x->list[i], verb);
+        if (!*blocker || str_eq(blocker, last)) continue;
+        (void) cli_fail(EXIT_DEPLOYMENT, "container %s is blocked: %s", x->list[i].name, blocker);
+        last = blocker;
+    }
+    if (result == WAIT_BLOCKED)
+        return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; the request stays in effect");
+    return cli_fail(EXIT_DEPLOYMENT, "timed out after %u s waiting for containers: see 'orlop why'",
+                    x->life->wait_timeout_s);
+}
+
+/* One look. -1: look again. */
+static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct arena *arena) {
+    size_t busy = 0;
+    for (size_t i = 0; i < x->n; i++) {
+        x->list[i].now = NULL;
+        x->list[i].of = NULL;
+    }
+    for (size_t i = 0; i < x->n_parts; i++) {
+        Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+        q.app = (char *) (uintptr_t) x->parts[i].app;
+        q.last_good = true;
+        void *answer;
+        struct err err = {0};
+        int r = client_try(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
+                           &orlop__app_status_answer__descriptor, arena, &answer, &err);
+        if (r == -EINTR) return -1;
+        if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+        see(x, answer);
+    }
+    for (size_t i = 0; i < x->n; i++) {
+        struct container *c = &x->list[i];
+        if (c->mark != PROGRESS_BUSY) continue;
+        if (c->oneoff || c->older) see_by_id(x, c, arena);
+        if (takes_time(x, verb))
+            c->mark = life_look(verb, wait_of(x, c), c->now, c->before);
+        else if (!*blocker_of(c, verb))
+            c->mark = PROGRESS_DONE;
+        if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
+            c->mark = PROGRESS_FAILED;
+        busy += c->mark == PROGRESS_BUSY && !can_be_removed_unstopped(x, c, verb);
+    }
+    if (starts(verb)) blame_unhealthy(x);
+    show(x, p, verb);
+    for (size_t i = 0; i < x->n; i++)
+        if (x->list[i].mark == PROGRESS_FAILED) return say_failed(x, &x->list[i]);
+    return busy ? check_wait(x, verb) : EXIT_OK;
+}
+
+static int follow(struct run *x, Orlop__LifeVerb verb) {
+    struct progress p;
+    x->wait = wait_start(x->life->wait_timeout_s, clock_mono_ms());
+    int r = -1;
+    progress_begin(&p);
+    p.kind = "Container";
+    show(x, &p, verb);
+    client_catch_interrupt(x->client);
+    for (unsigned pause = POLL_FIRST_MS; r < 0;
+         pause = pause < POLL_MAX_MS / 2 ? 2 * pause : POLL_MAX_MS) {
+        struct arena arena;
+        arena_init(&arena, CLIENT_ARENA_MAX);
+        r = look(x, &p, verb, &arena);
+        arena_fini(&arena);
+        if (r < 0 && client_wait(x->client, pause) == -EINTR) r = EXIT_INTERRUPTED;
+    }
+    progress_end(&p);
+    if (r == EXIT_INTERRUPTED)
+        fprintf(stderr, "\norlop: no longer waiting; the operation continues\n");
+    return r;
+}
+
+static int act(struct run *x, Orlop__LifeVerb verb, bool by_name) {
+    int r = 0;
+    for (size_t i = 0; i < x->n_parts && !r; i++) r = write_part(x, &x->parts[i], verb, by_name);
+    if (!r) say_jobs(x, verb);
+    if (r || x->life->detach || x->dry_run || !x->n) return r;
+    for (size_t i = 0; i < x->n; i++) {
+        x->list[i].hidden = by_name && x->list[i].ended;
+        x->list[i].mark = PROGRESS_BUSY;
+    }
+    return follow(x, verb);
+}
+
+/* --- the whole ------------------------------------------------------------------------------- */
+
+int life_timeout(const struct usage *u, const char *text, uint64_t *ret_ms) {
+    uint32_t s = 0;
+    *ret_ms = INT32_MAX; /* "-1": as long as it takes */
+    if (!text || str_eq(text, "-1")) return 0;
+    if (str_to_u32(text, INT32_MAX / 1000, &s) < 0)
+        return args_wrong(u, "--timeout: '%s' is not a number of seconds", text);
+    *ret_ms = (uint64_t) s * 1000;
+    return 0;
+}
+
+static int ask_status(struct run *x, const Orlop__AppStatusAnswer **ret) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = x->app;
+    void *answer;
+    int r = client_call(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
+                        &orlop__app_status_answer__descriptor, &x->arena, &answer);
+    *ret = r ? NULL : answer;
+    return r;
+}
+
+/* That is no error, as with `down`; but an app's name that is spelt wrong should be seen. */
+static int say_nothing(struct run *x) {
+    const Orlop__AppStatusAnswer *a;
+    if (x->code) return 0;
+    if (x->life->nothing) {
+        fprintf(stderr, "%s\n", x->life->nothing);
+        return 0;
+    }
+    int r = x->names->n ? 0 : ask_status(x, &a);
+    if (!r && !x->names->n && !a->exists)
+        fprintf(stderr, "orlop: no such app %s: nothing to do\n", x->app);
+    return r;
+}
+
+static bool has_container(const Orlop__ServiceStatus *s) {
+    for (size_t i = 0; i < s->n_tasks; i++)
+        if (s->tasks[i]->newest) return true;
+    return false;
+}
+
+/* A start makes none: that is what `up` is for. */
+static int check_start(struct run *x) {
+    const struct args *names = x->names;
+    if (!x->app) return 0;
+    const Orlop__AppStatusAnswer *a;
+    int r = ask_status(x, &a);
+    for (size_t i = 0; !r && i < a->n_services; i++) {
+        const Orlop__ServiceStatus *s = a->services[i];
+        bool named = !names->n && (!x->by_file || strv_has(&x->file, s->service));
+        for (int k = 0; k < names->n; k++) named |= str_eq(names->operands[k], s->service);
+        if (named && s->replicas && !has_container(s))
+            r = cli_fail(EXIT_FAILED,
+                         "service %s has no container to start: 'orlop up' creates one",
+                         s->service);
+    }
+    return r;
+}
+
+static bool names_containers(const struct run *x) {
+    for (size_t i = 0; i < x->n_parts; i++)
+        if (x->parts[i].containers.n) return true;
+    return false;
+}
+
+static int run_parts(struct run *x) {
+    const struct life *l = x->life;
+    int r = l->verb == ORLOP__LIFE_VERB__LIFE_START ? check_start(x) : 0;
+    if (!r) r = choose(x);
+    bool stops_job = !r && l->verb == ORLOP__LIFE_VERB__LIFE_STOP && has_chosen_job(x);
+    if (!r && !x->n && !starts(l->verb) && !stops_job) return say_nothing(x);
+    if (!r && l->confirm && x->by_service && !x->dry_run) {
+        struct strv names = {0};
+        for (size_t i = 0; i < x->n; i++) ensure(strv_add(&names, x->list[i].name) == 0);
+        bool yes = l->confirm(l, &names);
+        strv_fini(&names);
+        if (!yes) return 0;
+    }
+    if (!r && l->stop)
+        r = act(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
+    else if (!r && l->force && names_containers(x))
+        r = act(x, ORLOP__LIFE_VERB__LIFE_KILL, true);
+    return r ? r : act(x, l->verb, false);
+}
+
+int life_run(struct cli *cli, const struct usage *u, const struct life *l,
+             const struct args *names) {
+    struct run x = {.life = l, .names = names, .dry_run = cli->dry_run};
+    int r = life_timeout(u, l->timeout, &x.timeout_ms);
+    if (!r) r = project_app(cli, names->n > 0, &x.app);
+    if (!r && !names->n && !l->whole && mode_of(cli)->by_file)
+        x.by_file = project_services(cli, false, &x.file);
+    if (!r) r = client_open(cli, &x.client);
+    arena_init(&x.arena, CLIENT_ARENA_MAX);
+    if (!r) r = run_parts(&x);
+    for (size_t i = 0; i < x.n_parts; i++) {
+        strv_fini(&x.parts[i].services);
+        strv_fini(&x.parts[i].containers);
+    }
+    strv_fini(&x.file);
+    strv_fini(&x.jobs);
+    map_fini(&x.by_key);
+    mem_free(x.list);
+    mem_free(x.app);
+    arena_fini(&x.arena);
+    client_close(x.client);
+    return r ? r : x.code;
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "swap_follow.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/output/render.h"
+#include "deploy.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "snapshot_api.pb-c.h"
+
+enum { SWAP_ASK_FIRST_MS = 20, SWAP_ASK_MS = 250, SWAP_QUIET_MS = 2000 };
+
+struct swap_watch {
+    struct client *client;
+    char *app;
+    struct wait wait;
+    int64_t since_ms;
+    uint64_t id;
+    Orlop__Swap__Phase phase;
+    char waiting[ERR_TEXT_MAX]; /* as it was said last */
+};
+
+static void say_of_swap(const struct swap_watch *w, const char *text) {
+    render_say("%s: %s", w->app, text);
+}
+
+static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
+    static char phases[][40] = {[ORLOP__SWAP__PHASE__STAGING] = "preparing the files",
+                                [ORLOP__SWAP__PHASE__STOPPING] = "stopping",
+                                [ORLOP__SWAP__PHASE__SWAPPING] = "swapping the files"};
+    const Orlop__Swap *m = now->swap;
+    for (size_t i = 0; !w->id && i < m->n_notes; i++) say_of_swap(w, m->notes[i]);
+    w->id = m->id;
+    if (m->phase != w->phase) {
+        if ((size_t) m->phase < array_len(phases)) say_of_swap(w, phases[m->phase]);
+        w->phase = m->phase;
+        w->since_ms = clock_mono_ms();
+    }
+    if (!*now->waiting || clock_mono_ms() < w->since_ms + SWAP_QUIET_MS ||
+        str_eq(w->waiting, now->waiting))
+        return;
+    snprintf(w->waiting, sizeof w->waiting, "%s", now->waiting);
+    say_of_swap(w, now->waiting);
+}
+
+/* *RET is in A. */
+static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap **ret) {
+    Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
+    struct err err = {0};
+    void *answer;
+    int r = 0;
+    q.app = w->app;
+    for (unsigned ms = SWAP_ASK_FIRST_MS; r == 0;
+         ms += ms < SWAP_ASK_MS ? SWAP_ASK_FIRST_MS / 2 : 0) {
+        arena_fini(a);
+        arena_init(a, CLIENT_ARENA_MAX);
+        r = client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
+                       &orlop__swap_status_answer__descriptor, a, &answer, &err);
+        if (r < 0) break;
+        const Orlop__SwapStatusAnswer *now = answer;
+        if (!now->swap || (w->id && now->swap->id != w->id))
+            return cli_fail(EXIT_DEPLOYMENT, "another operation on app %s has replaced this one",
+                            w->app);
+        tell_swap_news(w, now);
+        *ret = now->swap;
+        if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+        bool blocked = !str_empty(now->blocker);
+        if (wait_check(&w->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE) {
+            if (blocked) render_say("orlop: app %s is blocked: %s", w->app, now->blocker);
+            return cli_fail(EXIT_DEPLOYMENT,
+                            "no longer waiting; the operation continues: see 'orlop why %s'",
+                            w->app);
+        }
+        r = client_wait(w->client, ms);
+    }
+    return r == -EINTR ? cli_fail(EXIT_INTERRUPTED, "no longer waiting; the operation continues")
+                       : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
+    int64_t left_ms = w->wait.timeout_at_ms - clock_mono_ms();
+    uint32_t left_s = left_ms > 0 ? (uint32_t) (left_ms / 1000) + 1 : 1;
+    bool is_move = m->kind == ORLOP__SWAP__KIND__MOVE, of_all = !m->n_only;
+    int r =
+        deploy_follow(w->client, &(struct deploy){.app = w->app,
+                                                  .only = is_move  ? m->only
+                                                          : of_all ? NULL
+                                                                   : m->services,
+                                                  .n_only = is_move  ? m->n_only
+                                                            : of_all ? 0
+                                                                     : m->n_services,
+                                                  .timeout_s = w->wait.timeout_at_ms ? left_s : 0,
+                                                  .starts = true});
+    if (r == EXIT_DEPLOYMENT && !m->back && m->kind != ORLOP__SWAP__KIND__CLONE)
+        fprintf(stderr,
+                "%s: its previous files are kept until it runs; 'orlop app rollback %s --undo' "
+                "brings them back and discards all writes since\n",
+                w->app, w->app);
+    return r;
+}
+
+static void tell_memories(const struct swap_watch *w, struct arena *a) {
+    Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
+    struct err err = {0};
+    void *answer;
+    q.app = w->app;
+    if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
+                   &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
+        render_say("%s: cannot tell whether containers resumed from saved memory: %s", w->app,
+                   err.text);
+        return;
+    }
+    const Orlop__SwapStatusAnswer *now = answer;
+    for (size_t i = 0; now->swap && now->swap->id == w->id && i < now->n_memories; i++)
+        say_of_swap(w, now->memories[i]);
+}
+
+int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
+    struct swap_watch w = {.client = c, .app = app, .wait = wait_start(timeout_s, clock_mono_ms())};
+    const Orlop__Swap *m = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    client_catch_interrupt(c);
+    int r = await_files(&w, &a, &m);
+    bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
+    if (failed) str_make_printable(m->text, "");
+    if (failed && !undoes)
+        r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
+                     m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
+                                                         : "keeps its previous files",
+                     m->text);
+    if (failed && undoes) fprintf(stderr, "%s: keeps its previous files: %s\n", app, m->text);
+    if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
+    if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
+        tell_memories(&w, &a);
+    arena_fini(&a);
+    return r;
+}

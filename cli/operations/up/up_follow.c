@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "up.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/mode.h"
+#include "cli/output/logview.h"
+#include "deploy.h"
+#include "proto/base/mem.h"
+#include "wait_started.h"
+
+/* From SINCE on; without what the file does not want attached. */
+int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop__App *app,
+                   const struct strv *only, int64_t since_unix_ns) {
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    struct strv shown = {0};
+    int r = EXIT_OK;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const char *name = app->services[i]->name;
+        if ((only->n == 0 || strv_has(only, name)) && compose_is_attached(p, name))
+            ensure(strv_add(&shown, name) == 0);
+    }
+    q.app = app->name;
+    q.services = shown.v;
+    q.n_services = shown.n;
+    q.follow = true;
+    q.tail = LOGVIEW_ALL;
+    q.since_unix_ns = since_unix_ns;
+    if (shown.n > 0) {
+        fprintf(stderr, "orlop: Ctrl+C leaves the app running; 'orlop -p %s down' removes it\n",
+                app->name);
+        r = logview_run(cli, (struct logview){0}, &q);
+    }
+    strv_fini(&shown);
+    return r;
+}
+
+/* Services that one of JUDGED waits for until they complete. */
+static void find_jobs(const Orlop__App *app, const struct strv *judged, struct strv *ret) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        for (size_t k = 0; strv_has(judged, s->name) && k < s->n_depends_on; k++)
+            if (s->depends_on[k]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
+                ensure(strv_add(ret, s->depends_on[k]->service) == 0);
+    }
+}
+
+/* Until the services named are ready, or all of the file: not what the app has besides, of other
+ * profiles. */
+static int follow(struct client *c, const struct up *up, const Orlop__App *app,
+                  const struct strv *only) {
+    struct strv judged = {0};
+    for (size_t i = 0; i < app->n_services; i++)
+        if (only->n == 0 || strv_has(only, app->services[i]->name))
+            ensure(strv_add(&judged, app->services[i]->name) == 0);
+    struct deploy d = {.app = app->name,
+                       .only = judged.v,
+                       .n_only = judged.n,
+                       .timeout_s = up->timeout_s,
+                       .updates = true,
+                       .starts = true,
+                       .revision = up->revision};
+    int r = deploy_follow(c, &d);
+    strv_fini(&judged);
+    return r;
+}
+
+/* SERVICE's output is shown: not when the file or --no-attach says so; --attach says which alone. Of
+ * services named not what they depend on. */
+static bool is_shown(const struct up *up, const struct compose_project *p, const struct args *args,
+                     const char *service) {
+    if (up->attach.n) return strv_has(&up->attach, service);
+    if (args->n && !up->attach_deps && !up_is_named(args, service)) return false;
+    return compose_is_attached(p, service) && !strv_has(&up->no_attach, service);
+}
+
+static void name_containers(const struct cli *cli, const Orlop__App *app, const Orlop__Service *s,
+                            struct strv *ret) {
+    const char *of = mode_of(cli)->attaches ? "" : app->name, *dash = *of ? "-" : "";
+    for (uint32_t k = 1; k <= s->replicas; k++)
+        ensure(strv_take(ret, need(str_empty(s->container_name)
+                                       ? mem_printf("%s%s%s-%u", of, dash, s->name, k)
+                                       : mem_strdup(s->container_name))) == 0);
+}
+
+/* What is for attached containers names services that are started. */
+int up_check_attached(const struct up *up, const Orlop__App *app, const struct strv *only) {
+    const struct strv from = {.v = (char *[]){(char *) (uintptr_t) up->attached.code_from},
+                              .n = up->attached.code_from != NULL};
+    const struct strv *const lists[] = {&up->attach, &up->no_attach, &from};
+    for (size_t i = 0; i < array_len(lists); i++)
+        for (size_t k = 0; k < lists[i]->n; k++) {
+            const char *name = lists[i]->v[k];
+            if (!up_find_service(app, name, strlen(name)) || (only->n && !strv_has(only, name)))
+                return cli_fail(EXIT_NOT_FOUND,
+                                "service %s is not started, so it cannot be attached", name);
+        }
+    return 0;
+}
+
+static int attach(struct cli *cli, struct up *up, const struct compose_project *p,
+                  const struct args *args, const struct strv *started, const Orlop__App *app,
+                  int64_t since_unix_ns) {
+    struct strv shown = {0}, names = {0}, jobs = {0};
+    int r;
+    find_jobs(app, started, &jobs);
+    up->attached.jobs = &jobs;
+    for (size_t i = 0; i < started->n; i++) {
+        const char *name = started->v[i];
+        if (!is_shown(up, p, args, name)) continue;
+        ensure(strv_add(&shown, name) == 0);
+        name_containers(cli, app, up_find_service(app, name, strlen(name)), &names);
+    }
+    up->attached.app = app->name;
+    up->attached.names = &names;
+    up->attached.services = started;
+    up->attached.shown = &shown;
+    up->attached.end = up->any_exit      ? ATTACHED_ANY
+                       : up->any_failure ? ATTACHED_FAILURE
+                                         : ATTACHED_ALL;
+    up->attached.stays = up->watch;
+    up->attached.before = up->before;
+    up->attached.how.short_names = mode_of(cli)->attaches;
+    up->attached.since_unix_ns = since_unix_ns;
+    if (shown.n)
+        r = attached_run(cli, up->usage, &up->attached);
+    else
+        r = cli_fail(EXIT_USAGE, "no service is left to attach to: use 'up -d'");
+    strv_fini(&jobs);
+    strv_fini(&names);
+    strv_fini(&shown);
+    return r;
+}
+
+/* It has failed, or its update has, though what served before serves on. */
+static bool has_failed(const Orlop__ServiceStatus *s) {
+    return s->failed || s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED ||
+           s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK ||
+           s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+}
+
+/* Where an update has failed, its own containers: what the old ones print while they serve is no cause. Nor those of
+ * updates that failed before, the oldest of which is being deleted just now. */
+static void name_failed(const Orlop__ServiceStatus *s, struct strv *ret) {
+    enum { TASKS_MAX = 8 };
+    if (s->failed || !s->good_revision) {
+        ensure(strv_add(ret, s->service) == 0);
+        return;
+    }
+    uint64_t newest = s->good_revision + 1;
+    for (size_t i = 0; i < s->n_tasks; i++)
+        if (s->tasks[i]->revision > newest) newest = s->tasks[i]->revision;
+    for (size_t i = s->n_tasks, n = 0; i-- && n < TASKS_MAX;) { /* the newest are last */
+        if (s->tasks[i]->revision != newest) continue;
+        ensure(strv_add(ret, s->tasks[i]->task) == 0);
+        n++;
+    }
+}
+
+/* Of services that have failed: why often stands in what they have printed since BEGIN. */
+static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App *app,
+                            const struct strv *started, int64_t begin) {
+    enum { LINES = 10 };
+    Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    struct strv failed = {0};
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    status.app = app->name;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &status.base,
+                   &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
+        const Orlop__AppStatusAnswer *now = answer;
+        for (size_t i = 0; i < now->n_services; i++)
+            if (has_failed(now->services[i]) && now->services[i]->n_tasks &&
+                strv_has(started, now->services[i]->service))
+                name_failed(now->services[i], &failed);
+    }
+    q.app = app->name;
+    q.services = failed.v;
+    q.n_services = failed.n;
+    q.tail = LINES;
+    q.since_unix_ns = begin;
+    if (failed.n) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
+    strv_fini(&failed);
+    arena_fini(&a);
+}
+
+static int follow_start(struct client *c, const struct up *up, const Orlop__App *app,
+                        const struct strv *services) {
+    struct strv jobs = {0};
+    find_jobs(app, services, &jobs);
+    int r = started_follow(c, &(struct started){.app = app->name,
+                                                .services = services,
+                                                .jobs = &jobs,
+                                                .before = up->before,
+                                                .timeout_s = up->timeout_s,
+                                                .revision = up->revision});
+    strv_fini(&jobs);
+    return r;
+}
+
+/* Files are copied into containers that run. By a client of its own, which ends: it catches ^C, and that is for
+ * the logs from then on. */
+static int wait_until_started(struct cli *cli, const struct up *up, const Orlop__App *app,
+                              const struct strv *started) {
+    struct client *c = NULL;
+    int r = client_open(cli, &c);
+    if (!r) r = follow_start(c, up, app, started);
+    client_close(c);
+    return r;
+}
+
+/* After it was written: until it is as HOW it is asked for. */
+int up_follow(struct cli *cli, struct client *c, struct up *up, const struct compose_project *p,
+              const struct args *args, const Orlop__App *app, const struct strv *only,
+              int64_t begin) {
+    struct strv started = {0};
+    int r = EXIT_OK;
+    for (size_t i = 0; i < app->n_services; i++)
+        if (only->n == 0 || strv_has(only, app->services[i]->name))
+            ensure(strv_add(&started, app->services[i]->name) == 0);
+    if (up->attaches && up->watch) r = wait_until_started(cli, up, app, &started);
+    if (up->watch && r == EXIT_DEPLOYMENT) r = EXIT_OK; /* a change may mend it */
+    if (!r && up->attaches) up_watch_go(&up->watcher);
+    if (up->attaches)
+        r = r ? r : attach(cli, up, p, args, &started, app, begin);
+    else if (up->starts)
+        r = follow_start(c, up, app, &started);
+    else if (!up->detach)
+        r = follow(c, up, app, only);
+    if (r == EXIT_DEPLOYMENT && !up->attaches && !up->starts)
+        show_last_lines(cli, c, app, &started, begin);
+    strv_fini(&started);
+    return r;
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "up.h"
+
+bool up_watch_stays(int code) {
+    return code == EXIT_DEPLOYMENT || code == EXIT_FAILED;
+}
+
+static int wait_and_watch(struct cli *cli, const struct args *args, int go) {
+    char byte;
+    ssize_t n;
+    do n = read(go, &byte, 1);
+    while (n < 0 && errno == EINTR);
+    return n == 1 ? up_watch(cli, args, UP_WATCH_RUNS) : EXIT_OK;
+}
+
+int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *ret) {
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+        return cli_fail(EXIT_FAILED, "socketpair: %s", err_text(errno));
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void) prctl(PR_SET_PDEATHSIG, SIGTERM); /* cannot fail for a valid signal */
+        fd_close(&ends[1]);
+        int r = wait_and_watch(cli, args, ends[0]);
+        fflush(stdout);
+        _exit(r);
+    }
+    fd_close(&ends[0]);
+    if (pid < 0) {
+        int e = errno;
+        fd_close(&ends[1]);
+        return cli_fail(EXIT_FAILED, "fork: %s", err_text(e));
+    }
+    *ret = (struct up_watcher){.pid = pid, .go = ends[1]};
+    return 0;
+}
+
+void up_watch_go(struct up_watcher *w) {
+    if (w->pid) (void) !send(w->go, "", 1, MSG_NOSIGNAL); /* it may have ended: it said why */
+}
+
+void up_watch_end(struct up_watcher *w) {
+    if (!w->pid) return;
+    fd_close(&w->go);
+    (void) kill(w->pid, SIGTERM);
+    while (waitpid(w->pid, NULL, 0) < 0 && errno == EINTR) continue;
+    w->pid = 0;
+}

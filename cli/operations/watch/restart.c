@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "restart.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/open.h"
+#include "cli/operations/containers/lifecycle.h"
+#include "cli/output/logview.h"
+#include "cli/output/progress.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum {
+    BRIEFLY_MS = 500,   /* what ends within this was never really there */
+    PATIENCE_MS = 60000 /* for what waits: other changes wait meanwhile */
+};
+
+struct restarted {
+    const Orlop__LifeContainer *was;
+    const Orlop__TaskInfo *now; /* NULL: not seen yet */
+    uint64_t mark;
+    uint32_t attempt;      /* that it started with */
+    int64_t stays_mono_ms; /* up by then: it is started */
+    enum progress_mark state;
+};
+
+struct follow {
+    struct client *client;
+    struct arena arena;
+    struct progress progress;
+    struct restarted *list;
+    size_t n;
+};
+
+static int tell(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    client_request_id(f->client, &id);
+    q.request = &id;
+    q.app = app;
+    q.names = &name;
+    q.n_names = 1;
+    q.verb = verb;
+    q.no_deps = true;
+    int r = client_call(f->client, ORLOP__METHOD__APP_LIFE, &q.base,
+                        &orlop__app_life_answer__descriptor, &f->arena, &answer);
+    if (r) return r;
+    const Orlop__AppLifeAnswer *a = answer;
+    f->n = a->n_containers;
+    f->list = need(arena_alloc(&f->arena, (f->n + 1) * sizeof *f->list));
+    for (size_t i = 0; i < f->n; i++) f->list[i] = (struct restarted){.was = a->containers[i]};
+    return 0;
+}
+
+/* Held until it is at another step than the one that we know, or for HOLD_MS. */
+static int look(struct follow *f, struct restarted *c, int64_t hold_ms) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = c->was->name;
+    q.hold_ms = hold_ms > 0 ? (uint32_t) hold_ms : 0;
+    q.seen_mark = c->mark;
+    void *answer;
+    struct err err = {0};
+    int r = client_try(f->client, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                       &orlop__task_inspect_answer__descriptor, &f->arena, &answer, &err);
+    if (r == -EINTR) return EXIT_INTERRUPTED;
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    const Orlop__TaskInspectAnswer *a = answer;
+    c->now = a->info;
+    c->mark = a->mark;
+    return 0;
+}
+
+/* It has ended since it was up, whether its node starts it again or not. */
+static bool is_down_again(const struct restarted *c) {
+    return c->now->status->state != ORLOP__TASK_STATE__RUNNING ||
+           c->now->status->attempt != c->attempt;
+}
+
+static void judge(struct restarted *c, Orlop__LifeVerb verb, int64_t now_ms) {
+    if (c->stays_mono_ms) {
+        c->state = is_down_again(c)             ? PROGRESS_FAILED
+                   : now_ms >= c->stays_mono_ms ? PROGRESS_DONE
+                                                : PROGRESS_BUSY;
+        return;
+    }
+    c->state = life_look(verb, LIFE_STARTED, c->now, c->was->task);
+    if (verb == ORLOP__LIFE_VERB__LIFE_STOP || c->state != PROGRESS_DONE) return;
+    c->stays_mono_ms = now_ms + BRIEFLY_MS;
+    c->attempt = c->now->status->attempt;
+    c->state =
+        c->now->status->state == ORLOP__TASK_STATE__RUNNING ? PROGRESS_BUSY : PROGRESS_FAILED;
+}
+
+static void show(struct follow *f) {
+    for (size_t i = 0; i < f->n; i++) {
+        const struct restarted *c = &f->list[i];
+        const Orlop__TaskStatus *s = c->now ? c->now->status : NULL;
+        if (c->state == PROGRESS_FAILED && s->exit_known)
+            progress_line(&f->progress, s->exit_code ? PROGRESS_FAILED : PROGRESS_DONE,
+                          c->was->name, "Exited (%d)", s->exit_code);
+        else if (c->state == PROGRESS_FAILED)
+            progress_line(&f->progress, c->state, c->was->name, "Failed: %s", s->reason);
+        else
+            progress_line(&f->progress, c->state, c->was->name, "%s",
+                          c->state == PROGRESS_DONE ? "Started" : "Restarting");
+    }
+    progress_show(&f->progress);
+}
+
+/* Until C is up (STAYS: and stays so), or has ended. */
+static int follow_one(struct follow *f, struct restarted *c, Orlop__LifeVerb verb, bool stays,
+                      int64_t give_up) {
+    while (c->state == PROGRESS_BUSY && (stays || !c->stays_mono_ms)) {
+        int r = look(f, c, (c->stays_mono_ms ? c->stays_mono_ms : give_up) - clock_mono_ms());
+        if (r) return r;
+        int64_t now = clock_mono_ms();
+        judge(c, verb, now);
+        if (verb != ORLOP__LIFE_VERB__LIFE_STOP) show(f);
+        if (c->state == PROGRESS_BUSY && now >= give_up)
+            return cli_fail(EXIT_DEPLOYMENT, "timed out waiting for %s: %s", c->was->name,
+                            str_empty(c->now->waiting) ? c->now->status->reason : c->now->waiting);
+    }
+    return 0;
+}
+
+static int follow(struct follow *f, Orlop__LifeVerb verb) {
+    int64_t give_up = clock_mono_ms() + PATIENCE_MS;
+    int r = 0;
+    for (size_t i = 0; i < f->n && !r; i++) r = follow_one(f, &f->list[i], verb, false, give_up);
+    for (size_t i = 0; i < f->n && !r; i++) r = follow_one(f, &f->list[i], verb, true, give_up);
+    return r;
+}
+
+/* Why stands in what it printed last; of an earlier start it would say nothing. */
+static void show_last_line(struct cli *cli, char *app, const struct restarted *c) {
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    char *name = c->was->name;
+    q.app = app;
+    q.services = &name;
+    q.n_services = 1;
+    q.tail = 1;
+    q.since_unix_ns = c->now->status->started_unix_ms * 1000000;
+    if (q.since_unix_ns) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
+}
+
+static int run(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {
+    struct follow f = {0};
+    int r = client_open(cli, &f.client);
+    if (r) return r;
+    arena_init(&f.arena, CLIENT_ARENA_MAX);
+    progress_begin(&f.progress);
+    f.progress.kind = "Container";
+    r = tell(&f, verb, app, name);
+    if (!r) r = follow(&f, verb);
+    progress_end(&f.progress);
+    for (size_t i = 0; i < f.n; i++)
+        if (f.list[i].state == PROGRESS_FAILED) show_last_line(cli, app, &f.list[i]);
+    arena_fini(&f.arena);
+    client_close(f.client);
+    return r;
+}
+
+int watch_restart(struct cli *cli, char *app, char *service) {
+    return run(cli, ORLOP__LIFE_VERB__LIFE_RESTART, app, service);
+}
+
+int watch_stop(struct cli *cli, char *app, char *name) {
+    return run(cli, ORLOP__LIFE_VERB__LIFE_STOP, app, name);
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "exit_logs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+
+enum {
+    LINES = 20,
+    LOG_MAX = 4 << 20,
+    LATE_MS = 50, /* a pipe is read when its writer has gone; the next attempt begins later */
+};
+
+struct ask {
+    struct buf all;
+    struct bus_stream *stream;
+    uv_timer_t timer;
+    bool over, closed;
+};
+
+static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct ask *k = ctx;
+    if (buf_add(&k->all, body, len) < 0) bus_cancel(s);
+}
+
+static void on_over(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct ask *k = ctx;
+    (void) s;
+    (void) err;
+    k->over = true;
+}
+
+static void on_late(uv_timer_t *t) {
+    struct ask *k = container_of(t, struct ask, timer);
+    if (!k->over) bus_cancel(k->stream);
+}
+
+static void on_timer_closed(uv_handle_t *h) {
+    container_of((uv_timer_t *) h, struct ask, timer)->closed = true;
+}
+
+/* What has come until DEADLINE. */
+static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline, struct ask *k) {
+    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_over};
+    char *names[] = {of->task};
+    int64_t left = deadline - clock_mono_ms();
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    q.app = of->app;
+    q.services = names;
+    q.n_services = 1;
+    q.tail = LINES;
+    if (left <= 0 || client_request(c, ORLOP__METHOD__LOGS, &q.base, &ops, k, &k->stream) < 0)
+        return;
+    ensure(uv_timer_init(client_loop(c), &k->timer) == 0);
+    ensure(uv_timer_start(&k->timer, on_late, (uint64_t) left, 0) == 0);
+    while (!k->over) client_turn(c);
+    uv_close((uv_handle_t *) &k->timer, on_timer_closed);
+    while (!k->closed) client_turn(c);
+}
+
+/* The last line that says something, of those before the end: the next attempt has printed, too. */
+static const Orlop__LogLine *last_line(const Orlop__LogBatch *b, int64_t ended_unix_ms) {
+    const Orlop__LogLine *last = NULL;
+    for (size_t i = 0; b && i < b->n_lines; i++) {
+        const Orlop__LogLine *l = b->lines[i];
+        bool says = false;
+        for (size_t k = 0; k < l->text.len; k++) says |= l->text.data[k] > ' ';
+        if (says && l->time_unix_ns / 1000000 <= ended_unix_ms + LATE_MS) last = l;
+    }
+    return last;
+}
+
+static void quote(const ProtobufCBinaryData *text, char ret[static LAST_WORDS_MAX + 1]) {
+    size_t n = text->len < LAST_WORDS_MAX ? text->len : LAST_WORDS_MAX;
+    while (n && n < text->len && (text->data[n] & 0xc0) == 0x80) n--; /* no half character */
+    while (n && text->data[n - 1] <= ' ') n--;
+    for (size_t i = 0; i < n; i++) ret[i] = text->data[i] ? (char) text->data[i] : '?';
+    ret[n] = 0;
+    str_make_printable(ret, "");
+}
+
+void last_words_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
+    int64_t deadline = clock_mono_ms() + LAST_WORDS_MS;
+    for (size_t i = 0; i < why->n_logs; i++) {
+        const Orlop__WhyLog *of = why->logs[i];
+        struct ask k = {0};
+        char words[LAST_WORDS_MAX + 1];
+        if (of->line >= why->n_lines) continue;
+        buf_init(&k.all, LOG_MAX);
+        read_log(c, of, deadline, &k);
+        const Orlop__LogLine *last =
+            last_line(arena_unpack(a, &orlop__log_batch__descriptor, buf_str(&k.all), k.all.len),
+                      of->ended_unix_ms);
+        buf_fini(&k.all);
+        if (!last) continue;
+        quote(&last->text, words);
+        const char *line = why->lines[of->line];
+        size_t size = strlen(line) + sizeof words + 8;
+        char *full = need(arena_alloc(a, size));
+        snprintf(full, size, "%s: \"%s\"", line, words);
+        why->lines[of->line] = full;
+    }
+}

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rows.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "go_template.h"
+#include "go_template_functions.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "render.h"
+
+enum { KEY_MAX = 64, SHOWN_MAX = 1 << 20 };
+
+static const char table_word[] = "table ";
+static const char label[] = "Label"; /* for templates alone */
+
+/* --- which format ---------------------------------------------------------------------------- */
+
+bool rows_is_json(const char *format) {
+    return format && str_eq(format, "json");
+}
+
+static bool is_template(const char *format) {
+    return format && strstr(format, "{{");
+}
+
+int rows_check(const struct usage *u, const char *format) {
+    struct err err = {0};
+    if (!format || rows_is_json(format) || str_eq(format, "table")) return 0;
+    if (!is_template(format))
+        return args_wrong(u, "--format: '%s' is not table, json, or a template such as '{{.Name}}'",
+                          format);
+    return go_template_check(format, &err) < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
+}
+
+/* --- a row ----------------------------------------------------------------------------------- */
+
+/* "inventory.kernel" of ROW; borrowed. */
+static json_t *value_at(json_t *row, const char *path) {
+    for (;;) {
+        char key[KEY_MAX];
+        size_t n = strcspn(path, ".");
+        snprintf(key, sizeof key, "%.*s", (int) n, path);
+        row = json_object_get(row, key);
+        if (!row || !path[n]) return row;
+        path += n + 1;
+    }
+}
+
+static json_t *field_shown(const struct rows *r, const struct field *f, json_t *row) {
+    const struct field_of of = {.row = row, .field = f, .whole = r->whole};
+    json_t *v = value_at(row, f->key ? f->key : f->name);
+    return need(f->show ? f->show(v, &of) : v ? json_incref(v) : json_string(""));
+}
+
+json_t *rows_shown(const struct rows *r, json_t *row) {
+    json_t *shown = need(json_object());
+    for (const struct field *f = r->fields; f->name; f++)
+        ensure(json_object_set_new(shown, f->name, field_shown(r, f, row)) == 0);
+    return shown;
+}
+
+static json_t *heading(const struct field *f) {
+    char text[KEY_MAX];
+    size_t n = 0;
+    if (f->head) return need(json_string(f->head));
+    for (const char *c = f->name; *c && n + 2 < sizeof text; c++) {
+        if (c != f->name && isupper((unsigned char) *c) && islower((unsigned char) c[-1]))
+            text[n++] = ' ';
+        text[n++] = (char) toupper((unsigned char) *c);
+    }
+    return need(json_stringn(text, n));
+}
+
+static json_t *headings(const struct rows *r) {
+    json_t *names = need(json_object());
+    for (const struct field *f = r->fields; f->name; f++)
+        ensure(json_object_set_new(names, f->name,
+                                   str_eq(f->name, label) ? json_object() : heading(f)) == 0);
+    return names;
+}
+
+struct sortable {
+    const char *key;
+    json_t *row;
+};
+
+static int by_key(const void *a, const void *b) {
+    return strverscmp(((const struct sortable *) a)->key, ((const struct sortable *) b)->key);
+}
+
+json_t *rows_sort(json_t *list, const char *key) {
+    size_t n = json_array_size(list), i;
+    struct sortable *all = need(mem_array(n + 1, sizeof *all));
+    json_t *row;
+    json_array_foreach(list, i, row) all[i] =
+        (struct sortable){need(json_string_value(json_object_get(row, key))), json_incref(row)};
+    if (n) qsort(all, n, sizeof *all, by_key);
+    ensure(json_array_clear(list) == 0);
+    for (i = 0; i < n; i++) ensure(json_array_append_new(list, all[i].row) == 0);
+    mem_free(all);
+    return list;
+}
+
+/* --- JSON ------------------------------------------------------------------------------------ */
+
+static void print_line(json_t *j, size_t flags) {
+    char *text = need(json_dumps(j, JSON_COMPACT | flags));
+    puts(text);
+    free(text);
+}
+
+static int print_json(const struct rows *r, json_t *list) {
+    json_t *all = need(json_array()), *row;
+    size_t i;
+    json_array_foreach(list, i, row) {
+        json_t *one = r->json == ROWS_ARRAY ? json_incref(row) : rows_shown(r, row);
+        json_object_del(one, label);
+        if (r->json == ROWS_DOCKER_LINES) print_line(one, JSON_SORT_KEYS);
+        ensure(json_array_append_new(all, one) == 0);
+    }
+    if (r->json == ROWS_ARRAY && !r->stream) return render_json(all);
+    if (r->json != ROWS_DOCKER_LINES) print_line(all, 0);
+    json_decref(all);
+    return EXIT_OK;
+}
+
+/* --- templates ------------------------------------------------------------------------------- */
+
+static void add_cells(struct table_out *t, const char *line) {
+    for (size_t i = 0; i < t->columns; i++) {
+        size_t n = strcspn(line, "\t");
+        table_cell(t, "%.*s", (int) n, line);
+        line += n + (line[n] ? 1 : 0);
+    }
+}
+
+static int add_row(struct table_out *t, const char *template, json_t *shown, struct err *err) {
+    struct buf b;
+    buf_init(&b, GO_TEMPLATE_OUT_MAX);
+    int r = go_template_run(template, shown, &b, err);
+    if (r == 0) add_cells(t, buf_str(&b));
+    buf_fini(&b);
+    json_decref(shown);
+    return r;
+}
+
+/* The template makes the headings, too: of an object that has them in place of values. */
+static int print_template_table(const struct rows *r, const char *template, json_t *list,
+                                struct err *err) {
+    const char *heads[TABLE_COLUMNS_MAX] = {0};
+    struct table_out t;
+    json_t *names = headings(r), *row;
+    size_t i, n = 1;
+    struct buf b;
+    buf_init(&b, GO_TEMPLATE_OUT_MAX);
+    int e = go_template_run(template, names, &b, err);
+    char *line = need(mem_strdup(buf_str(&b)));
+    heads[0] = line;
+    for (char *c = line; *c; c++) {
+        if (*c != '\t') continue;
+        *c = 0;
+        if (n < TABLE_COLUMNS_MAX) heads[n++] = c + 1;
+    }
+    table_begin(&t, heads, n);
+    json_array_foreach(list, i, row) if (e == 0) e = add_row(&t, template, rows_shown(r, row), err);
+    if (e == 0)
+        table_print(&t);
+    else
+        strv_fini(&t.cells);
+    mem_free(line);
+    buf_fini(&b);
+    json_decref(names);
+    return e;
+}
+
+static int print_lines(const struct rows *r, const char *template, json_t *list, struct err *err) {
+    json_t *row;
+    size_t i;
+    int e = 0;
+    json_array_foreach(list, i, row) {
+        struct buf b;
+        json_t *shown = rows_shown(r, row);
+        buf_init(&b, GO_TEMPLATE_OUT_MAX);
+        e = go_template_run(template, shown, &b, err);
+        if (e == 0) puts(buf_str(&b));
+        buf_fini(&b);
+        json_decref(shown);
+        if (e < 0) break;
+    }
+    return e;
+}
+
+/* --- the usual table, and one field alone ---------------------------------------------------- */
+
+static void print_field(const struct rows *r, const struct field *f, json_t *row, struct buf *b) {
+    json_t *value = field_shown(r, f, row);
+    buf_reset(b);
+    go_print(value, b);
+    json_decref(value);
+}
+
+static void print_table(const struct rows *r, json_t *list) {
+    const struct field *columns[TABLE_COLUMNS_MAX];
+    const char *heads[TABLE_COLUMNS_MAX];
+    json_t *names = headings(r), *row;
+    size_t i, n = 0;
+    for (const struct field *f = r->fields; f->name; f++) {
+        if (f->column != COLUMN && !(f->column == COLUMN_OF_SEVERAL && r->several)) continue;
+        ensure(n < TABLE_COLUMNS_MAX);
+        heads[n] = json_string_value(json_object_get(names, f->name));
+        columns[n++] = f;
+    }
+    struct table_out t;
+    struct buf b;
+    buf_init(&b, SHOWN_MAX);
+    table_begin(&t, heads, n);
+    json_array_foreach(list, i, row) {
+        for (size_t k = 0; k < n; k++) {
+            print_field(r, columns[k], row, &b);
+            table_cell(&t, "%s", buf_str(&b));
+        }
+    }
+    table_print(&t);
+    buf_fini(&b);
+    json_decref(names);
+}
+
+static void print_only(const struct rows *r, json_t *list) {
+    struct map seen = {0};
+    struct buf b;
+    json_t *row;
+    size_t i;
+    const struct field *only = r->fields;
+    while (!str_eq(need(only->name), r->only)) only++;
+    buf_init(&b, SHOWN_MAX);
+    json_array_foreach(list, i, row) {
+        print_field(r, only, row, &b);
+        if (!b.len || map_get(&seen, buf_str(&b))) continue;
+        ensure(map_set(&seen, buf_str(&b), &seen) == 0);
+        puts(render_printable(b.data));
+    }
+    buf_fini(&b);
+    map_fini(&seen);
+}
+
+int rows_print(const struct rows *r, json_t *list) {
+    struct err err = {0};
+    const char *format = r->format && !str_eq(r->format, "table") ? r->format : r->table;
+    int code = EXIT_OK;
+    if (r->only)
+        print_only(r, list);
+    else if (rows_is_json(format))
+        code = print_json(r, list);
+    else if (!format)
+        print_table(r, list);
+    else if (str_starts(format, table_word))
+        (void) print_template_table(r, format + strlen(table_word), list, &err);
+    else
+        (void) print_lines(r, format, list, &err);
+    json_decref(list);
+    return err.code ? args_wrong(r->usage, "--format: %s", err.text) : code;
+}
+
+int rows_line(const struct rows *r, json_t *row, struct buf *out) {
+    struct err err = {0};
+    if (rows_is_json(r->format)) {
+        char *text = need(json_dumps(row, JSON_COMPACT | JSON_ENSURE_ASCII));
+        buf_puts(out, text);
+        free(text);
+    } else if (str_starts(r->format, table_word)) {
+        err_say(&err, -EINVAL, "streamed output cannot be a table: omit 'table'");
+    } else {
+        json_t *shown = rows_shown(r, row);
+        if (go_template_run(r->format, shown, out, &err) < 0) ensure(err.code);
+        json_decref(shown);
+    }
+    buf_putc(out, '\n');
+    return err.code ? args_wrong(r->usage, "--format: %s", err.text) : 0;
+}
+
+/* --- how values are shown -------------------------------------------------------------------- */
+
+static json_t *text(const char *s) {
+    return need(json_string(s));
+}
+
+json_t *rows_age(json_t *value, const struct field_of *of) {
+    char age[RENDER_AGE_MAX];
+    (void) of;
+    return text(render_age(json_integer_value(value), age));
+}
+
+json_t *rows_time(json_t *value, const struct field_of *of) {
+    time_t at = (time_t) (json_integer_value(value) / 1000);
+    struct tm tm;
+    char s[64] = "";
+    (void) of;
+    if (at && localtime_r(&at, &tm)) (void) !strftime(s, sizeof s, "%Y-%m-%d %H:%M:%S %z %Z", &tm);
+    return text(s);
+}
+
+json_t *rows_bytes(json_t *value, const struct field_of *of) {
+    char size[RENDER_BYTES_MAX];
+    (void) of;
+    return text(render_bytes((uint64_t) json_integer_value(value), size));
+}
+
+json_t *rows_yes(json_t *value, const struct field_of *of) {
+    (void) of;
+    return text(json_is_true(value) ? "yes" : "no");
+}
+
+json_t *rows_first(json_t *value, const struct field_of *of) {
+    const char *first = json_string_value(json_array_get(value, 0));
+    (void) of;
+    return need(
+        json_sprintf("%s%s", first ? first : "", json_array_size(value) > 1 ? ", ..." : ""));
+}
+
+json_t *rows_pairs(json_t *value, const struct field_of *of) {
+    const char *key, *between = "";
+    json_t *each;
+    struct buf b;
+    (void) of;
+    buf_init(&b, SHOWN_MAX);
+    json_object_foreach(value, key, each) {
+        buf_printf(&b, "%s%s=%s", between, key, json_string_value(each));
+        between = ",";
+    }
+    json_t *all = text(buf_str(&b));
+    buf_fini(&b);
+    return all;
+}
+
+json_t *rows_label(json_t *value, const struct field_of *of) {
+    json_t *object = need(json_object()), *each;
+    size_t i;
+    (void) of;
+    json_array_foreach(value, i, each)
+        ensure(json_object_set(object, json_string_value(json_object_get(each, "key")),
+                               json_object_get(each, "value")) == 0);
+    return object;
+}
+
+json_t *rows_labels(json_t *value, const struct field_of *of) {
+    json_t *object = rows_label(value, of), *all = rows_pairs(object, of);
+    json_decref(object);
+    return all;
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Free space and inodes of a file system, with the thresholds and wording that the scheduler, the agent and the CLI
+ * share. Thread-safe. */
+#ifndef ORLOP_PROTO_BASE_DISK_H
+#define ORLOP_PROTO_BASE_DISK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "err.h"
+
+enum { DISK_FULL_BYTES = 64 << 20, DISK_FULL_INODES = 128, DISK_TEXT_MAX = 128 };
+
+/* A total of 0 means unknown or unlimited: btrfs, for example, has no fixed number of inodes. */
+struct disk_space {
+    uint64_t bytes, free_bytes, inodes, free_inodes;
+};
+
+enum disk_level {
+    DISK_OK,
+    DISK_LOW,  /* nearly full: the build cache and unused images are collected */
+    DISK_FULL, /* only stops and removals are certain to work */
+};
+
+/* Of the file system that holds PATH. */
+must_use int disk_space_read(const char *path, struct disk_space *ret);
+
+enum disk_level disk_bytes_level(const struct disk_space *d);
+enum disk_level disk_inodes_level(const struct disk_space *d);
+enum disk_level disk_level(const struct disk_space *d); /* the worse of the two */
+const char *disk_level_name(enum disk_level level);     /* "ok", "nearly full", "full" */
+
+/* Names what is short: "41 of 658 MiB free", "0 of 44832 inodes free", or both. */
+const char *disk_describe(const struct disk_space *d, char buf[static DISK_TEXT_MAX]);
+
+struct disk_usage {
+    uint64_t bytes, inodes;
+    bool partial; /* some directories could not be read, or were nested too deeply */
+};
+
+/* Adds to *SUM what PATH below DIRFD occupies. Follows no symlink and stays on PATH's file system.
+ * Each name of a hard-linked file adds its share of the bytes. A missing PATH adds nothing. Blocks. */
+void disk_usage_add(int dirfd, const char *path, struct disk_usage *sum);
+
+#endif

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "proto/base/text.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { REPLACEMENT = 0xfffd, HIGH = 0xd800, LOW = 0xdc00, SURROGATES_END = 0xe000, GROWTH = 3 };
+
+static char *put(char *to, uint32_t c) {
+    size_t behind = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+    static const unsigned char lead[] = {0, 0xc0, 0xe0, 0xf0};
+    *to++ = (char) (lead[behind] | c >> 6 * behind);
+    while (behind--) *to++ = (char) (0x80 | (c >> 6 * behind & 0x3f));
+    return to;
+}
+
+/* The character of UTF-16 at S, and its length in bytes. */
+static size_t from_utf16(const unsigned char *s, size_t n, bool little, uint32_t *ret) {
+    uint32_t unit[2] = {0};
+    for (size_t i = 0; i < 2 && 2 * i + 1 < n; i++)
+        unit[i] = (uint32_t) s[2 * i + !little] | (uint32_t) s[2 * i + little] << 8;
+    bool pair = unit[0] >= HIGH && unit[0] < LOW && unit[1] >= LOW && unit[1] < SURROGATES_END;
+    *ret = pair ? 0x10000 + ((unit[0] - HIGH) << 10) + (unit[1] - LOW) : unit[0];
+    if (n < 2 || !*ret || (*ret >= HIGH && *ret < SURROGATES_END)) *ret = REPLACEMENT;
+    return n < 2 ? n : pair ? 4 : 2;
+}
+
+static bool is_utf16(const char *text, size_t n, bool *ret_little) {
+    *ret_little = n >= 2 && memcmp(text, "\xff\xfe", 2) == 0;
+    return *ret_little || (n >= 2 && memcmp(text, "\xfe\xff", 2) == 0);
+}
+
+/* Returns the end of what it has written. */
+static char *convert(const char *text, size_t n, char *to, int *ret_bad) {
+    static const unsigned char utf8[] = {0xef, 0xbb, 0xbf};
+    bool little, wide = is_utf16(text, n, &little);
+    size_t at = wide ? 2 : n >= 3 && memcmp(text, utf8, 3) == 0 ? 3 : 0;
+    while (at < n) {
+        uint32_t c;
+        size_t k = wide ? from_utf16((const unsigned char *) text + at, n - at, little, &c)
+                        : str_utf8(text + at, n - at, &c);
+        if (!k) c = REPLACEMENT;
+        if (c == REPLACEMENT) *ret_bad = 1;
+        to = put(to, c);
+        at += k ? k : 1;
+    }
+    *to = 0;
+    return to;
+}
+
+int text_to_utf8(char **text, size_t *n) {
+    int bad = 0;
+    bool marked = *n && (unsigned char) **text >= 0xef;
+    if (!marked && str_is_utf8(*text, *n)) return 0;
+    char *now =
+        mem_alloc(*n * GROWTH + 1); /* at once: it may be a secret, and growing leaves copies */
+    if (!now) return -ENOMEM;
+    size_t len = (size_t) (convert(*text, *n, now, &bad) - now);
+    explicit_bzero(*text, *n);
+    mem_free(*text);
+    *text = now;
+    *n = len;
+    return bad;
+}
+
+int text_from_utf16(char **text, size_t *n) {
+    bool little;
+    return is_utf16(*text, *n, &little) ? text_to_utf8(text, n) : 0;
+}

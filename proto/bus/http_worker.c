@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A client connection starts the worker, and listening resumes when the worker exits. After an immediate exit, the
+ * listener backs off and disconnects waiting clients.
+ * Sockets are addressed through the directory's descriptor, because its path may not fit sun_path. */
+#include "http_worker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
+
+#define WORKERS_SOCKET "worker.sock"
+
+enum { BACKLOG = 1024, REST_MS = 1000, WORKERS_LISTENER = 3 };
+
+struct worker {
+    struct desk *of; /* NULL: it is closed */
+    uv_poll_t ended;
+    pid_t pid;
+    int pidfd;
+    int64_t began_ms;
+};
+
+struct desk {
+    uv_loop_t *loop;
+    struct bus *bus;
+    const struct bus_conn_ops *ops;
+    void *ctx;
+    struct bus_peer as;
+    char *path, *cgroup_parent, *cgroup;
+    bool yields, own_api, vouches;
+    int dir, listener;
+    struct sockaddr_un address; /* of that */
+    struct bus_listener *asks;  /* NULL: there was no worker yet */
+    struct worker *worker;      /* NULL: none */
+    uv_poll_t clients;
+    uv_timer_t rest;
+    unsigned handles;
+};
+
+static void *close_and_end(void *fd) {
+    (void) close((int) (intptr_t) fd);
+    return NULL;
+}
+
+/* Who closes a socket closes the descriptors that wait in it, and the kernel takes long for some kinds. A tenant's
+ * container, whose desk has a cgroup, gets a thread for that. */
+static void close_socket(const struct desk *d, int *fd) {
+    pthread_t thread;
+    if (!d->cgroup || *fd < 0 ||
+        pthread_create(&thread, NULL, close_and_end, (void *) (intptr_t) *fd) != 0) {
+        fd_close(fd);
+        return;
+    }
+    (void) pthread_detach(thread);
+    *fd = -1;
+}
+
+/* ---- its worker ---- */
+
+static void on_client(uv_poll_t *h, int status, int events);
+
+static void listen_again(struct desk *d) {
+    (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* nobody else polls it */
+}
+
+static void on_rested(uv_timer_t *t) {
+    listen_again(t->data);
+}
+
+static void rest(struct desk *d) {
+    size_t most = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
+    for (size_t i = 0; i < most; i++) {
+        int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
+        if (client < 0) break;
+        close_socket(d, &client);
+    }
+    (void) uv_timer_start(&d->rest, on_rested, REST_MS, 0);
+}
+
+static void on_worker_closed(uv_handle_t *h) {
+    struct worker *w = h->data;
+    fd_close(&w->pidfd);
+    mem_free(w);
+}
+
+static void on_worker_ended(uv_poll_t *h, int status, int events) {
+    struct worker *w = h->data;
+    struct desk *d = w->of;
+    (void) events;
+    status = program_wait(w->pid);
+    uv_close((uv_handle_t *) h, on_worker_closed);
+    if (!d) return;
+    d->worker = NULL;
+    if (status != 0)
+        log_warn("docker.worker", "of=%s status=0x%x next=\"another worker for the next client\"",
+                 d->path, (unsigned) status);
+    if (clock_mono_ms() - w->began_ms < REST_MS)
+        rest(d);
+    else
+        listen_again(d);
+}
+
+static int spawn(struct desk *d, pid_t *ret, struct err *err) {
+    char path[PROGRAM_PATH_MAX];
+    auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
+    char *const argv[] = {(char[]){"orlop-http"},
+                          d->own_api  ? (char[]){"--api"}
+                          : d->yields ? (char[]){"--for-tenant"}
+                                      : (char[]){"--for"},
+                          asks,
+                          d->cgroup_parent,
+                          d->cgroup,
+                          NULL};
+    const struct program_fd fds[] = {{d->listener, WORKERS_LISTENER}};
+    if (!asks) return err_set(err, -ENOMEM, "start %s", argv[0]);
+    int r = program_find(argv[0], "../cli/gateway", path, err);
+    if (r < 0) return r;
+    r = program_spawn(path, argv, fds, array_len(fds), false, ret);
+    return r < 0 ? err_set(err, r, "start %s", path) : 0;
+}
+
+static int listen_to_workers(struct desk *d, struct err *err) {
+    char url[64];
+    if (d->asks) return 0;
+    snprintf(url, sizeof url, "ipc:///proc/self/fd/%d/" WORKERS_SOCKET, d->dir);
+    int r = bus_listen(d->bus, url, d->ops, d->ctx, &d->asks, err);
+    if (r == 0 && d->vouches) bus_listener_vouch(d->asks, &d->as);
+    return r;
+}
+
+static int watch_worker(struct desk *d, pid_t pid) {
+    auto_free struct worker *w = mem_zalloc(sizeof *w);
+    auto_fd int pidfd = sys_pidfd_open(pid, 0);
+    int r = !w ? -ENOMEM : pidfd < 0 ? pidfd : uv_poll_init(d->loop, &w->ended, pidfd);
+    if (r < 0) return r;
+    w->of = d;
+    w->pid = pid;
+    w->pidfd = steal_fd(&pidfd);
+    w->began_ms = clock_mono_ms();
+    w->ended.data = w;
+    (void) uv_poll_start(&w->ended, UV_READABLE, on_worker_ended); /* it is new */
+    d->worker = steal_ptr(&w);
+    return 0;
+}
+
+static int start_worker(struct desk *d, struct err *err) {
+    pid_t pid = -1;
+    int r = listen_to_workers(d, err);
+    if (r == 0) r = spawn(d, &pid, err);
+    if (r < 0 || (r = watch_worker(d, pid)) == 0) return r;
+    (void) kill(pid, SIGKILL);
+    (void) program_wait(pid);
+    return err_set(err, r, "watch orlop-http");
+}
+
+static void on_client(uv_poll_t *h, int status, int events) {
+    struct desk *d = h->data;
+    struct err err = {0};
+    (void) status;
+    (void) events;
+    (void) uv_poll_stop(h);
+    if (start_worker(d, &err) == 0) return;
+    log_warn("docker.worker", "of=%s err=\"%s\" next=\"retry for the next client\"", d->path,
+             err.text);
+    rest(d);
+}
+
+/* ---- the socket ---- */
+
+static int listen_to_clients(struct desk *d, const char *name) {
+    struct sockaddr_un *a = &d->address;
+    d->dir = open(d->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (d->dir < 0) return -errno;
+    if (d->listener >= 0) return uv_poll_init(d->loop, &d->clients, d->listener);
+    a->sun_family = AF_UNIX;
+    snprintf(a->sun_path, sizeof a->sun_path, "/proc/self/fd/%d/%s", d->dir, name);
+    (void) unlink(a->sun_path); /* that of an earlier process */
+    d->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (d->listener < 0 || bind(d->listener, (const struct sockaddr *) a, sizeof *a) < 0 ||
+        chmod(a->sun_path, 0666) < 0 || listen(d->listener, BACKLOG) < 0)
+        return -errno;
+    return uv_poll_init(d->loop, &d->clients, d->listener);
+}
+
+static void desk_free(struct desk *d) {
+    close_socket(d, &d->listener);
+    fd_close(&d->dir);
+    mem_free(d->path);
+    mem_free(d->cgroup_parent);
+    mem_free(d->cgroup);
+    mem_free(d);
+}
+
+int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
+    auto_fd int given = c->listener ? *c->listener : -1;
+    struct desk *d = mem_zalloc(sizeof *d);
+    if (!d) return err_set(err, -ENOMEM, "listen in %s", c->dir);
+    *d = (struct desk){.loop = c->loop,
+                       .bus = c->bus,
+                       .ops = c->ops,
+                       .ctx = c->ctx,
+                       .path = mem_strdup(c->dir),
+                       .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
+                       .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
+                       .yields = c->yields,
+                       .own_api = c->own_api,
+                       .vouches = c->as != NULL,
+                       .dir = -1,
+                       .listener = steal_fd(&given),
+                       .handles = 2};
+    if (c->as) d->as = *c->as;
+    bool whole = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
+    int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
+    if (r < 0) {
+        desk_free(d);
+        return err_set(err, r, "listen in %s", c->dir);
+    }
+    (void) uv_timer_init(d->loop, &d->rest); /* cannot fail */
+    d->clients.data = d->rest.data = d;
+    listen_again(d);
+    *ret = d;
+    return 0;
+}
+
+int desk_connect(const struct desk *d) {
+    auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || connect(fd, (const struct sockaddr *) &d->address, sizeof d->address) < 0)
+        return -errno;
+    return steal_fd(&fd);
+}
+
+bool desk_has_worker(const struct desk *d) {
+    return d->worker != NULL;
+}
+
+static void on_handle_closed(uv_handle_t *h) {
+    struct desk *d = h->data;
+    if (--d->handles == 0) desk_free(d);
+}
+
+void desk_close(struct desk *d, bool leaving) {
+    if (d->worker) {
+        (void) kill(d->worker->pid, SIGKILL);
+        d->worker->of = NULL;
+        if (leaving) uv_close((uv_handle_t *) &d->worker->ended, on_worker_closed);
+    }
+    if (d->asks) bus_listener_close(d->asks);
+    uv_close((uv_handle_t *) &d->clients, on_handle_closed);
+    uv_close((uv_handle_t *) &d->rest, on_handle_closed);
+}

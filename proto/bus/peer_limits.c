@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Per-peer limits of a listener, so that no peer can lock out another.
+ * At the limit, a name's oldest connection is evicted; among unauthenticated peers, the oldest from the busiest
+ * address. Connections with the same name share one budget of memory, streams and CPU time. */
+#include <errno.h>
+
+#include "internal.h"
+#include "proto/base/mem.h"
+
+bool places__is_stranger(const struct bus_conn *c) {
+    bool member = *c->peer.name && !c->peer.expired && !c->disowned;
+    return c->listener && c->wire && c->wire->tls && !member;
+}
+
+bool places__is_trusted(const struct bus_conn *c) {
+    if (!c->group) return true;
+    return !places__is_stranger(c) &&
+           (c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN);
+}
+
+/* To look at who asks to join takes long, and members wait meanwhile. */
+unsigned places__frames(const struct bus_conn *c) {
+    if (places__is_trusted(c)) return FRAMES_PER_TURN;
+    if (places__is_stranger(c) || c->group->n > FRAMES_PER_TURN) return 1;
+    return FRAMES_PER_TURN / (unsigned) c->group->n;
+}
+
+static struct bus_group *group_of(struct bus_conn *c) {
+    struct bus_listener *l = c->listener;
+    if (places__is_stranger(c)) return &l->strangers;
+    struct bus_group *g = map_get(&l->members, c->peer.name);
+    if (g) return g;
+    g = mem_zalloc(sizeof *g);
+    if (!g) return NULL;
+    list_init(&g->conns);
+    g->max = NAMESAKES_MAX;
+    g->of_tenant = c->peer.role == ROLE_TENANT || c->peer.role == ROLE_TENANT_VIEWER;
+    if (map_set(&l->members, c->peer.name, g) == 0) return g;
+    mem_free(g);
+    return NULL;
+}
+
+static void count_receiving(struct bus_conn *c, size_t bytes) {
+    c->group->receiving += bytes - c->receiving; /* it wraps, and back */
+    if (c->group->of_tenant) c->listener->tenants_receiving += bytes - c->receiving;
+    c->receiving = bytes;
+}
+
+static void count_streams(struct bus_conn *c, size_t n) {
+    c->group->streams += n - c->counted_streams; /* likewise */
+    if (c->group->of_tenant) c->listener->tenants_streams += n - c->counted_streams;
+    c->counted_streams = n;
+}
+
+void places__count_streams(struct bus_conn *c) {
+    if (c->group) count_streams(c, c->streams.n);
+}
+
+/* One that was answered stays until its asker has ended it, which may be never. */
+bool places__takes_stream(const struct bus_conn *c) {
+    const struct bus_group *g = c->group;
+    if (places__is_trusted(c)) return c->streams.n < BUS_STREAMS_MAX;
+    if (places__is_stranger(c)) return c->streams.n < STREAMS_FEW;
+    if (!g->of_tenant) return g->streams < BUS_STREAMS_MAX;
+    bool crowded = c->listener->tenants_streams >= STREAMS_TENANTS;
+    return g->streams < (crowded ? STREAMS_FEW : STREAMS_PERSON);
+}
+
+void places__leave(struct bus_conn *c) {
+    struct bus_group *g = c->group;
+    if (!g) return;
+    count_receiving(c, 0);
+    count_streams(c, 0);
+    c->listener->tenants_conns -= g->of_tenant;
+    list_del(&c->place);
+    c->group = NULL;
+    if (--g->n == 0 && g != &c->listener->strangers)
+        mem_free(map_del(&c->listener->members, c->peer.name));
+}
+
+void places__end(struct bus_conn *c, const char *why) {
+    places__leave(c);
+    conn__break(c, -EBUSY, "%s", why);
+}
+
+/* Of tenants' people the one with most bytes, or else most connections. */
+static struct bus_group *largest_of_tenants(const struct bus_listener *l, bool by_bytes) {
+    struct bus_group *most = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&l->members, &i, NULL, &value);) {
+        struct bus_group *g = value;
+        if (g->of_tenant && (!most || (by_bytes ? g->receiving > most->receiving : g->n > most->n)))
+            most = g;
+    }
+    return most;
+}
+
+/* Who has waited longest for the rest of its frame. */
+static void end_receiving(struct bus_group *g) {
+    list_each (it, &g->conns) {
+        struct bus_conn *c = list_entry(it, struct bus_conn, place);
+        if (!c->receiving) continue;
+        places__end(c, "too many concurrent large requests");
+        return;
+    }
+}
+
+void places__receives(struct bus_conn *c) {
+    struct bus_listener *l = c->listener;
+    if (places__is_trusted(c)) return;
+    size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* who is in a group has come by TLS */
+    count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
+    while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
+    struct bus_group *most = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
+                                 ? largest_of_tenants(l, true)
+                                 : NULL;
+    if (most) end_receiving(most); /* one for each that grows */
+}
+
+static struct mail_lane *lane_of(const struct bus_conn *c) {
+    struct mailbox *mb = &c->bus->mailbox;
+    if (places__is_stranger(c)) return mailbox_lane_of_address(mb, wire_peer_ip(c->wire));
+    if (places__is_trusted(c) || (c->peer.role == ROLE_NODE && c->group->n <= NODE_CONNS))
+        return NULL;
+    return mailbox_lane_of_name(mb, c->peer.name);
+}
+
+/* One that is broken already goes first. */
+static struct bus_conn *stranger_to_go(const struct bus_listener *l) {
+    struct mail_census senders = {0};
+    struct bus_conn *c = NULL;
+    list_each (it, &l->strangers.conns) {
+        c = list_entry(it, struct bus_conn, place);
+        if (!c->wire) return c;
+        mailbox_count(&l->bus->mailbox, &senders, c->wire->recv_mail.lane);
+    }
+    list_each (it, &l->strangers.conns) {
+        c = list_entry(it, struct bus_conn, place);
+        if (c->wire->recv_mail.lane == senders.lane) break;
+    }
+    return c;
+}
+
+void places__take(struct bus_conn *c) {
+    if (!c->wire || !c->wire->tls) return;
+    struct bus_group *g = group_of(c);
+    if (!g) {
+        conn__break(c, -ENOMEM, "out of memory for another connection");
+        return;
+    }
+    list_add_tail(&g->conns, &c->place);
+    c->group = g;
+    c->listener->tenants_conns += g->of_tenant;
+    g->n++;
+    c->wire->recv_mail.lane = lane_of(c);
+    if (g->n > g->max && g == &c->listener->strangers)
+        places__end(stranger_to_go(c->listener), "too many connections without a certificate");
+    else if (g->n > g->max)
+        places__end(list_entry(g->conns.next, struct bus_conn, place),
+                    "too many connections with the same certificate");
+    else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
+             (g = largest_of_tenants(c->listener, false)))
+        places__end(list_entry(g->conns.next, struct bus_conn, place),
+                    "too many tenant connections");
+}
+
+void bus_conn_disown(struct bus_conn *c) {
+    if (!c->listener || c->disowned) return;
+    places__leave(c);
+    c->disowned = true;
+    places__take(c);
+}

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "route_cert.h"
+
+#include <errno.h>
+#include <openssl/core_names.h>
+#include <openssl/decoder.h>
+#include <stdio.h>
+
+#include "openssl.h"
+#include "proto/base/mem.h"
+#include "proto/validate/route.h"
+
+enum { LEAST_SECURITY_BITS = 112, MOST_RSA_BITS = 4096, COORDINATE_BYTES = 32 };
+enum { SITE_CHAIN_MAX = 10 }; /* fifty tiny ones would fit, and each takes milliseconds to read */
+
+openssl__auto(site_free_bio, BIO, BIO_free);
+#define auto_bio __attribute__((cleanup(site_free_bio)))
+
+/* Without it OpenSSL would ask the terminal. */
+static int no_passphrase(char *buf, int size, int writing, void *ctx) {
+    (void) writing;
+    (void) ctx;
+    if (size > 0) *buf = 0;
+    return -1;
+}
+
+static X509 *next_certificate(BIO *in) {
+    return cert__read_foreign(in, PEM_STRING_X509, ASN1_ITEM_rptr(X509));
+}
+
+static BIO *reader(const void *pem, size_t len) {
+    return len && len <= ROUTE_PEM_MAX ? BIO_new_mem_buf(pem, (int) len) : NULL;
+}
+
+static int64_t seconds_of(const ASN1_TIME *t) {
+    struct tm tm = {0};
+    return ASN1_TIME_to_tm(t, &tm) == 1 ? (int64_t) timegm(&tm) : 0;
+}
+
+int site_look(const void *pem, size_t len, const char *host, struct site_times *ret,
+              struct err *err) {
+    if (len > ROUTE_PEM_MAX)
+        return err_say(err, -EINVAL, "certificates and key have more than %d KiB",
+                       ROUTE_PEM_MAX >> 10);
+    auto_bio BIO *in = reader(pem, len);
+    auto_x509 X509 *x = next_certificate(in);
+    if (!x) return err_say(err, -EINVAL, "no PEM certificate found");
+    bool fits = X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
+    *ret =
+        (struct site_times){seconds_of(X509_get0_notBefore(x)), seconds_of(X509_get0_notAfter(x))};
+    ERR_clear_error();
+    return fits ? 0 : err_say(err, -EINVAL, "the certificate is not for %.100s", host);
+}
+
+static bool is_strong(X509 *x) {
+    const EVP_PKEY *k = X509_get0_pubkey(x);
+    int signature = 0;
+    if (!k || EVP_PKEY_get_security_bits(k) < LEAST_SECURITY_BITS) return false;
+    if (X509_get_extension_flags(x) & EXFLAG_SS) return true; /* nobody goes by its signature */
+    return X509_get_signature_info(x, NULL, NULL, &signature, NULL) == 1 &&
+           signature >= LEAST_SECURITY_BITS;
+}
+
+static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err *err) {
+    for (int n = 0;; n++) {
+        auto_x509 X509 *x = next_certificate(in);
+        if (!x) return 0;
+        if (n == SITE_CHAIN_MAX)
+            return err_say(err, -EINVAL, "a chain has at most %d certificates", SITE_CHAIN_MAX);
+        if (n == 0 && X509_check_private_key(x, key) != 1)
+            return err_say(err, -EINVAL, "the key does not match the first certificate");
+        if (!is_strong(x))
+            return err_say(
+                err, -EINVAL,
+                "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
+        if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
+    }
+}
+
+/* PKCS #8 may have the key in pieces, which OpenSSL joins. */
+static bool key_has_own_curve(const uint8_t *der, long len) {
+    const uint8_t *at = der, *inner = NULL;
+    int n = 0;
+    PKCS8_PRIV_KEY_INFO *p8 = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, len);
+    if (p8) (void) PKCS8_pkey_get0(NULL, &inner, &n, NULL, p8); /* it cannot fail */
+    bool has =
+        cert__has_own_curve(der, (size_t) len) || (n > 0 && cert__has_own_curve(inner, (size_t) n));
+    PKCS8_PRIV_KEY_INFO_free(p8);
+    return has;
+}
+
+/* Only as TYPE: to decode a DSA or DH key is to raise one of its numbers to the power of another, however long that takes. */
+static EVP_PKEY *decode_site_key(const char *type, const uint8_t *der, size_t len) {
+    EVP_PKEY *key = NULL;
+    OSSL_DECODER_CTX *d =
+        OSSL_DECODER_CTX_new_for_pkey(&key, "DER", NULL, type, EVP_PKEY_KEYPAIR, NULL, NULL);
+    if (d) (void) OSSL_DECODER_from_data(d, &der, &len); /* else KEY stays NULL */
+    OSSL_DECODER_CTX_free(d);
+    return key;
+}
+
+/* 0: it has no such number. */
+static int bits_in_key(const EVP_PKEY *key, const char *name) {
+    BIGNUM *n = NULL;
+    int bits = EVP_PKEY_get_bn_param(key, name, &n) == 1 ? BN_num_bits(n) : 0;
+    BN_clear_free(n);
+    return bits;
+}
+
+/* The proxy, which is everybody's, computes with each of them in each handshake; the certificate tells only the first two. */
+static bool is_cheap_rsa(const EVP_PKEY *key) {
+    static const char *const numbers[] = {
+        OSSL_PKEY_PARAM_RSA_N,        OSSL_PKEY_PARAM_RSA_E,       OSSL_PKEY_PARAM_RSA_D,
+        OSSL_PKEY_PARAM_RSA_FACTOR1,  OSSL_PKEY_PARAM_RSA_FACTOR2, OSSL_PKEY_PARAM_RSA_EXPONENT1,
+        OSSL_PKEY_PARAM_RSA_EXPONENT2};
+    for (size_t i = 0; i < array_len(numbers); i++) {
+        int bits = bits_in_key(key, numbers[i]);
+        if (!bits || bits > MOST_RSA_BITS) return false;
+    }
+    return !bits_in_key(key, OSSL_PKEY_PARAM_RSA_FACTOR3);
+}
+
+/* Those that browsers know. The proxy refuses some others, and would have a fault for good. */
+static bool is_of_usual_curve(const EVP_PKEY *key) {
+    char name[32];
+    if (EVP_PKEY_get_group_name(key, name, sizeof name, NULL) != 1) return false;
+    return str_eq(name, SN_X9_62_prime256v1) || str_eq(name, SN_secp384r1) ||
+           str_eq(name, SN_secp521r1);
+}
+
+/* *RET is the caller's, whatever is returned. */
+static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
+    uint8_t *der = NULL;
+    char *kind = NULL;
+    long len = 0;
+    bool open =
+        PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
+        !str_eq(kind, PEM_STRING_PKCS8);
+    bool own_curve = open && key_has_own_curve(der, len);
+    if (open && !own_curve) *ret = decode_site_key("RSA", der, (size_t) len);
+    bool rsa = *ret != NULL;
+    if (open && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
+    OPENSSL_clear_free(der, (size_t) len);
+    OPENSSL_free(kind);
+    if (!open) return err_say(err, -EINVAL, "no PEM key found, or it has a passphrase");
+    if (own_curve)
+        return err_say(err, -EINVAL, "an ECDSA key must use a named curve: P-256, P-384 or P-521");
+    if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
+    if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
+    if (!rsa) return err_say(err, -EINVAL, "an ECDSA key must use P-256, P-384 or P-521");
+    return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits",
+                   MOST_RSA_BITS);
+}
+
+static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
+    auto_bio BIO *keys = reader(pem, len), *in = reader(pem, len);
+    if (!keys || !in || !out) return err_set(err, -ENOMEM, "read a certificate");
+    auto_key EVP_PKEY *key = NULL;
+    int r = read_site_key(keys, &key, err);
+    if (!r) r = copy_certificates(in, key, out, err);
+    if (r < 0 || PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1) return r;
+    return err_set(err, -ENOMEM, "copy a key");
+}
+
+int site_read(const void *pem, size_t len, const char *host, struct site_times *ret,
+              struct buf *clean, struct err *err) {
+    auto_bio BIO *out = BIO_new(BIO_s_secmem());
+    int r = site_look(pem, len, host, ret, err);
+    if (!r) r = copy_all(pem, len, out, err);
+    ERR_clear_error();
+    if (r < 0 || !clean) return r;
+    char *text = NULL;
+    long n = BIO_get_mem_data(out, &text);
+    r = buf_add(clean, text, (size_t) n);
+    return r < 0 ? err_set(err, r, "copy a certificate") : 0;
+}
+
+int site_check_root(const char *pem, struct err *err) {
+    auto_x509 X509 *x = cert__parse(pem);
+    if (strstr(pem, "PRIVATE KEY")) return err_say(err, -EINVAL, "it has a private key");
+    return x ? 0 : err_say(err, -EINVAL, "no PEM certificate found");
+}
+
+void site_base64url(struct buf *out, const void *data, size_t len) {
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    const uint8_t *bytes = data;
+    uint32_t bits = 0;
+    unsigned have = 0;
+    for (size_t i = 0; i < len; i++) {
+        bits = (bits & 0xff) << 8 | bytes[i];
+        for (have += 8; have >= 6; have -= 6) buf_putc(out, digits[bits >> (have - 6) & 63]);
+    }
+    if (have) buf_putc(out, digits[bits << (6 - have) & 63]);
+}
+
+static bool add_coordinate(struct buf *out, const EVP_PKEY *k, const char *name) {
+    uint8_t bytes[COORDINATE_BYTES];
+    BIGNUM *n = NULL;
+    bool ok = EVP_PKEY_get_bn_param(k, name, &n) == 1 && BN_bn2binpad(n, bytes, sizeof bytes) > 0;
+    BN_free(n);
+    if (ok) site_base64url(out, bytes, sizeof bytes);
+    return ok;
+}
+
+int site_account(const char *key, char jwk[static SITE_JWK_MAX],
+                 char thumbprint[static SITE_THUMBPRINT_MAX], struct err *err) {
+    auto_key EVP_PKEY *k = cert__parse_key(key);
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned n = 0;
+    struct buf b;
+    buf_init(&b, SITE_JWK_MAX);
+    buf_puts(&b, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\""); /* the order is the digest's */
+    bool ok = k && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_X);
+    buf_puts(&b, "\",\"y\":\"");
+    ok = ok && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_Y);
+    ok = buf_puts(&b, "\"}") == 0 && ok;
+    ok = ok && EVP_Digest(b.data, b.len, digest, &n, EVP_sha256(), NULL) == 1;
+    snprintf(jwk, SITE_JWK_MAX, "%s", buf_str(&b));
+    buf_reset(&b);
+    site_base64url(&b, digest, n);
+    snprintf(thumbprint, SITE_THUMBPRINT_MAX, "%s", buf_str(&b));
+    ok = ok && !buf_error(&b);
+    buf_fini(&b);
+    ERR_clear_error();
+    return ok ? 0 : err_say(err, -EINVAL, "the key of the ACME account cannot be read");
+}

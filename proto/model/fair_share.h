@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Fair sharing of a node's concurrency slots. Non-tenant apps have one pool, and all tenants share another of the
+ * same size, with a limit per tenant. The caller synchronizes access to the list. */
+#ifndef ORLOP_PROTO_MODEL_FAIR_SHARE_H
+#define ORLOP_PROTO_MODEL_FAIR_SHARE_H
+
+#include "proto/base/list.h"
+#include "proto/model/tenant.h"
+
+enum { SHARE_APP_MAX = 2 * TENANT_NAME_MAX + 1 };
+
+struct share { /* an occupied slot */
+    struct list node;
+    char app[SHARE_APP_MAX]; /* "<tenant>@<app>" */
+};
+
+struct share_count {
+    size_t app, tenant; /* non-tenant apps count as one tenant */
+    size_t group;       /* all tenants, or all non-tenant apps */
+};
+
+static inline struct share_count share_count(const struct list *taken, const char *app) {
+    struct share_count n = {0};
+    list_each (it, taken) {
+        const struct share *s = list_entry(it, struct share, node);
+        n.app += strcmp(s->app, app) == 0;
+        n.tenant += tenant_same(s->app, app);
+        n.group += !tenant_len(s->app) == !tenant_len(app);
+    }
+    return n;
+}
+
+/* True if APP may take a slot, with ALL slots per pool and ONE per tenant. */
+static inline bool share_is_free(const struct list *taken, const char *app, size_t all,
+                                 size_t one) {
+    struct share_count n = share_count(taken, app);
+    return n.group < all && (!tenant_len(app) || n.tenant < one);
+}
+
+static inline void share_take(struct list *taken, struct share *s, const char *app) {
+    snprintf(s->app, sizeof s->app, "%s", app);
+    list_add_tail(taken, &s->node);
+}
+
+static inline void share_give(struct share *s) {
+    list_del(&s->node);
+}
+
+#endif

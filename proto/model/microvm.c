@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "proto/model/microvm.h"
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/limits.h"
+#include "proto/model/shared_ns.h"
+
+#define NODE "the guest cannot use the node's namespaces"
+#define JOINS "a guest cannot share namespaces with other containers"
+#define DEVICES "the guest cannot access the node's devices"
+#define SWAP "the guest has no swap"
+
+bool microvm_wanted(const Orlop__Service *s) {
+    return *s->isolation && str_eq(s->isolation, MICROVM_CLASS);
+}
+
+/* The monitor's own: runtime/vm/vm.h says what a jail may take at most. */
+enum { MONITOR_MIB = 64 };
+
+uint64_t microvm_bytes(const Orlop__Service *s) {
+    uint64_t limit = s->resources ? s->resources->memory_limit_bytes : 0;
+    return (limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20) + ((uint64_t) MONITOR_MIB << 20);
+}
+
+static bool mounts_host(const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && !docker_socket_is(s, s->mounts[i]))
+            return true;
+    return false;
+}
+
+static bool borrows_volumes(const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (*s->mounts[i]->of_service) return true;
+    return false;
+}
+
+bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret) {
+    static const Orlop__Resources no_limits = ORLOP__RESOURCES__INIT;
+    const Orlop__Resources *r = s->resources ? s->resources : &no_limits;
+    const struct {
+        bool has;
+        struct microvm_refusal it;
+    } all[] = {
+        {s->privileged, {"privileged", "the guest's devices belong to its init"}},
+        {s->n_devices, {"devices", DEVICES}},
+        {s->n_device_rules, {"device_cgroup_rules", DEVICES}},
+        {s->n_device_requests, {"gpus", DEVICES}},
+        {str_eq(s->network_mode, "host"), {"network_mode", NODE}},
+        {*s->pid_mode, {"pid", NODE}},
+        {*s->ipc_mode, {"ipc", NODE}},
+        {s->host_uts, {"uts", NODE}},
+        {s->host_cgroup, {"cgroup", NODE}},
+        {*s->network_of || join_container(s->network_mode), {"network_mode", JOINS}},
+        {*s->pid_of, {"pid", JOINS}},
+        {*s->ipc_of, {"ipc", JOINS}},
+        {mounts_host(s),
+         {"volumes",
+          "host directories are not shared with a guest: use configs, secrets or a named volume"}},
+        {docker_socket_wanted(s), {"volumes", "docker.sock cannot be mounted in a guest"}},
+        {borrows_volumes(s), {"volumes_from", "a disk is attached to one micro-VM at a time"}},
+        {*s->apparmor, {"security_opt", "the guest's kernel has no AppArmor profile"}},
+        {r->memory_swap_bytes, {"memswap_limit", SWAP}},
+        {r->has_swappiness, {"mem_swappiness", SWAP}},
+        {r->oom_kill_disable, {"oom_kill_disable", "the guest has a fixed amount of memory"}},
+        {r->memory_limit_bytes && r->memory_limit_bytes < LIMIT_MICROVM_BYTES,
+         {"mem_limit", "the guest's kernel needs 128 MiB to boot"}},
+    };
+    while (*at < array_len(all))
+        if (all[(*at)++].has) {
+            *ret = all[*at - 1].it;
+            return true;
+        }
+    return false;
+}

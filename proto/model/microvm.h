@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Service settings that micro-VMs do not support, shared by the Compose loader and validation. The functions are
+ * pure. */
+#ifndef ORLOP_PROTO_MODEL_MICROVM_H
+#define ORLOP_PROTO_MODEL_MICROVM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "manifest.pb-c.h"
+
+#define MICROVM_CLASS "microvm" /* Service.isolation */
+
+bool microvm_wanted(const Orlop__Service *s);
+
+/* Node memory that placement reserves for one micro-VM of S. */
+uint64_t microvm_bytes(const Orlop__Service *s);
+
+struct microvm_refusal {
+    const char *key; /* of the Compose file */
+    const char *why; /* a clause */
+};
+
+/* Iterates over the unsupported settings of S. Start with *AT = 0. Returns false at the end. */
+bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret);
+
+#endif

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "pools.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/str.h"
+#include "value.h"
+
+enum {
+    SITE = 16, /* who has 10.84.1.5 may have neighbours in all of 10.84.0.0/16 */
+    NETWORKS_MOST = 12,
+    NETWORKS_LEAST = 16, /* 64 networks */
+    VIPS = 16,
+};
+
+const char *pools_cidr(uint32_t subnet, uint32_t prefix_len, char buf[static POOLS_CIDR_MAX]) {
+    char ip[STR_IPV4_MAX];
+    snprintf(buf, POOLS_CIDR_MAX, "%s/%u", str_from_ipv4(subnet, ip), prefix_len & 63);
+    return buf;
+}
+
+bool pools_same(const struct pools *a, const struct pools *b) {
+    return a->networks == b->networks && a->networks_len == b->networks_len && a->vips == b->vips &&
+           a->vips_len == b->vips_len && a->chosen == b->chosen;
+}
+
+/* --- the choice ------------------------------------------------------------------------------ */
+
+struct block {
+    uint32_t subnet, prefix_len;
+};
+
+static bool is_free(const struct reaches *r, const struct block *but, uint32_t subnet,
+                    uint32_t prefix_len) {
+    if (but && value_subnets_meet(but->subnet, but->prefix_len, subnet, prefix_len)) return false;
+    for (size_t i = 0; i < r->n; i++) {
+        uint32_t len = r->v[i].prefix_len < SITE ? r->v[i].prefix_len : SITE;
+        if (value_subnets_meet(r->v[i].subnet, len, subnet, prefix_len)) return false;
+    }
+    return true;
+}
+
+/* A block of PREFIX_LEN that is free: FIRST, or else from the ranges for private use. */
+static bool find(const struct reaches *r, const struct block *but, uint32_t first,
+                 uint32_t prefix_len, struct block *ret) {
+    *ret = (struct block){first, prefix_len};
+    if (is_free(r, but, first, prefix_len)) return true;
+    for (size_t i = 0; i < REACH_RANGES; i++) {
+        const struct reach_range *range = &reach_ranges[i];
+        if (range->prefix_len > prefix_len) continue;
+        for (uint32_t k = 0; k < 1u << (prefix_len - range->prefix_len); k++) {
+            ret->subnet = range->subnet + (k << (32 - prefix_len));
+            if (is_free(r, but, ret->subnet, prefix_len)) return true;
+        }
+    }
+    return false;
+}
+
+bool pools_choose(const struct reaches *r, struct pools *ret) {
+    struct block networks, vips;
+    *ret = POOLS_FIXED;
+    ret->chosen = true;
+    for (uint32_t len = NETWORKS_MOST; len <= NETWORKS_LEAST; len++) {
+        if (!find(r, NULL, POOLS_FIXED.networks, len, &networks) ||
+            !find(r, &networks, POOLS_FIXED.vips, VIPS, &vips))
+            continue;
+        *ret = (struct pools){networks.subnet, len, vips.subnet, VIPS, true};
+        return true;
+    }
+    return false;
+}
+
+/* --- what people say, and what comes in ------------------------------------------------------ */
+
+static bool is_private(uint32_t subnet, uint32_t prefix_len) {
+    for (size_t i = 0; i < REACH_RANGES; i++)
+        if (prefix_len >= reach_ranges[i].prefix_len &&
+            value_subnets_meet(subnet, prefix_len, reach_ranges[i].subnet,
+                               reach_ranges[i].prefix_len))
+            return true;
+    return false;
+}
+
+static int check_one(const char *what, uint32_t subnet, uint32_t prefix_len, uint32_t least,
+                     uint32_t most, struct err *err) {
+    char text[POOLS_CIDR_MAX];
+    pools_cidr(subnet, prefix_len, text);
+    if (prefix_len < least || prefix_len > most || (subnet & (UINT32_MAX >> prefix_len)) != 0)
+        return err_say(err, -EINVAL, "%s: %s is not a.b.c.d/n with n of %u to %u and no host bits",
+                       what, text, least, most);
+    if (is_private(subnet, prefix_len)) return 0;
+    return err_say(err, -EINVAL,
+                   "%s: %s is not in a private range (10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "
+                   "100.64.0.0/10, 198.18.0.0/15)",
+                   what, text);
+}
+
+int pools_check(const struct pools *p, struct err *err) {
+    char a[POOLS_CIDR_MAX], b[POOLS_CIDR_MAX];
+    int r = check_one("the pool of networks", p->networks, p->networks_len, 8, 20, err);
+    if (!r) r = check_one("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
+    if (r < 0 || !value_subnets_meet(p->networks, p->networks_len, p->vips, p->vips_len)) return r;
+    return err_say(err, -EINVAL, "the pools overlap: %s of networks, %s of virtual addresses",
+                   pools_cidr(p->networks, p->networks_len, a),
+                   pools_cidr(p->vips, p->vips_len, b));
+}
+
+/* The one that people have not named makes room for the other. */
+static void make_room(const char *networks, const char *vips, struct pools *p) {
+    static const struct reaches nobody;
+    struct block a = {p->networks, p->networks_len}, b = {p->vips, p->vips_len}, other;
+    if (!value_subnets_meet(a.subnet, a.prefix_len, b.subnet, b.prefix_len)) return;
+    if (!*vips && find(&nobody, &a, POOLS_FIXED.vips, VIPS, &other)) p->vips = other.subnet;
+    if (!*vips) p->vips_len = VIPS;
+    if (!*networks && find(&nobody, &b, POOLS_FIXED.networks, NETWORKS_MOST, &other))
+        p->networks = other.subnet;
+    if (!*networks) p->networks_len = NETWORKS_MOST;
+}
+
+int pools_parse(const char *networks, const char *vips, struct pools *pools, struct err *err) {
+    struct pools p = *pools;
+    const char *const texts[] = {networks, vips};
+    uint32_t *const to[][2] = {{&p.networks, &p.networks_len}, {&p.vips, &p.vips_len}};
+    for (int i = 0; i < 2; i++)
+        if (*texts[i] && str_to_cidr4(texts[i], to[i][0], to[i][1]) < 0)
+            return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", texts[i]);
+    make_room(networks, vips, &p);
+    int r = pools_check(&p, err);
+    if (r < 0) return r;
+    p.chosen = true;
+    *pools = p;
+    return 0;
+}
+
+struct pools pools_take(const Orlop__Pools *m) {
+    if (!m) return POOLS_FIXED;
+    struct pools p = {m->networks, m->networks_len, m->vips, m->vips_len, true};
+    return pools_check(&p, NULL) == 0 ? p : POOLS_FIXED;
+}
+
+void pools_put(const struct pools *p, Orlop__Pools *m) {
+    orlop__pools__init(m);
+    m->networks = p->networks;
+    m->networks_len = p->networks_len;
+    m->vips = p->vips;
+    m->vips_len = p->vips_len;
+}
+
+/* --- what is told ---------------------------------------------------------------------------- */
+
+bool pools_meet(const struct pools *p, const struct reach *r, char ret[static POOLS_TEXT_MAX]) {
+    char there[POOLS_CIDR_MAX], here[POOLS_CIDR_MAX];
+    bool networks = reach_meets(r, p->networks, p->networks_len);
+    if (!networks && !reach_meets(r, p->vips, p->vips_len)) return false;
+    snprintf(ret, POOLS_TEXT_MAX,
+             "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to "
+             "reach hosts there",
+             pools_cidr(r->subnet, r->prefix_len, there), r->by,
+             networks ? "network pool" : "virtual IP pool",
+             networks ? pools_cidr(p->networks, p->networks_len, here)
+                      : pools_cidr(p->vips, p->vips_len, here));
+    return true;
+}

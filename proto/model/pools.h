@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The cluster's address pools, for networks without a subnet and for service virtual IPs.
+ * They come from `--pool` and `--vip-pool`, or the first scheduler picks ranges that its host does not use
+ * (proto/base/host_subnets.h). They are replicated; older state uses POOLS_FIXED. The functions are pure. */
+#ifndef ORLOP_PROTO_MODEL_POOLS_H
+#define ORLOP_PROTO_MODEL_POOLS_H
+
+#include "agent.pb-c.h"
+#include "proto/base/host_subnets.h"
+
+enum { POOLS_SUBNET_PREFIX = 22 }; /* initial size of a network */
+
+struct pools {
+    uint32_t networks, networks_len; /* 10.80.0.0/12; host byte order */
+    uint32_t vips, vips_len;
+    bool chosen; /* false: POOLS_FIXED, not checked against a host */
+};
+
+/* 10.80.0.0/12 and 10.96.0.0/16: also the first choice. */
+#define POOLS_FIXED ((struct pools){0x0a500000, 12, 0x0a600000, 16, false})
+
+/* Picks the first pools that overlap neither R nor the surrounding site ranges. If there are none, returns false and
+ * the default. */
+bool pools_choose(const struct reaches *r, struct pools *ret);
+
+/* Parses two CIDRs. "" keeps the value in *POOLS, unless it conflicts with the other. -EINVAL. */
+must_use int pools_parse(const char *networks, const char *vips, struct pools *pools,
+                         struct err *err);
+must_use int pools_check(const struct pools *p, struct err *err);
+
+/* Returns POOLS_FIXED if M is NULL or invalid. */
+struct pools pools_take(const Orlop__Pools *m);
+void pools_put(const struct pools *p, Orlop__Pools *m);
+bool pools_same(const struct pools *a, const struct pools *b);
+
+enum { POOLS_CIDR_MAX = 20, POOLS_TEXT_MAX = 256 };
+const char *pools_cidr(uint32_t subnet, uint32_t prefix_len, char buf[static POOLS_CIDR_MAX]);
+
+/* True if a node's subnet R overlaps a pool. RET then gets a warning to follow the node's name: "reaches ...". */
+bool pools_meet(const struct pools *p, const struct reach *r, char ret[static POOLS_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "proto/model/series.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+
+uint32_t series_step_ms(void) {
+    const char *test = getenv("ORLOP_TEST_HISTORY_MS");
+    uint32_t ms = 0;
+    return test && str_to_u32(test, SERIES_STEP_MS, &ms) == 0 && ms ? ms : SERIES_STEP_MS;
+}
+
+size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
+    uint64_t n = ((uint64_t) q->seconds * 1000 + step_ms - 1) / step_ms;
+    return n && n < SERIES_POINTS ? (size_t) n : SERIES_POINTS;
+}
+
+void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,
+                 uint32_t step_ms, int64_t last, size_t points) {
+    *s = (struct series){.answer = ORLOP__USAGE_HISTORY_ANSWER__INIT,
+                         .request = q,
+                         .arena = a,
+                         .points = points,
+                         .most = SERIES_MAX};
+    s->answer.step_ms = step_ms;
+    s->answer.first_unix_ms = (last - (int64_t) points + 1) * step_ms;
+}
+
+void series_fini(struct series *s) {
+    map_fini(&s->named);
+}
+
+int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind) {
+    int64_t *const lists[] = {one->cpu_millis, one->memory_bytes, one->received_bytes_per_second,
+                              one->sent_bytes_per_second};
+    return lists[kind];
+}
+
+static size_t length_of(const Orlop__UsageSeries *one, enum series_kind kind) {
+    const size_t lengths[] = {one->n_cpu_millis, one->n_memory_bytes,
+                              one->n_received_bytes_per_second, one->n_sent_bytes_per_second};
+    return lengths[kind];
+}
+
+void series_add(int64_t *sum, int64_t value) {
+    const int64_t most = INT64_C(1) << 52; /* JSON keeps it, and no node's word overflows a sum */
+    if (value < 0 || value > most) return;
+    *sum = *sum < 0 ? value : *sum + value < most ? *sum + value : most;
+}
+
+static Orlop__UsageSeries *make_series(struct series *s, const struct series_name *name) {
+    struct arena *a = s->arena;
+    size_t n = s->points;
+    if (!s->answer.series) s->answer.series = arena_alloc(a, SERIES_MAX * sizeof *s->answer.series);
+    Orlop__UsageSeries *one = arena_alloc(a, sizeof *one);
+    int64_t *all = arena_alloc(a, SERIES_KINDS * n * sizeof *all);
+    if (!s->answer.series || !one || !all) return NULL;
+    for (size_t i = 0; i < SERIES_KINDS * n; i++) all[i] = SERIES_GAP;
+    orlop__usage_series__init(one);
+    one->app = arena_strdup(a, name->app);
+    one->service = arena_strdup(a, name->service);
+    one->node = arena_strdup(a, name->node);
+    one->slot = name->slot;
+    one->cpu_millis = all + SERIES_CPU * n;
+    one->memory_bytes = all + SERIES_MEMORY * n;
+    one->received_bytes_per_second = all + SERIES_RECEIVED * n;
+    one->sent_bytes_per_second = all + SERIES_SENT * n;
+    one->n_cpu_millis = one->n_memory_bytes = n;
+    one->n_received_bytes_per_second = one->n_sent_bytes_per_second = n;
+    return one->app && one->service && one->node ? one : NULL;
+}
+
+/* Without what the series of BY do not differ in. */
+static struct series_name name_by(Orlop__UsageHistoryRequest__By by, struct series_name name) {
+    bool containers = by == ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS;
+    bool services = containers || by == ORLOP__USAGE_HISTORY_REQUEST__BY__SERVICES;
+    bool apps = services || by == ORLOP__USAGE_HISTORY_REQUEST__BY__APPS;
+    return (struct series_name){.app = apps ? tenant_bare(name.app) : "",
+                                .service = services ? name.service : "",
+                                .slot = containers ? name.slot : 0,
+                                .node =
+                                    by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES ? name.node : ""};
+}
+
+Orlop__UsageSeries *series_for(struct series *s, struct series_name name) {
+    char key[256];
+    name = name_by(s->request->by, name);
+    int n = snprintf(key, sizeof key, "%s/%s/%u/%s", name.app, name.service, name.slot, name.node);
+    if ((size_t) n >= sizeof key) return NULL; /* nothing is called so */
+    Orlop__UsageSeries *one = map_get(&s->named, key);
+    if (one) return one;
+    if (s->answer.n_series < s->most) one = make_series(s, &name);
+    if (one && map_set(&s->named, key, one) == 0)
+        return s->answer.series[s->answer.n_series++] = one;
+    s->answer.cut = true;
+    return NULL;
+}
+
+bool series_merge(struct series *s, const Orlop__UsageHistoryAnswer *m, const char *node) {
+    if (m->step_ms != s->answer.step_ms || m->first_unix_ms < 0) return false;
+    int64_t shift = m->first_unix_ms / m->step_ms - s->answer.first_unix_ms / m->step_ms;
+    s->answer.cut |= m->cut;
+    for (size_t i = 0; i < m->n_series; i++) {
+        const Orlop__UsageSeries *from = m->series[i];
+        Orlop__UsageSeries *to =
+            series_for(s, (struct series_name){from->app, from->service, node, from->slot});
+        for (enum series_kind kind = 0; to && kind < SERIES_KINDS; kind++) {
+            int64_t *sums = series_list(to, kind), *values = series_list(from, kind);
+            int64_t n = (int64_t) length_of(from, kind);
+            for (int64_t at = 0; at < (int64_t) s->points; at++)
+                if (at >= shift && at - shift < n) series_add(&sums[at], values[at - shift]);
+        }
+    }
+    return true;
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Tenant-qualified names. In the scheduler and on nodes, a tenant's app, container or volume is named
+ * "<tenant>@<name>". Other objects use the bare name, which never contains "@". Tenant users see only bare names.
+ * The functions are pure. */
+#ifndef ORLOP_PROTO_MODEL_TENANT_H
+#define ORLOP_PROTO_MODEL_TENANT_H
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { TENANT_NAME_MAX = 64, TENANT_FULL_MAX = 384 };
+
+static inline const char *tenant_bare(const char *full) {
+    const char *at = strchr(full, '@');
+    return at ? at + 1 : full;
+}
+
+/* Length of "<tenant>@"; 0 without a tenant. */
+static inline size_t tenant_len(const char *full) {
+    return (size_t) (tenant_bare(full) - full);
+}
+
+/* True if both names have the same tenant, or neither has one. */
+static inline bool tenant_same(const char *a, const char *b) {
+    return tenant_len(a) == tenant_len(b) && memcmp(a, b, tenant_len(a)) == 0;
+}
+
+/* Qualifies NAME with TENANT, which may be "". */
+static inline const char *tenant_full(const char *tenant, const char *name,
+                                      char buf[static TENANT_FULL_MAX]) {
+    snprintf(buf, TENANT_FULL_MAX, "%s%s%s", tenant, *tenant ? "@" : "", name);
+    return buf;
+}
+
+/* Qualifies NAME with the tenant of OTHER. */
+static inline const char *tenant_beside(const char *other, const char *name,
+                                        char buf[static TENANT_FULL_MAX]) {
+    snprintf(buf, TENANT_FULL_MAX, "%.*s%s", (int) tenant_len(other), other, name);
+    return buf;
+}
+
+#endif

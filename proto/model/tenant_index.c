@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "proto/model/tenant_index.h"
+
+#include <pthread.h>
+
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+
+enum { NAMES = TENANT_PLACES - 1 };
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static char names[NAMES][TENANT_NAME_MAX + 1]; /* "<tenant>@"; "": free */
+
+/* From its hash on: so most keep their place with the next agent, for a proxy that lives on. */
+uint32_t tenant_place(const char *full) {
+    size_t len = tenant_len(full);
+    if (!len) return 0;
+    if (len > sizeof *names) len = sizeof *names;
+    uint32_t at = (uint32_t) (str_hash(full, len) % NAMES);
+    pthread_mutex_lock(&mutex);
+    for (int i = 0; i < NAMES && *names[at] && memcmp(names[at], full, len) != 0; i++)
+        at = (at + 1) % NAMES;
+    if (!*names[at]) memcpy(names[at], full, len);
+    pthread_mutex_unlock(&mutex);
+    return 1 + at;
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Finds exiting containers. An exiting thread releases its memory before its mounts, which can be slow. `statm`
+ * shows this without taking a lock that the container could hold. */
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "cgroup_ops.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+static bool has_memory(int threads, const char *thread) {
+    char path[NAME_MAX + sizeof "/statm"];
+    auto_free char *text = NULL;
+    snprintf(path, sizeof path, "%s/statm", thread);
+    return fd_read_file(threads, path, 256, &text, NULL) == 0 && !str_starts(text, "0 ");
+}
+
+/* The first thread may end long before the others. */
+static void note_life(pid_t pid, void *arg) {
+    bool *lives = arg;
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/task", pid);
+    DIR *d = *lives ? NULL : opendir(path);
+    if (!d) return;
+    for (struct dirent *e; !*lives && (e = readdir(d));)
+        *lives = *e->d_name != '.' && has_memory(dirfd(d), e->d_name);
+    (void) closedir(d);
+}
+
+/* Some kernels list no process that is in its exit, but all count it. */
+static bool is_ending(int dir) {
+    bool lives = false;
+    size_t listed = 0;
+    uint64_t counted = 0;
+    if (cgroup__each_process(dir, note_life, &lives, &listed) < 0 || lives) return false;
+    return listed > 0 || (cgroup__read_u64(dir, "pids.current", &counted) == 0 && counted > 0);
+}
+
+static void each_ending(int dir, const char *group, void (*each)(const char *group, void *arg),
+                        void *arg) {
+    DIR *d = fd_entries(dir);
+    if (!d) return;
+    for (struct dirent *e; (e = readdir(d));) {
+        if (e->d_type != DT_DIR || *e->d_name == '.') continue;
+        auto_fd int below = openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+        if (below < 0) continue;
+        if (*e->d_name == '@' && !*group)
+            each_ending(below, e->d_name, each, arg);
+        else if (is_ending(below))
+            each(group, arg);
+    }
+    (void) closedir(d);
+}
+
+void cgroup_each_ending(const char *parent, void (*each)(const char *group, void *arg), void *arg) {
+    const struct cgroup_forest *f = cgroup__forest();
+    const struct cgroup_tree *v1 = cgroup__v1_with(f, "pids");
+    if (!v1 && !f->has_v2) return;
+    auto_fd int dir = cgroup__open(f, v1 ? v1 : &f->v2, parent, NULL);
+    if (dir >= 0) each_ending(dir, "", each, arg);
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "filter.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "tar.h"
+#include "tree.h"
+
+enum { LINKS_MAX = 4 << 20, CHUNK = 128 << 10 };
+
+struct tree_sieve {
+    char name[TREE_NAME_MAX];
+    char folder[TAR_PATH_MAX]; /* the last one that is still open, with its slash */
+    struct map links;          /* hashes of the symlinks' paths */
+    struct tar_member m;
+    struct tar_extra extra;
+    uint64_t content; /* bytes of a file that are still to come, with their padding */
+    bool ended;
+    size_t have, want; /* of HEAD: a header, or a header and what it says of the next one */
+    char head[TAR_BLOCK + TAR_EXTRA_MAX + 1];
+};
+
+struct tree_sieve *tree_sieve_new(const char *path) {
+    char name[TREE_NAME_MAX];
+    struct tree_sieve *s = mem_zalloc(sizeof *s);
+    if (!s) return NULL;
+    snprintf(s->name, sizeof s->name, "%s", tree_name_of(path, name));
+    s->want = TAR_BLOCK;
+    return s;
+}
+
+void tree_sieve_free(struct tree_sieve *s) {
+    if (s) map_fini(&s->links);
+    mem_free(s);
+}
+
+static bool is_word(const char *text, size_t n, const char *word) {
+    return strlen(word) == n && memcmp(text, word, n) == 0;
+}
+
+/* Its own name is from AT to END of its path. */
+static bool has_place(const struct tree_sieve *s, size_t at, size_t end) {
+    const char *own = s->m.path + at;
+    size_t n = end - at;
+    if (!at) return is_word(own, n, s->name) && (s->m.type == '5' || !str_eq(s->name, "."));
+    return n && !is_word(own, n, ".") && !is_word(own, n, "..") &&
+           strncmp(s->folder, s->m.path, at) == 0;
+}
+
+static int take_member(struct tree_sieve *s, struct buf *out, struct err *err) {
+    const struct tar_member *m = &s->m;
+    char key[24];
+    bool is_folder = m->type == '5', slash = str_ends(m->path, "/");
+    size_t len = strlen(m->path), end = len - slash, at = end;
+    while (at && m->path[at - 1] != '/') at--;
+    snprintf(key, sizeof key, "%llx", (unsigned long long) str_hash(m->path, end));
+    bool is_plain = m->type == '0' || (!m->size && (is_folder || m->type == '2'));
+    if (!is_plain || slash != is_folder || !has_place(s, at, end) ||
+        (is_folder && map_get(&s->links, key)))
+        return err_say(err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", m->path);
+    if (m->type == '2' && map_len(&s->links) == LINKS_MAX)
+        return err_say(err, -EFBIG, "the tar archive has more than %d symlinks", LINKS_MAX);
+    snprintf(s->folder, sizeof s->folder, "%.*s", (int) (is_folder ? len : at), m->path);
+    s->content = m->size + tar_padding(m->size);
+    int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
+    if (r == 0) r = tar_put(out, m);
+    return r < 0 ? err_set(err, r, "forward the tar archive") : 0;
+}
+
+/* HEAD has what was wanted. */
+static int take_head(struct tree_sieve *s, struct buf *out, struct err *err) {
+    static const char end[2 * TAR_BLOCK];
+    int r = tar_get((const uint8_t *) s->head, &s->m, err);
+    if (r < 0) return r;
+    if (r == 0) {
+        s->ended = true;
+        (void) buf_add(out, end, sizeof end); /* the caller asks OUT */
+        return 0;
+    }
+    bool is_extra = strchr("xgLK", s->m.type) != NULL;
+    if (is_extra && s->m.size > TAR_EXTRA_MAX)
+        return err_say(err, -EBADMSG, "a tar header is too long");
+    size_t len = is_extra ? (size_t) s->m.size : 0;
+    s->want = TAR_BLOCK + len + tar_padding(len);
+    if (s->have < s->want) return 0;
+    s->have = 0;
+    s->want = TAR_BLOCK;
+    s->head[TAR_BLOCK + len] = 0;
+    if (is_extra) return tar_learn(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
+    tar_apply(&s->extra, &s->m);
+    return take_member(s, out, err);
+}
+
+int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf *out,
+                   struct err *err) {
+    for (size_t at = 0, len; at < n && !s->ended; at += len) {
+        const char *from = (const char *) data + at;
+        uint64_t most = s->content ? s->content : s->want - s->have;
+        len = n - at < most ? n - at : (size_t) most;
+        if (s->content) {
+            (void) buf_add(out, from, len);
+            s->content -= len;
+            continue;
+        }
+        memcpy(s->head + s->have, from, len);
+        s->have += len;
+        int r = s->have == s->want ? take_head(s, out, err) : 0;
+        if (r < 0) return r;
+    }
+    return buf_error(out) < 0 ? err_set(err, buf_error(out), "forward the tar archive") : s->ended;
+}
+
+/* To the end of IN: who sends may not be done with the tar. */
+static int pass_all(struct tree_sieve *s, int in, int out, struct buf *passed, struct err *err) {
+    auto_free char *chunk = mem_alloc(CHUNK);
+    if (!chunk) return err_set(err, -ENOMEM, "copy");
+    for (;;) {
+        ssize_t n = read(in, chunk, CHUNK);
+        if (n < 0 && errno == EINTR) continue;
+        if (n < 0) return err_set(err, -errno, "read the tar archive");
+        if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar archive is truncated");
+        buf_reset(passed);
+        int r = tree_sieve_add(s, chunk, (size_t) n, passed, err);
+        if (r < 0) return r;
+        r = fd_write_all(out, buf_str(passed), passed->len);
+        if (r < 0) return err_set(err, r, "forward the tar archive");
+    }
+}
+
+int tree_pass(int in, int out, const char *path, struct err *err) {
+    struct tree_sieve *s = tree_sieve_new(path);
+    struct buf passed;
+    buf_init(&passed, 8 * CHUNK);
+    int r = s ? pass_all(s, in, out, &passed, err) : err_set(err, -ENOMEM, "copy");
+    buf_fini(&passed);
+    tree_sieve_free(s);
+    return r;
+}

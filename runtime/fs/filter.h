@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Filters an untrusted tar stream from a guest or node, for clients that would extract it unchecked.
+ * It accepts only what tree_pack writes for one name: files, symlinks and directories, each inside an earlier
+ * directory that is not a symlink. Headers are re-encoded, so that all readers see the same entries.
+ * Not thread-safe. Limited to 4 million symlinks, at about 80 bytes of memory each. */
+#ifndef ORLOP_RUNTIME_FS_FILTER_H
+#define ORLOP_RUNTIME_FS_FILTER_H
+
+#include "proto/base/buf.h"
+
+struct tree_sieve;
+
+/* PATH is the requested path. NULL: out of memory. */
+struct tree_sieve *tree_sieve_new(const char *path);
+void tree_sieve_free(struct tree_sieve *s); /* NULL allowed */
+/* Filters N more bytes into OUT. Returns 1 at the end of the archive. -EBADMSG is fatal. */
+must_use int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf *out,
+                            struct err *err);
+
+#endif

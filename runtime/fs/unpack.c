@@ -1,0 +1,348 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Extracts entries one at a time. Each parent directory is reopened, because it may have been replaced by a symlink. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/sys.h"
+#include "tar.h"
+#include "tree.h"
+
+enum { CHUNK = 128 << 10 };
+#define WHITEOUT ".wh."
+
+struct unpacker {
+    const struct tree_unpack *how;
+    bool placed;
+    int dir;                 /* without a root: the folder that gets all */
+    char base[TAR_PATH_MAX]; /* with one: its path there */
+    char top[NAME_MAX + 1];  /* what the first part of each name is replaced by; "": it stays */
+    struct tar_member m;
+    struct tar_extra extra;
+    char path[TAR_PATH_MAX]; /* of the member, below that folder */
+    size_t left_out;
+    struct err *err;
+    char chunk[CHUNK];
+};
+
+/* --- where it goes --------------------------------------------------------------------------- */
+
+/* PATH without what has no meaning: no first slash, no "." and no empty parts. False: it has "..". */
+static bool clean(const char *path, char ret[static TAR_PATH_MAX]) {
+    size_t n = 0;
+    for (const char *at = path; *at;) {
+        size_t len = strcspn(at, "/");
+        if (len == 2 && at[0] == '.' && at[1] == '.') return false;
+        if (len && !(len == 1 && *at == '.')) {
+            if (n) ret[n++] = '/';
+            memcpy(ret + n, at, len); /* never longer than PATH */
+            n += len;
+        }
+        at += len;
+        while (*at == '/') at++;
+    }
+    ret[n] = 0;
+    return true;
+}
+
+static int open_at(const struct unpacker *u, const char *path, int flags) {
+    if (u->how->root >= 0) return sys_open_in_root(u->how->root, path, (uint64_t) flags, 0);
+    int fd = open(path, flags | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+/* TO is no folder: its own folder gets what comes, under its name. */
+static int place_as(struct unpacker *u, const char *to) {
+    size_t len = strlen(to);
+    while (len > 1 && to[len - 1] == '/') len--;
+    size_t at = len;
+    while (at > 0 && to[at - 1] != '/') at--;
+    if (len - at > NAME_MAX || at + 2 > sizeof u->base)
+        return err_say(u->err, -ENAMETOOLONG, "%.200s is too long", to);
+    memcpy(u->top, to + at, len - at);
+    u->top[len - at] = 0;
+    if (str_eq(u->top, "") || str_eq(u->top, ".") || str_eq(u->top, ".."))
+        return err_say(u->err, -ENOENT, "no such directory: %s", to);
+    memcpy(u->base, to, at);
+    u->base[at] = 0;
+    if (!at) memcpy(u->base, ".", 2);
+    u->dir = open_at(u, u->base, O_PATH | O_DIRECTORY);
+    return u->dir < 0 ? err_set(u->err, u->dir, "open directory %s", u->base) : 0;
+}
+
+/* As `cp` has it: the first member decides with what there is. */
+static int place(struct unpacker *u) {
+    const char *to = u->how->to;
+    bool folder = u->m.type == '5', slash = str_ends(to, "/");
+    u->placed = true;
+    auto_fd int fd = open_at(u, to, O_PATH);
+    struct stat st = {0};
+    if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "open %s", to);
+    if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "stat %s", to);
+    if (S_ISDIR(st.st_mode)) {
+        if (strlen(to) >= sizeof u->base)
+            return err_say(u->err, -ENAMETOOLONG, "the path is too long");
+        memcpy(u->base, to, strlen(to) + 1);
+        u->dir = steal_fd(&fd);
+        return 0;
+    }
+    if (u->how->into || (slash && !folder))
+        return err_say(u->err, -ENOTDIR, "no such directory: %s", to);
+    if (fd >= 0 && folder) return err_say(u->err, -EEXIST, "%s is a file, not a directory", to);
+    return place_as(u, to);
+}
+
+/* Where the member NAME is to be, below the folder. "": it is that folder itself. */
+static int find_place(struct unpacker *u, const char *name, char ret[static TAR_PATH_MAX]) {
+    char own[TAR_PATH_MAX];
+    if (!clean(name, own))
+        return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", name);
+    const char *rest = own + strcspn(own, "/");
+    bool whole = !u->top[0]; /* names stay as they are */
+    bool contents = str_starts(name, "./") || str_eq(name, ".");
+    if (!whole && contents) rest = own;
+    int n = whole
+                ? snprintf(ret, TAR_PATH_MAX, "%s", own)
+                : snprintf(ret, TAR_PATH_MAX, "%s%s%s", u->top, contents && *rest ? "/" : "", rest);
+    if (n < 0 || n >= TAR_PATH_MAX)
+        return err_say(u->err, -ENAMETOOLONG, "'%.200s...' is too long", name);
+    return 0;
+}
+
+/* The first LEN bytes of PATH. */
+static int open_at_place(const struct unpacker *u, const char *path, int len) {
+    char folder[2 * TAR_PATH_MAX];
+    if (u->how->root >= 0) {
+        snprintf(folder, sizeof folder, "%s/%.*s", u->base, len, path);
+        return sys_open_in_root(u->how->root, folder, O_PATH | O_DIRECTORY, 0);
+    }
+    snprintf(folder, sizeof folder, "%.*s", len ? len : 1, len ? path : ".");
+    return sys_openat2(u->dir, folder, O_PATH | O_DIRECTORY | O_CLOEXEC, 0,
+                       RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
+}
+
+/* What has no blocks at all is the kernel's memory, too: /dev/mqueue. */
+static bool is_refused(const struct unpacker *u, int folder) {
+    struct statfs fs;
+    return u->how->disks_only &&
+           (fstatfs(folder, &fs) < 0 || fs.f_type == TMPFS_MAGIC || fs.f_blocks == 0);
+}
+
+/* `tar c a/b/file` has no member for a and b. */
+static int make_folders(const struct unpacker *u, const char *path, int len) {
+    auto_fd int fd = open_at_place(u, path, 0);
+    for (int at = 0, n; fd >= 0 && at < len; at += n + 1) {
+        char name[NAME_MAX + 1];
+        n = (int) strcspn(path + at, "/");
+        if (snprintf(name, sizeof name, "%.*s", n, path + at) > NAME_MAX) return -ENAMETOOLONG;
+        if (is_refused(u, fd)) return -EMEDIUMTYPE;
+        if (mkdirat(fd, name, 0755) < 0 && errno != EEXIST) return -errno;
+        fd_close(&fd);
+        fd = open_at_place(u, path, at + n);
+    }
+    return steal_fd(&fd);
+}
+
+/* The folder of PATH; *ret_name: the rest. */
+static int open_folder(struct unpacker *u, const char *path, bool make, const char **ret_name) {
+    const char *slash = strrchr(path, '/');
+    int len = slash ? (int) (slash - path) : 0;
+    *ret_name = slash ? slash + 1 : path;
+    int fd = open_at_place(u, path, len);
+    if (fd == -ENOENT && make) fd = make_folders(u, path, len);
+    if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
+        if (fd >= 0) fd_close(&fd);
+        return err_say(u->err, -EPERM,
+                       "cannot copy %s into a tmpfs of a tenant's container: pipe it to `orlop "
+                       "exec ... tar x`",
+                       path);
+    }
+    return fd < 0 ? err_set(u->err, fd, "open the directory of %s", path) : fd;
+}
+
+/* --- what it is ------------------------------------------------------------------------------ */
+
+static int say(struct unpacker *u, int code, const char *what) {
+    return err_set(u->err, code, "%s %s", what, u->path);
+}
+
+static int read_all(struct unpacker *u, void *to, size_t n) {
+    ssize_t got = fd_read_full(u->how->in, to, n);
+    if (got < 0) return err_set(u->err, (int) got, "read the tar archive");
+    return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar archive is truncated");
+}
+
+/* OUT -1: it is passed over. */
+static int take_content(struct unpacker *u, int out) {
+    uint64_t left = u->m.size;
+    while (left > 0) {
+        size_t n = left < CHUNK ? (size_t) left : CHUNK;
+        int r = read_all(u, u->chunk, n);
+        if (r == 0 && out >= 0 && (r = fd_write_all(out, u->chunk, n)) < 0) r = say(u, r, "write");
+        if (r < 0) return r;
+        left -= n;
+    }
+    size_t padding = tar_padding(u->m.size);
+    return padding ? read_all(u, u->chunk, padding) : 0;
+}
+
+static uint32_t mode_of(const struct unpacker *u) {
+    return u->m.mode & (u->how->owners ? 07777 : 0777);
+}
+
+static int finish(struct unpacker *u, int fd) {
+    const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
+                                      {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+        return say(u, -errno, "set the owner of");
+    if (fchmod(fd, mode_of(u)) < 0) return say(u, -errno, "set the mode of");
+    if (u->m.mtime) (void) futimens(fd, times); /* it is as good without */
+    return 0;
+}
+
+static int make_file(struct unpacker *u, int folder, const char *name) {
+    struct stat st;
+    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode))
+        return err_say(u->err, -EISDIR, "%s is a directory, not a file", u->path);
+    (void) unlinkat(folder, name, 0); /* else the next line says why */
+    auto_fd int fd =
+        openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0) return say(u, -errno, "create");
+    int r = take_content(u, fd);
+    return r < 0 ? r : finish(u, fd);
+}
+
+/* It stays open to who puts files into it. */
+static int make_folder(struct unpacker *u, int folder, const char *name) {
+    if (!*name) return 0;
+    bool made = mkdirat(folder, name, 0700) == 0;
+    if (!made && errno != EEXIST) return say(u, -errno, "create directory");
+    auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 && u->how->root >= 0 && !made) return 0; /* a symlink to one: looked at when used */
+    if (fd < 0) return say(u, -errno, "open directory");
+    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+        return say(u, -errno, "set the owner of");
+    bool ours = made || u->how->owners;
+    return ours && fchmod(fd, mode_of(u) | 0700) < 0 ? say(u, -errno, "set the mode of") : 0;
+}
+
+static int make_symlink(struct unpacker *u, int folder, const char *name) {
+    (void) unlinkat(folder, name, 0);
+    if (symlinkat(u->m.link, folder, name) < 0) return say(u, -errno, "create symlink");
+    if (u->how->owners && fchownat(folder, name, u->m.uid, u->m.gid, AT_SYMLINK_NOFOLLOW) < 0)
+        return say(u, -errno, "set the owner of");
+    return 0;
+}
+
+/* To a member that came before, whose folder is opened as safely. */
+static int make_link(struct unpacker *u, int folder, const char *name) {
+    char path[TAR_PATH_MAX];
+    const char *of;
+    struct stat there, old;
+    int r = find_place(u, u->m.link, path);
+    if (r < 0) return r;
+    auto_fd int from = open_folder(u, path, false, &of);
+    if (from < 0) return from;
+    if (fstatat(from, of, &there, AT_SYMLINK_NOFOLLOW) < 0)
+        return err_set(u->err, -errno, "link %s to %s", u->path, path);
+    if (fstatat(folder, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && old.st_ino == there.st_ino &&
+        old.st_dev == there.st_dev)
+        return 0;
+    (void) unlinkat(folder, name, 0);
+    return linkat(from, of, folder, name, 0) < 0
+               ? err_set(u->err, -errno, "link %s to %s", u->path, path)
+               : 0;
+}
+
+static int take_member(struct unpacker *u) {
+    const char *name;
+    int r = u->placed ? 0 : place(u);
+    if (r == 0) r = find_place(u, u->m.path, u->path);
+    if (r < 0) return r;
+    if (u->m.type == 'S')
+        return err_say(u->err, -EBADMSG, "%s is a sparse entry: use tar without --sparse", u->path);
+    if (!strchr("0125", u->m.type)) {
+        u->left_out++;
+        return take_content(u, -1);
+    }
+    auto_fd int folder = open_folder(u, u->path, !u->how->changes, &name);
+    if (folder < 0) return folder;
+    if (u->how->changes && str_starts(name, WHITEOUT)) {
+        const char *gone = name + sizeof WHITEOUT - 1;
+        if (str_eq(gone, ".") || str_eq(gone, ".."))
+            return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", u->path);
+        r = fd_remove_tree(folder, gone);
+        return r < 0 && r != -ENOENT ? say(u, r, "apply whiteout") : take_content(u, -1);
+    }
+    if (u->m.type == '5') r = make_folder(u, folder, name);
+    if (u->m.type != '5' && !*name) return err_say(u->err, -EBADMSG, "a file has no name");
+    if (u->m.type == '0') return make_file(u, folder, name);
+    if (u->m.type == '1') r = make_link(u, folder, name);
+    if (u->m.type == '2') r = make_symlink(u, folder, name);
+    return r < 0 ? r : take_content(u, -1);
+}
+
+static int learn(struct unpacker *u) {
+    if (u->m.size > TAR_EXTRA_MAX) return err_say(u->err, -EBADMSG, "a tar header is too long");
+    size_t n = (size_t) u->m.size;
+    int r = read_all(u, u->chunk, n + tar_padding(n));
+    u->chunk[n] = 0;
+    return r < 0 ? r : tar_learn(&u->extra, u->m.type, u->chunk, n, u->err);
+}
+
+/* Who sends may be a guest, or a node that was taken over: the other files of the folder are not his to write. */
+static int check_asked(struct unpacker *u, const char *path) {
+    const char *name = u->how->name;
+    char own[TAR_PATH_MAX];
+    if (!name || str_eq(name, ".")) return 0;
+    if (clean(path, own) && strcspn(own, "/") == strlen(name) && str_starts(own, name)) return 0;
+    return err_say(u->err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", path);
+}
+
+static int take_asked(struct unpacker *u) {
+    int r = check_asked(u, u->m.path);
+    if (r == 0 && u->m.type == '1') r = check_asked(u, u->m.link);
+    return r < 0 ? r : take_member(u);
+}
+
+/* 1: there was a member. */
+static int next(struct unpacker *u) {
+    uint8_t block[TAR_BLOCK];
+    ssize_t n = fd_read_full(u->how->in, block, sizeof block);
+    int r = n < 0 ? err_set(u->err, (int) n, "read the tar archive") : 0;
+    if (n == 0 && !u->placed) return err_say(u->err, -ENODATA, "the tar archive is empty");
+    if (r == 0 && (size_t) n < sizeof block)
+        r = err_say(u->err, -ENODATA, "the tar archive is truncated");
+    if (r == 0) r = tar_get(block, &u->m, u->err);
+    if (r <= 0) return r;
+    if (strchr("xgLK", u->m.type)) {
+        r = learn(u);
+    } else {
+        tar_apply(&u->extra, &u->m);
+        r = take_asked(u);
+    }
+    return r < 0 ? r : 1;
+}
+
+int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err *err) {
+    struct unpacker *u = mem_zalloc(sizeof *u);
+    if (!u) return err_set(err, -ENOMEM, "copy");
+    u->how = how;
+    u->err = err;
+    u->dir = -1;
+    int r;
+    while ((r = next(u)) > 0) continue;
+    while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* who sends may not be done */
+    *ret_left_out = u->left_out;
+    fd_close(&u->dir);
+    mem_free(u);
+    return r;
+}

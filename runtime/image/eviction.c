@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/image/eviction.h"
+
+#include "runtime/image/image.h"
+
+enum {
+    FULL_PERCENT = 85,
+    SOON_MS = 3600 * 1000, /* who has just pulled it may not have deployed it yet */
+    USUAL_MS = 7 * 24 * 3600 * 1000,
+};
+
+size_t image__garbage_next(const struct garbage_image *v, size_t n) {
+    size_t oldest = n;
+    for (size_t i = 0; i < n; i++) {
+        if (v[i].used || !v[i].pulled || v[i].idle_ms < SOON_MS) continue;
+        if (oldest == n || v[i].idle_ms > v[oldest].idle_ms) oldest = i;
+    }
+    return oldest;
+}
+
+uint64_t image__garbage_excess(uint64_t total, uint64_t available) {
+    const uint64_t used = total > available ? total - available : 0;
+    const uint64_t most = total / 100 * FULL_PERCENT;
+    return used > most ? used - most : 0;
+}
+
+uint64_t image_garbage_ms(uint64_t excess_bytes) {
+    return excess_bytes ? SOON_MS : USUAL_MS;
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/image/partial.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/image/digest.h"
+
+enum {
+    DAY_S = 86400,
+    PART_NAME_MAX = IMAGE_HEX_MAX + IMAGE_SOURCE_MAX,
+    TENANT_DIGITS = 8, /* with which all sources of one tenant begin */
+};
+
+int image__part_source(const char *tenant, const char *registry,
+                       char ret[static IMAGE_SOURCE_MAX]) {
+    char hex[IMAGE_HEX_MAX];
+    auto_free char *text = mem_printf("%s %s", tenant, registry);
+    int r = text ? image__hash_bytes(text, strlen(text), hex) : -ENOMEM;
+    if (r == 0) (void) snprintf(ret, IMAGE_SOURCE_MAX, "%.*s", IMAGE_SOURCE_MAX - 1, hex);
+    if (r == 0 && *tenant) r = image__hash_bytes(tenant, strlen(tenant), hex);
+    if (r == 0) memcpy(ret, hex, TENANT_DIGITS);
+    return r;
+}
+
+static const char *name_of(struct image_part p, char buf[static PART_NAME_MAX]) {
+    (void) snprintf(buf, PART_NAME_MAX, "%s.%s", p.hex, p.source);
+    return buf;
+}
+
+static int open_dir(const struct image_store *s) {
+    int fd = openat(s->tmp, IMAGE_PARTS_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+/* An empty folder is not left behind. */
+static void remove_part(const struct image_store *s, const char *name) {
+    auto_fd int dir = open_dir(s);
+    if (dir >= 0) (void) unlinkat(dir, name, 0); /* what stays expires */
+    (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
+}
+
+static int open_part(const struct image_store *s, const char *name) {
+    if (mkdirat(s->tmp, IMAGE_PARTS_NAME, 0700) < 0 && errno != EEXIST) return -errno;
+    auto_fd int dir = open_dir(s);
+    if (dir < 0) return dir;
+    int fd = openat(dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    return fd < 0 ? -errno : fd;
+}
+
+int image__part_take(struct image_store *s, struct image_part p, int *ret_fd, struct err *err) {
+    char buf[PART_NAME_MAX];
+    const char *name = name_of(p, buf);
+    pthread_mutex_lock(&s->mutex);
+    int r = strv_has(&s->loading, name) ? -EBUSY : strv_add(&s->loading, name);
+    int fd = r < 0 ? r : open_part(s, name);
+    if (r == 0 && fd < 0) mem_free(s->loading.v[--s->loading.n]);
+    if (r == 0 && fd < 0) s->loading.v[s->loading.n] = NULL;
+    pthread_mutex_unlock(&s->mutex);
+    if (fd == -EBUSY) return fd; /* the caller waits */
+    if (fd < 0) return err_set(err, fd, "make a file in the image store");
+    *ret_fd = fd;
+    return 0;
+}
+
+void image__part_give(struct image_store *s, struct image_part p, int *fd, bool keep) {
+    char buf[PART_NAME_MAX];
+    const char *name = name_of(p, buf);
+    struct strv *l = &s->loading;
+    struct stat st;
+    size_t i = 0;
+    pthread_mutex_lock(&s->mutex);
+    while (i < l->n && !str_eq(l->v[i], name)) i++;
+    ensure(i < l->n);
+    mem_free(l->v[i]);
+    l->v[i] = l->v[--l->n];
+    l->v[l->n] = NULL;
+    if (!keep || (fstat(*fd, &st) == 0 && st.st_size == 0)) remove_part(s, name);
+    pthread_mutex_unlock(&s->mutex);
+    fd_close(fd);
+}
+
+void image__part_drop(struct image_store *s, struct image_part p) {
+    char buf[PART_NAME_MAX];
+    const char *name = name_of(p, buf);
+    pthread_mutex_lock(&s->mutex);
+    if (!strv_has(&s->loading, name)) remove_part(s, name);
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* Those that nobody fills, and that GOES says yes to. */
+static void sweep(struct image_store *s, bool (*goes)(void *ctx, int dir, const char *name),
+                  void *ctx) {
+    auto_fd int dir = open_dir(s);
+    DIR *d = dir < 0 ? NULL : fd_entries(dir);
+    if (!d) return; /* there are none */
+    pthread_mutex_lock(&s->mutex);
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || strv_has(&s->loading, e->d_name))
+            continue;
+        if (goes(ctx, dir, e->d_name)) (void) unlinkat(dir, e->d_name, 0);
+    }
+    (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
+    pthread_mutex_unlock(&s->mutex);
+    closedir(d);
+}
+
+static bool is_expired(void *ctx, int dir, const char *name) {
+    struct stat st;
+    (void) ctx;
+    return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+           clock_unix_ms() / 1000 - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S;
+}
+
+void image__parts_expire(struct image_store *s) {
+    sweep(s, is_expired, NULL);
+}
+
+struct leaving {
+    const char *source;
+    bool (*wanted)(void *ctx, const char *name, uint64_t bytes);
+    void *ctx;
+};
+
+static bool is_left_behind(void *ctx, int dir, const char *name) {
+    const struct leaving *l = ctx;
+    const char *dot = strchr(name, '.');
+    struct stat st;
+    if (!dot || strncmp(dot + 1, l->source, TENANT_DIGITS) != 0) return false;
+    return !str_eq(dot + 1, l->source) || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+           !l->wanted(l->ctx, name, (uint64_t) st.st_size);
+}
+
+void image__parts_leave(struct image_store *s, const char *source,
+                        bool (*wanted)(void *ctx, const char *name, uint64_t bytes), void *ctx) {
+    sweep(s, is_left_behind, &(struct leaving){source, wanted, ctx});
+}

@@ -1,0 +1,573 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/image/quota.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+#include "runtime/image/alias.h"
+#include "runtime/image/commit.h"
+#include "runtime/image/users.h"
+
+enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = IMAGE_TENANT_XATTR_MAX };
+
+static const char mark[] = IMAGE_TENANT_XATTR;
+static const char given_up[] = "@"; /* as a mark: who brought it has shed it */
+
+static bool is_limited(const struct image_share *share) {
+    return share->tenant && share->bytes && share->bytes != UINT64_MAX;
+}
+
+/* --- which images are the tenant's ----------------------------------------------------------- */
+
+struct own {
+    char digest[IMAGE_DIGEST_MAX];
+    bool brought, taken, as_disk; /* by this tenant */
+    bool in_use;
+    struct timespec used; /* last: the time of its config (query.c) */
+};
+
+static bool read_mark(const struct image_store *s, const char *hex, char ret[static MARK_MAX]) {
+    auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : fgetxattr(fd, mark, ret, MARK_MAX - 1);
+    if (n >= 0) ret[n] = 0;
+    return n >= 0;
+}
+
+/* TENANT NULL: as anybody's. */
+static bool is_marked(const struct image_store *s, const char *hex, const char *tenant) {
+    char whose[MARK_MAX];
+    return read_mark(s, hex, whose) && (!tenant || str_eq(whose, tenant));
+}
+
+/* Entry I is the first of its image, which has no name that people gave. */
+static bool is_first_of_unnamed(const struct image_index *x, size_t i) {
+    for (size_t k = 0; k < x->n; k++) {
+        bool named = x->v[k].name && !image__is_alias(x->v[k].name);
+        if ((named || k < i) && str_eq(x->v[k].hex, x->v[i].hex)) return false;
+    }
+    return true;
+}
+
+static struct timespec last_use(struct image_store *s, const char *hex) {
+    struct image_manifest m = {0};
+    struct stat st;
+    bool known = image__store_manifest(s, hex, &m, NULL) == 0 &&
+                 fstatat(s->blobs, m.config.hex, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    image__manifest_fini(&m);
+    return known ? st.st_mtim : (struct timespec){0};
+}
+
+/* Those in use first, then the one that was used last. */
+static int by_worth(const void *left, const void *right) {
+    const struct own *a = left, *b = right;
+    if (a->in_use != b->in_use) return a->in_use ? -1 : 1;
+    if (a->used.tv_sec != b->used.tv_sec) return a->used.tv_sec > b->used.tv_sec ? -1 : 1;
+    return (a->used.tv_nsec < b->used.tv_nsec) - (a->used.tv_nsec > b->used.tv_nsec);
+}
+
+/* Is the image HEX here, without a name, and has it come for a tenant? */
+static bool is_of_tenants(struct image_store *s, const char *hex) {
+    pthread_mutex_lock(&s->mutex);
+    const struct image_entry *e = image__index_by_hex(&s->index, hex);
+    bool unnamed = e && is_first_of_unnamed(&s->index, (size_t) (e - s->index.v));
+    pthread_mutex_unlock(&s->mutex);
+    return unnamed && is_marked(s, hex, NULL);
+}
+
+static struct own own_of(struct image_store *s, const char *hex, const char *tenant) {
+    struct own o = {.brought = is_marked(s, hex, tenant)};
+    (void) snprintf(o.digest, sizeof o.digest, "sha256:%s", hex);
+    pthread_mutex_lock(&s->mutex);
+    const struct image_user *u = image__user(s, hex, tenant);
+    o.taken = u != NULL;
+    o.as_disk = u && u->as_disk;
+    pthread_mutex_unlock(&s->mutex);
+    return o;
+}
+
+static int copy_index(struct image_store *s, struct image_index *ret) {
+    pthread_mutex_lock(&s->mutex);
+    int r = image__index_copy(&s->index, ret);
+    pthread_mutex_unlock(&s->mutex);
+    return r;
+}
+
+/* Those that count for TENANT. IN_USE may be NULL. *RET: mem_free. */
+static int list_own(struct image_store *s, const char *tenant, const struct strv *in_use,
+                    struct own **ret, size_t *ret_n) {
+    struct image_index x = {0};
+    struct map used = {0};
+    size_t n = 0;
+    int r = copy_index(s, &x);
+    if (r == 0 && in_use) r = image__set_add(&used, in_use->v, in_use->n);
+    struct own *v = r < 0 ? NULL : mem_array(x.n + 1, sizeof *v);
+    for (size_t i = 0; v && i < x.n; i++) {
+        struct own o = own_of(s, x.v[i].hex, tenant);
+        bool counts = o.brought || (o.taken && is_marked(s, x.v[i].hex, NULL));
+        if (!counts || !is_first_of_unnamed(&x, i)) continue;
+        o.in_use = map_get(&used, o.digest) != NULL;
+        o.used = last_use(s, x.v[i].hex);
+        v[n++] = o;
+    }
+    map_fini(&used);
+    image__index_fini(&x);
+    if (!v) return -ENOMEM;
+    qsort(v, n, sizeof *v, by_worth);
+    *ret = v;
+    *ret_n = n;
+    return 0;
+}
+
+static int add_layers(struct image_store *s, const struct own *o, struct strv *ret) {
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    int r = image__store_config(s, o->digest + PREFIX_LEN, &m, &c, NULL, NULL);
+    if (r < 0) return r == -ENOMEM ? r : 0; /* removed meanwhile, or damaged */
+    for (size_t i = 0; r == 0 && i < m.n_layers && i < c.diff_ids.n; i++) {
+        char pair[2 * IMAGE_HEX_MAX];
+        (void) snprintf(pair, sizeof pair, "%s/%s", m.layers[i].hex, c.diff_ids.v[i] + PREFIX_LEN);
+        r = strv_add(ret, pair);
+    }
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
+    return r;
+}
+
+int image__share_layers(struct image_store *s, const struct image_share *share, struct strv *ret) {
+    auto_free struct own *v = NULL;
+    size_t n = 0;
+    int r = list_own(s, share->tenant, NULL, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++)
+        if (v[i].brought) r = add_layers(s, &v[i], ret);
+    return r;
+}
+
+/* --- what they take -------------------------------------------------------------------------- */
+
+/* Files and folders of the store, each once. */
+struct scale {
+    struct map seen;
+    uint64_t bytes;
+    const struct map *known; /* folders that were weighed before; may be NULL */
+    struct map *noted;       /* with KNOWN: those of now */
+};
+
+static void forget_sizes(struct map *m) {
+    void *bytes;
+    for (size_t i = 0; map_next(m, &i, NULL, &bytes);) mem_free(bytes);
+    map_fini(m);
+}
+
+static int note_size(struct map *m, const char *key, uint64_t bytes) {
+    uint64_t *copy = mem_alloc(sizeof *copy);
+    if (copy) *copy = bytes;
+    if (copy && map_set(m, key, copy) == 0) return 0;
+    mem_free(copy);
+    return -ENOMEM;
+}
+
+/* A layer is called by its content, so it weighs what it did. */
+static int weigh_folder(struct scale *w, int dir, const char *hex) {
+    const uint64_t *noted = w->known ? map_get(w->noted, hex) : NULL,
+                   *known = w->known && !noted ? map_get(w->known, hex) : noted;
+    int folder = known ? -1 : openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (!known && folder < 0) return 0;
+    uint64_t bytes = known ? *known : image__tree_bytes(folder, IMAGE_ENTRY_BYTES);
+    w->bytes += bytes;
+    return w->known && !noted ? note_size(w->noted, hex, bytes) : 0;
+}
+
+static int weigh_file(struct scale *w, int dir, const char *hex) {
+    char key[IMAGE_HEX_MAX + 16];
+    struct stat st;
+    (void) snprintf(key, sizeof key, "%d/%s", dir, hex);
+    if (map_get(&w->seen, key) || fstatat(dir, hex, &st, AT_SYMLINK_NOFOLLOW) < 0) return 0;
+    w->bytes += (uint64_t) st.st_blocks * 512;
+    int r = S_ISDIR(st.st_mode) ? weigh_folder(w, dir, hex) : 0;
+    return r < 0 ? r : map_set(&w->seen, key, w);
+}
+
+/* Its blobs, its layers as they are unpacked, and its disk for micro-VMs. That may be another tenant's doing: it
+ * takes no room from who runs the image in containers. */
+static int weigh(struct image_store *s, struct scale *w, const struct own *o) {
+    const char *hex = o->digest + PREFIX_LEN;
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    int r = image__store_config(s, hex, &m, &c, NULL, NULL);
+    if (r < 0) return r == -ENOMEM ? r : 0; /* removed meanwhile, or damaged */
+    r = weigh_file(w, s->blobs, hex);
+    if (r == 0) r = weigh_file(w, s->blobs, m.config.hex);
+    if (r == 0 && (o->as_disk || (o->brought && !o->in_use))) r = weigh_file(w, s->disks, hex);
+    for (size_t i = 0; r == 0 && i < m.n_layers; i++) r = weigh_file(w, s->blobs, m.layers[i].hex);
+    for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
+        r = weigh_file(w, s->layers, c.diff_ids.v[i] + PREFIX_LEN);
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
+    return r;
+}
+
+/* ALL: "<tenant>@" -> struct strv. */
+static int add_to(struct map *all, const char *tenant, const char *hex) {
+    struct strv *v = map_get(all, tenant);
+    if (!v && (!(v = mem_zalloc(sizeof *v)) || map_set(all, tenant, v) < 0)) {
+        mem_free(v);
+        return -ENOMEM;
+    }
+    return strv_add(v, hex);
+}
+
+/* Entry I of X, to each tenant that it counts for. */
+static int add_to_each(struct image_store *s, const struct image_index *x, size_t i,
+                       struct map *all) {
+    const char *hex = x->v[i].hex, *tenant;
+    char whose[MARK_MAX];
+    if (!read_mark(s, hex, whose) || !is_first_of_unnamed(x, i)) return 0;
+    int r = str_eq(whose, given_up) ? 0 : add_to(all, whose, hex);
+    pthread_mutex_lock(&s->mutex);
+    const struct map *users = image__users(s, hex);
+    for (size_t k = 0; r == 0 && users && map_next(users, &k, &tenant, NULL);)
+        if (!str_eq(tenant, whose)) r = add_to(all, tenant, hex);
+    pthread_mutex_unlock(&s->mutex);
+    return r;
+}
+
+int image_taken_measure(struct image_store *s, struct image_taken *use) {
+    struct image_index x = {0};
+    struct image_taken now = {0};
+    struct map all = {0};
+    const char *tenant;
+    void *value;
+    int r = copy_index(s, &x);
+    for (size_t i = 0; r == 0 && i < x.n; i++) r = add_to_each(s, &x, i, &all);
+    for (size_t i = 0; map_next(&all, &i, &tenant, &value);) {
+        struct scale w = {.known = &use->layers, .noted = &now.layers};
+        struct strv *hexes = value;
+        for (size_t k = 0; r == 0 && k < hexes->n; k++) {
+            const struct own o = own_of(s, hexes->v[k], tenant);
+            r = weigh(s, &w, &o);
+        }
+        if (r == 0) r = note_size(&now.tenants, tenant, w.bytes);
+        map_fini(&w.seen);
+        strv_fini(hexes);
+        mem_free(hexes);
+    }
+    map_fini(&all);
+    image__index_fini(&x);
+    image_taken_fini(r < 0 ? &now : use);
+    if (r == 0) *use = now;
+    return r;
+}
+
+void image_taken_fini(struct image_taken *use) {
+    forget_sizes(&use->tenants);
+    forget_sizes(&use->layers);
+}
+
+uint64_t image_taken_changes(const struct image_store *s) {
+    return s->changes;
+}
+
+/* --- room ------------------------------------------------------------------------------------ */
+
+int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err) {
+    return err_say(err, -EDQUOT,
+                   "the image would exceed the disk quota of tenant %.*s: its images may take %llu "
+                   "MiB on a node, compressed plus unpacked; %llu MiB are taken by those in use",
+                   (int) strcspn(share->tenant, "@"), share->tenant,
+                   (unsigned long long) (share->bytes >> 20),
+                   (unsigned long long) ((share->bytes - room) >> 20));
+}
+
+static int say_not_yet(struct err *err) {
+    return err_say(err, -EAGAIN, "the tenant's unused images must be evicted first: try again");
+}
+
+static int say_too_many(const struct image_store *s, const struct image_share *share,
+                        struct err *err) {
+    return err_say(err, -EDQUOT, "tenant %.*s may use no more than %zu images on this node",
+                   (int) strcspn(share->tenant, "@"), share->tenant, s->limits.tenant_images);
+}
+
+static int check_index(struct image_store *s, struct err *err) {
+    pthread_mutex_lock(&s->mutex);
+    bool full = s->index.n >= s->limits.tenants_index;
+    pthread_mutex_unlock(&s->mutex);
+    return full ? err_say(err, -ENOSPC, "this node has too many images to take one for a tenant")
+                : 0;
+}
+
+/* V: those in use first. */
+static int check_number(const struct image_store *s, const struct image_share *share,
+                        const struct own *v, size_t n, struct err *err) {
+    const size_t most = s->limits.tenant_images;
+    if (n < most) return 0;
+    return v[most - 1].in_use ? say_too_many(s, share, err) : say_not_yet(err);
+}
+
+int image__share_room(struct image_store *s, const struct image_share *share, uint64_t *ret,
+                      struct err *err) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    size_t n = 0;
+    *ret = 0;
+    if (!share->tenant) return 0;
+    if (list_own(s, share->tenant, share->in_use, &v, &n) < 0)
+        return err_set(err, -ENOMEM, "list the tenant's images");
+    int r = check_number(s, share, v, n, err);
+    if (r == 0) r = check_index(s, err);
+    if (r < 0 || !is_limited(share)) return r;
+    uint64_t used = 0;
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        r = weigh(s, &w, &v[i]);
+        if (v[i].in_use) used = w.bytes; /* they come first */
+    }
+    map_fini(&w.seen);
+    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (used >= share->bytes) return image__share_exceeded(share, 0, err);
+    /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
+    if (w.bytes / 2 > share->bytes) return say_not_yet(err);
+    *ret = share->bytes - used;
+    return 0;
+}
+
+int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret) {
+    enum { SLACK_BYTES = 64 << 20 }; /* for the file system's own records */
+    struct own o = {0};
+    struct scale w = {0};
+    *ret = 0;
+    if (!is_of_tenants(s, hex)) return 0;
+    (void) snprintf(o.digest, sizeof o.digest, "sha256:%s", hex);
+    int r = weigh(s, &w, &o);
+    map_fini(&w.seen);
+    if (r == 0) *ret = 2 * w.bytes + SLACK_BYTES;
+    return r;
+}
+
+/* FD is the disk of O. Who holds the image may be about to open it. */
+static bool disk_is_used(struct image_store *s, const struct own *o, int fd) {
+    pthread_mutex_lock(&s->mutex);
+    bool held = strv_has(&s->held, o->digest);
+    pthread_mutex_unlock(&s->mutex);
+    if (held || flock(fd, LOCK_EX | LOCK_NB) < 0) return true;
+    (void) flock(fd, LOCK_UN); /* at once: a machine's own lock would fail */
+    return false;
+}
+
+int image__share_shed_disks(struct image_store *s, const struct image_share *share, const char *hex,
+                            struct err *err) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    uint64_t used = 0;
+    size_t n = 0;
+    if (!is_limited(share) || !is_of_tenants(s, hex)) return 0;
+    int r = list_own(s, share->tenant, NULL, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) r = weigh(s, &w, &v[i]);
+    map_fini(&w.seen);
+    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    while (n-- > 0) {
+        const char *other = v[n].digest + PREFIX_LEN;
+        struct stat st;
+        if (!v[n].brought && !v[n].as_disk) continue;
+        auto_fd int fd = openat(s->disks, other, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd < 0 || fstat(fd, &st) < 0 || str_eq(other, hex)) continue;
+        uint64_t bytes = (uint64_t) st.st_blocks * 512;
+        if (disk_is_used(s, &v[n], fd)) {
+            used += v[n].as_disk ? bytes : 0;
+        } else if (w.bytes > share->bytes && unlinkat(s->disks, other, 0) == 0) {
+            w.bytes -= bytes < w.bytes ? bytes : w.bytes;
+            s->changes++;
+        }
+    }
+    return used < share->bytes ? 0 : image__share_exceeded(share, 0, err);
+}
+
+bool image__share_has_disk(struct image_store *s, const struct image_share *share,
+                           const char *hex) {
+    return own_of(s, hex, share->tenant).as_disk;
+}
+
+/* --- taking and giving up -------------------------------------------------------------------- */
+
+/* What the tenant has taken, and DIGESTS: do they fit? */
+static int check_take(struct image_store *s, const struct image_share *share,
+                      const struct strv *digests, struct err *err) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    size_t n = 0, taken = 0;
+    int r = list_own(s, share->tenant, NULL, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        v[i].in_use = v[i].taken;
+        taken += v[i].taken;
+        if (v[i].taken && is_limited(share)) r = weigh(s, &w, &v[i]);
+    }
+    const uint64_t room = w.bytes < share->bytes ? share->bytes - w.bytes : 0;
+    for (size_t i = 0; r == 0 && i < digests->n && w.bytes <= share->bytes; i++) {
+        const char *hex = digests->v[i] + PREFIX_LEN;
+        struct own o = own_of(s, hex, share->tenant);
+        if (o.taken || !is_of_tenants(s, hex)) continue;
+        o.in_use = true;
+        taken++;
+        if (is_limited(share)) r = weigh(s, &w, &o);
+    }
+    map_fini(&w.seen);
+    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (w.bytes > share->bytes) return image__share_exceeded(share, room, err);
+    return taken > s->limits.tenant_images ? say_too_many(s, share, err) : 0;
+}
+
+static int add_user(struct image_store *s, const char *tenant, const char *digest, bool as_disk) {
+    pthread_mutex_lock(&s->mutex);
+    int r = image__user_add(s, digest + PREFIX_LEN, tenant, as_disk);
+    pthread_mutex_unlock(&s->mutex);
+    return r;
+}
+
+int image_share_take(struct image_store *s, const struct image_share *share,
+                     const struct strv *digests, bool force, struct err *err) {
+    bool of_others = false;
+    for (size_t i = 0; !force && !of_others && i < digests->n; i++) {
+        const char *hex = digests->v[i] + PREFIX_LEN;
+        const struct own o = own_of(s, hex, share->tenant);
+        of_others = !o.brought && !o.taken && is_of_tenants(s, hex);
+    }
+    int r = of_others ? check_take(s, share, digests, err) : 0;
+    for (size_t i = 0; r == 0 && i < digests->n; i++) {
+        r = add_user(s, share->tenant, digests->v[i], false);
+        if (r == -ENOENT)
+            r = err_say(err, -EAGAIN, "image %s has just been removed", digests->v[i]);
+        else if (r < 0)
+            (void) err_set(err, r, "record the use of the image");
+    }
+    return r;
+}
+
+void image__share_keep(struct image_store *s, const struct image_share *share, char *digest) {
+    (void) !image_share_take(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
+}
+
+int image_share_recall(struct image_store *s, const char *tenant, const char *digest,
+                       bool as_disk) {
+    int r = str_starts(digest, "sha256:") ? add_user(s, tenant, digest, as_disk) : 0;
+    return r == -ENOENT ? 0 : r;
+}
+
+int image_share_excess(struct image_store *s, const struct image_share *share, struct strv *ret) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    size_t n = 0;
+    bool full = false;
+    int r = list_own(s, share->tenant, share->in_use, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        if (!v[i].brought && !v[i].in_use) continue; /* it is given up in any case */
+        if (!full && is_limited(share)) r = weigh(s, &w, &v[i]);
+        full |= i >= IMAGE_SHARE_IMAGES_MAX || w.bytes > share->bytes; /* unweighed: 0 */
+        if (r == 0 && full && !v[i].in_use) r = strv_add(ret, v[i].digest);
+    }
+    map_fini(&w.seen);
+    return r;
+}
+
+/* The tenant has no task that names O. EXCESS: it is beyond its share. */
+static void give_up(struct image_store *s, const char *tenant, uint64_t takes, const struct own *o,
+                    bool excess) {
+    const char *hex = o->digest + PREFIX_LEN;
+    pthread_mutex_lock(&s->mutex);
+    const struct image_user *u = image__user(s, hex, tenant);
+    bool again = u && u->taken > takes;
+    bool disk_is_left = !again && image__user_drop(s, hex, tenant);
+    pthread_mutex_unlock(&s->mutex);
+    if (!again && excess && o->brought) {
+        auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        /* If this fails the image stays the tenant's, which is refused the next one. */
+        (void) fsetxattr(fd, mark, given_up, sizeof given_up - 1, XATTR_REPLACE);
+        s->changes++;
+    }
+    if (!disk_is_left || (o->brought && !excess) || !is_of_tenants(s, hex)) return;
+    auto_fd int disk = openat(s->disks, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (disk >= 0 && !disk_is_used(s, o, disk)) (void) unlinkat(s->disks, hex, 0);
+}
+
+static bool counts_for_none(struct image_store *s, const char *hex) {
+    pthread_mutex_lock(&s->mutex);
+    bool has_users = image__users(s, hex) != NULL;
+    pthread_mutex_unlock(&s->mutex);
+    return !has_users && is_marked(s, hex, given_up) && is_of_tenants(s, hex);
+}
+
+int image_share_give_up(struct image_store *s, const struct image_share *share, uint64_t takes,
+                        const struct strv *excess, const struct strv *started, struct strv *ret) {
+    struct image_index x = {0};
+    struct map used = {0}, beyond = {0}, kept = {0};
+    int r = copy_index(s, &x);
+    if (r == 0) r = image__set_add(&used, share->in_use->v, share->in_use->n);
+    if (r == 0) r = image__set_add(&beyond, excess->v, excess->n);
+    if (r == 0) r = image__set_add(&kept, started->v, started->n);
+    for (size_t i = 0; r == 0 && i < x.n; i++) {
+        const struct own o = own_of(s, x.v[i].hex, share->tenant);
+        if (!map_get(&used, o.digest))
+            give_up(s, share->tenant, takes, &o, map_get(&beyond, o.digest) != NULL);
+        if (!map_get(&kept, o.digest) && counts_for_none(s, x.v[i].hex))
+            r = strv_add(ret, o.digest);
+    }
+    map_fini(&used);
+    map_fini(&beyond);
+    map_fini(&kept);
+    image__index_fini(&x);
+    return r;
+}
+
+/* --- marks ----------------------------------------------------------------------------------- */
+
+/* Before the commit, so that no crash leaves an image without it. */
+static int set_mark(struct image_stage *g, const char *hex, const char *tenant, struct err *err) {
+    auto_fd int fd = image__stage_blob(g, hex);
+    int r = fd < 0 ? fd : fsetxattr(fd, mark, tenant, strlen(tenant), 0) < 0 ? -errno : 0;
+    return r < 0 ? err_set(err, r, "record the image's tenant") : 0;
+}
+
+static void drop_mark(int dir, const char *hex, const char *name) {
+    auto_fd int fd = openat(dir, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0) (void) fremovexattr(fd, name); /* most have none */
+}
+
+void image__share_adopt(struct image_store *s, const char *hex) {
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    drop_mark(s->blobs, hex, mark);
+    s->changes++;
+    drop_mark(s->blobs, hex, IMAGE_PRIVATE_XATTR);
+    if (image__store_config(s, hex, &m, &c, NULL, NULL) < 0) return;
+    drop_mark(s->blobs, m.config.hex, IMAGE_PRIVATE_XATTR);
+    for (size_t i = 0; i < m.n_layers; i++)
+        drop_mark(s->blobs, m.layers[i].hex, IMAGE_PRIVATE_XATTR);
+    for (size_t i = 0; i < c.diff_ids.n; i++)
+        drop_mark(s->layers, c.diff_ids.v[i] + PREFIX_LEN, IMAGE_PRIVATE_XATTR);
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
+}
+
+int image__share_commit(struct image_stage *g, const struct image_share *share,
+                        const struct image_index *found, struct image_info *ret, struct err *err) {
+    struct image_store *s = g->store;
+    pthread_mutex_lock(&s->mutex);
+    bool is_new = found->n && !image__index_by_hex(&s->index, found->v[0].hex);
+    pthread_mutex_unlock(&s->mutex);
+    /* Of two pulls at once the later one's manifest takes the place of the other's. */
+    bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
+    int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;
+    if (r == 0) r = image__import_commit(g, found, ret, err);
+    if (r == 0 && marks) image__share_keep(s, share, ret->digest);
+    for (size_t i = 0; r == 0 && !share->tenant && i < found->n; i++)
+        image__share_adopt(s, found->v[i].hex);
+    return r;
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The descriptor store protocol: fixed-size records, some with a descriptor.
+ * Keeper to anchor (supervisor), on RUN/hold.sock, where the keeper listens:
+ * - HOLD name +fd: keep this open
+ * - DROP name: close it
+ * - LEASE name: kill this pidfd when the lease expires (lease.h)
+ * - ASK name: return a copy of a terminal master
+ * - SYNC: all descriptors have been sent
+ * Anchor to keeper:
+ * - GIVE name +fd: answers ASK; if none precedes SYNCED, the terminal is lost
+ * - SYNCED: answers SYNC; known exits are recorded
+ * - FAREWELL: deliberate exit, do not restart
+ * - UPGRADE +fd: exec this file (after SYNC)
+ * FIFOs are reopened by name and pidfds are not returned.
+ * On RUN/names.sock the agent parks its DNS sockets, unread, in one connection. Its first record is ASK, answered by
+ * GIVE with the previous agent's connection if any, or HOLD to discard that. Later records carry sockets for the
+ * next agent. */
+#ifndef ORLOP_RUNTIME_KEEPER_FDSTORE_H
+#define ORLOP_RUNTIME_KEEPER_FDSTORE_H
+
+#include <stdint.h>
+
+enum hold_op {
+    HOLD_UNSET,
+    HOLD_HOLD,
+    HOLD_DROP,
+    HOLD_SYNC,
+    HOLD_FAREWELL,
+    HOLD_UPGRADE,
+    HOLD_SYNCED,
+    HOLD_ASK,
+    HOLD_GIVE,
+    HOLD_LEASE
+};
+enum { HOLD_NAME_MAX = 124, HOLD_MAGIC = 0x3248524f /* "ORH2" */ };
+
+#define HOLD_PROCESS                                                                               \
+    ".pid" /* how the name of a pidfd ends; FIFOs are ATTEMPT.out and ATTEMPT.err */
+#define HOLD_TERMINAL ".tty"
+#define HOLD_NAMES "names" /* the connection of the agent's nameserver */
+
+struct hold_record {
+    uint32_t magic;
+    uint32_t op;
+    uint64_t start_ticks; /* identifies a pidfd's process, which may already be reaped */
+    int32_t pid;
+    char name[HOLD_NAME_MAX];
+};
+
+#endif

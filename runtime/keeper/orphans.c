@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Reaps unexpected children. A container can create them with CLONE_PARENT or by making the keeper its tracer, and
+ * cannot exit until they are reaped. */
+#include <errno.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "keeper.h"
+#include "proto/base/fd.h"
+#include "reap.h"
+#include "runtime/container/handover.h"
+
+enum { PACE_MS = 50 }; /* a sandbox can cause any number of signals */
+
+static void look_soon(struct keeper *k) {
+    k->strays_ms = k->now_ms + PACE_MS;
+    loop_events(&k->loop, &k->children, 0);
+}
+
+static void on_child(struct loop_source *s, uint32_t events) {
+    (void) events;
+    struct signalfd_siginfo info;
+    (void) !read(s->fd, &info, sizeof info);
+    look_soon(container_of(s, struct keeper, children));
+}
+
+int keeper__strays_init(struct keeper *k) {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGCHLD);
+    (void) sigprocmask(SIG_BLOCK, &set, NULL);
+    int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    int r = fd < 0 ? -errno : loop_add(&k->loop, &k->children, fd, 0, on_child);
+    if (r < 0)
+        fd_close(&fd);
+    else
+        look_soon(k); /* those of who has become us */
+    return r;
+}
+
+static bool is_of_exec(const struct exec *e, pid_t pid) {
+    const struct container_process *p = &e->process;
+    return (e->pidfd.ready && p->pid == pid) || (p->handover && p->handover->pid == pid) ||
+           (e->relay.ready && e->relay_pid == pid);
+}
+
+static bool is_watched(struct keeper *k, pid_t pid) {
+    for (size_t i = 0; i < array_len(k->execs); i++)
+        list_each (it, &k->execs[i])
+            if (is_of_exec(list_entry(it, struct exec, place.node), pid)) return true;
+    return keeper__pid_lives(k, pid) || (k->hold.child_pidfd.ready && k->hold.child == pid);
+}
+
+/* One that is watched hides those behind it, until its own end was taken. */
+static int reap_stray(void *ctx, const struct reaped *dead) {
+    if (is_watched(ctx, dead->pid)) return -EBUSY;
+    reap_plain(dead->pid);
+    return 0;
+}
+
+void keeper__strays_turn(struct keeper *k) {
+    if (k->now_ms < k->strays_ms) return;
+    if (reap_all(reap_stray, k) < 0) {
+        look_soon(k);
+        return;
+    }
+    k->strays_ms = INT64_MAX;
+    loop_events(&k->loop, &k->children, EPOLLIN);
+}

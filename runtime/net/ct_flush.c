@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ct_flush.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/value.h"
+
+/* --- datagrams that ended at the host --- */
+
+static bool serves(const struct net__state *s, enum net__kind kind, uint32_t address,
+                   uint32_t port) {
+    const struct net__forward *f = net__state_find(
+        s, &(struct net__key){
+               .kind = kind, .address = address, .protocol = IPPROTO_UDP, .port = port});
+    return f && f->n_live > 0;
+}
+
+static bool is_own_address(uint32_t address) {
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(address)};
+    auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && bind(fd, (struct sockaddr *) &a, sizeof a) == 0;
+}
+
+static bool ended_here(const void *arg, const struct conntrack_entry *e) {
+    const struct net__state *s = arg;
+    if (e->protocol != IPPROTO_UDP || (e->status & IPS_DST_NAT) || e->destination >> 24 == 127)
+        return false;
+    return (serves(s, NET__PUB_ANY, 0, e->port) ||
+            serves(s, NET__PUB_ONE, e->destination, e->port)) &&
+           is_own_address(e->destination);
+}
+
+/* What was sent to a published port while nobody served it was the host's own, and the kernel takes
+ * all that follows from the same socket for the same: it never asks the maps again. */
+void forget_strays(struct conntrack *c, const struct net__state *old,
+                   const struct net__state *new) {
+    bool any = false;
+    for (size_t i = 0; i < new->n_forwards && !any; i++) {
+        const struct net__key *k = &new->forwards[i].key;
+        any = k->kind != NET__VIP && serves(new, k->kind, k->address, k->port) &&
+              !serves(old, k->kind, k->address, k->port);
+    }
+    int r = any ? conntrack_forget(c, ended_here, new, NULL) : 0;
+    if (r < 0) log_debug("net.forget", "what=strays err=\"%s\"", err_text(r));
+}
+
+/* --- networks --- */
+
+void forget_networks(struct conntrack *c, const struct net_config *cfg,
+                     const struct net__state *old, const struct net__state *new) {
+    for (size_t i = 0; i < old->n_networks; i++) {
+        const struct net__network *n = &old->networks[i];
+        if (n->refused || net__in_pool(cfg, n->subnet) || net__state_network(new, n->id)) continue;
+        int r = conntrack_forget_subnet(c, n->subnet, n->prefix_len, NULL);
+        if (r < 0) log_debug("net.forget", "network=%u err=\"%s\"", n->id, err_text(r));
+    }
+}
+
+static bool is_of_a_network(const struct net__state *s, uint32_t address) {
+    for (size_t i = 0; i < s->n_networks; i++) {
+        const struct net__network *n = &s->networks[i];
+        if (!n->refused && value_subnets_meet(n->subnet, n->prefix_len, address, 32)) return true;
+    }
+    return false;
+}
+
+struct all {
+    const struct net_config *cfg;
+    const struct net__state *state;
+};
+
+/* Of a network that has just gone there may be connections still; in the pool only the parts that the host
+ * reaches are others'. */
+static bool was_ours(const struct all *a, uint32_t address) {
+    const struct net_reached *others = &a->cfg->reached;
+    if (is_of_a_network(a->state, address)) return true;
+    if (!net__in_pool(a->cfg, address) || others->more) return false;
+    for (size_t i = 0; i < others->n; i++)
+        if (value_subnets_meet(others->parts[i].subnet, others->parts[i].prefix_len, address, 32))
+            return false;
+    return true;
+}
+
+static bool touches_ours(const void *arg, const struct conntrack_entry *e) {
+    return was_ours(arg, e->source) || was_ours(arg, e->reply_source);
+}
+
+int forget_all(struct conntrack *c, const struct net_config *cfg, const struct net__state *s,
+               struct err *err) {
+    int r = conntrack_forget(c, touches_ours, &(struct all){cfg, s}, err);
+    return r < 0 ? r : 0;
+}
+
+/* --- tasks of other machines --- */
+
+void forget_fini(struct forget *f) {
+    mem_free(f->remotes);
+    mem_free(f->left);
+    *f = (struct forget){.after_mono_ms = f->after_mono_ms};
+}
+
+static int by_address(const void *a, const void *b) {
+    const uint32_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static bool has_target(const struct net__forward *f, uint32_t address) {
+    for (uint32_t i = 0; f && i < f->n_live; i++)
+        if (f->slots[i] >> 16 == address) return true;
+    return false;
+}
+
+static void note_left(struct forget *f, uint32_t address) {
+    if (f->n_left == f->room && f->room < FORGET_LEFT_MAX) {
+        size_t room = f->room ? f->room * 2 : 64;
+        uint32_t *v = mem_resize(f->left, room, sizeof *v);
+        if (!v) return;
+        f->left = v;
+        f->room = room;
+    }
+    if (f->n_left < f->room) f->left[f->n_left++] = address;
+}
+
+void forget_note(struct forget *f, const struct net__state *old, const struct net__state *new) {
+    if (!old->own.number) return;
+    bool same = old->n_remotes == new->n_remotes &&
+                (old->n_remotes == 0 ||
+                 memcmp(old->remotes, new->remotes, old->n_remotes * sizeof *old->remotes) == 0);
+    if (!same && !f->remotes && old->n_remotes) {
+        f->remotes = mem_dup(old->remotes, old->n_remotes * sizeof *old->remotes);
+        f->n_remotes = f->remotes ? old->n_remotes : 0;
+    }
+    for (size_t i = 0; i < old->n_forwards; i++) {
+        const struct net__forward *was = &old->forwards[i], *is = net__state_find(new, &was->key);
+        for (uint32_t k = 0; k < was->n_live; k++) {
+            uint32_t address = (uint32_t) (was->slots[k] >> 16);
+            if (!has_target(is, address)) note_left(f, address);
+        }
+    }
+}
+
+int64_t forget_due(const struct forget *f) {
+    return f->remotes || f->n_left ? f->after_mono_ms : -1;
+}
+
+/* Which machine has ADDRESS? 0 = none. The longest prefix counts. */
+static uint32_t machine_of(const struct net__remote *v, size_t n, uint64_t lengths,
+                           uint32_t address) {
+    for (uint32_t len = 32; n && lengths && len > 0; len--) {
+        if (!(lengths >> len & 1)) continue;
+        uint32_t subnet = address & UINT32_MAX << (32 - len);
+        size_t low = 0, high = n;
+        while (low < high) { /* by subnet, then length */
+            size_t mid = (low + high) / 2;
+            if (v[mid].subnet < subnet || (v[mid].subnet == subnet && v[mid].prefix_len < len)) {
+                low = mid + 1;
+            } else {
+                high = mid;
+            }
+        }
+        if (low < n && v[low].subnet == subnet && v[low].prefix_len == len) return v[low].peer;
+    }
+    return 0;
+}
+
+static uint64_t lengths_of(const struct net__remote *v, size_t n) {
+    uint64_t bits = 0;
+    for (size_t i = 0; i < n; i++) bits |= UINT64_C(1) << v[i].prefix_len;
+    return bits;
+}
+
+struct far {
+    const struct forget *f;
+    const struct net__state *now;
+    uint64_t lengths_then, lengths_now;
+};
+
+static bool is_here(const struct net__state *s, uint32_t address) {
+    for (size_t low = 0, high = s->n_selfs; low < high;) { /* by source, then destination */
+        size_t mid = (low + high) / 2;
+        const struct net__self *x = &s->selfs[mid];
+        if (x->source == address) return true;
+        if (x->source < address) {
+            low = mid + 1;
+        } else {
+            high = mid;
+        }
+    }
+    return false;
+}
+
+/* Who is on a machine that is down, or has moved, answers nothing any more: what comes next from the
+ * client is taken for a new connection, and he hears that the old one is over. From who only gets
+ * nothing new, what has no end of its own goes elsewhere: datagrams, and a SYN that was not answered. */
+static bool is_over(const void *arg, const struct conntrack_entry *e) {
+    const struct far *a = arg;
+    const struct forget *f = a->f;
+    uint32_t task = e->reply_source;
+    uint32_t then = machine_of(f->remotes, f->n_remotes, a->lengths_then, task);
+    if (then && then != machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, task))
+        return !is_here(a->now, task);
+    bool begun = e->protocol == IPPROTO_TCP && e->tcp_state != TCP_CONNTRACK_SYN_SENT &&
+                 e->tcp_state != TCP_CONNTRACK_SYN_RECV;
+    return !begun && f->n_left && bsearch(&task, f->left, f->n_left, sizeof task, by_address) &&
+           !is_here(a->now, task);
+}
+
+/* Those of this machine are the agent's. */
+static void keep_far(struct forget *f, const struct far *a) {
+    size_t n = 0;
+    for (size_t i = 0; i < f->n_left; i++)
+        if (machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, f->left[i]))
+            f->left[n++] = f->left[i];
+    f->n_left = n;
+    if (n > 1) qsort(f->left, n, sizeof *f->left, by_address);
+}
+
+void forget_far(struct forget *f, struct conntrack *c, const struct net__state *now) {
+    struct far a = {.f = f,
+                    .now = now,
+                    .lengths_then = lengths_of(f->remotes, f->n_remotes),
+                    .lengths_now = lengths_of(now->remotes, now->n_remotes)};
+    int64_t began_ms = clock_mono_ms();
+    keep_far(f, &a);
+    int r = f->remotes || f->n_left ? conntrack_forget(c, is_over, &a, NULL) : 0;
+    if (r < 0) log_debug("net.forget", "what=far err=\"%s\"", err_text(r));
+    int64_t now_ms = clock_mono_ms();
+    forget_fini(f);
+    f->after_mono_ms = now_ms + (now_ms - began_ms) * FORGET_REST;
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ct_quota.h"
+
+#include <errno.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/map.h"
+#include "proto/base/mem.h"
+
+/* Counting begins anew with the rules, so a tenant may have more than its share by no doing of its own. */
+enum { SHARES = 2, PARTY_MAX = 32 };
+
+struct subnet {
+    uint32_t first, last, gateway;
+    uint32_t owner, most; /* MOST 0: it has no share */
+};
+
+struct tally {
+    struct subnet *subnets; /* by address */
+    size_t n;
+    struct map *seen; /* party -> how many */
+};
+
+static int by_first(const void *a, const void *b) {
+    const struct subnet *x = a, *y = b;
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+static int by_address(const void *address, const void *subnet) {
+    const uint32_t *a = address;
+    const struct subnet *s = subnet;
+    return (*a > s->last) - (*a < s->first);
+}
+
+static int list_subnets(struct tally *t, const struct net__state *s) {
+    t->subnets = mem_array(s->n_networks + 1, sizeof *t->subnets);
+    if (!t->subnets) return -ENOMEM;
+    for (size_t i = 0, k = 0; i < s->n_networks; i++) { /* both are by id */
+        const struct net__network *n = &s->networks[i];
+        while (k < s->n_shares && s->shares[k].network < n->id) k++;
+        if (n->refused) continue;
+        struct subnet *new = &t->subnets[t->n++];
+        *new = (struct subnet){.first = n->subnet,
+                               .last = n->subnet | UINT32_MAX >> n->prefix_len,
+                               .gateway = n->gateway};
+        if (k == s->n_shares || s->shares[k].network != n->id) continue;
+        uint64_t most = (uint64_t) s->shares[k].each * NET__SHARE_PARTS * SHARES;
+        new->owner = s->shares[k].owner;
+        new->most = most < UINT32_MAX ? (uint32_t) most : UINT32_MAX;
+    }
+    qsort(t->subnets, t->n, sizeof *t->subnets, by_first);
+    return 0;
+}
+
+static const struct subnet *subnet_of(const struct tally *t, uint32_t address) {
+    return bsearch(&address, t->subnets, t->n, sizeof *t->subnets, by_address);
+}
+
+/* With which others E counts, and how many of them may stay; 0: all. What nobody would miss counts apart, and so does
+ * each asker: nobody has the connections of another forgotten. The host's own by TCP end with its sockets. */
+static uint32_t party_of(const struct tally *t, const struct conntrack_entry *e,
+                         char ret[static PARTY_MAX]) {
+    const struct subnet *from = subnet_of(t, e->source);
+    const struct subnet *s = from ? from : subnet_of(t, e->reply_source);
+    if (!s) return 0;
+    bool ended = e->tcp_state == TCP_CONNTRACK_TIME_WAIT || e->tcp_state == TCP_CONNTRACK_CLOSE;
+    bool of_host = e->source == s->gateway;
+    if (of_host && !ended && e->protocol == IPPROTO_TCP) return 0;
+    if (ended)
+        snprintf(ret, PARTY_MAX, "%x ended", s->owner);
+    else
+        snprintf(ret, PARTY_MAX, "%x %s %x", s->owner, of_host ? "host" : "open",
+                 from ? 0 : e->source);
+    return s->most;
+}
+
+/* What is not assured the kernel drops by itself when it needs room; its sender may be forged, too. */
+static bool is_excess(const void *arg, const struct conntrack_entry *e) {
+    const struct tally *t = arg;
+    char party[PARTY_MAX];
+    uint32_t most = e->status & IPS_ASSURED ? party_of(t, e, party) : 0;
+    if (!most) return false;
+    uintptr_t seen = (uintptr_t) map_get(t->seen, party);
+    if (seen >= most) return true;
+    (void) !map_set(t->seen, party, (void *) (seen + 1)); /* without memory it stays */
+    return false;
+}
+
+static void walk(struct conntrack *c, const struct net__state *s) {
+    struct map seen = {0};
+    struct tally t = {.seen = &seen};
+    int r = list_subnets(&t, s);
+    if (r == 0) r = conntrack_forget(c, is_excess, &t, NULL);
+    if (r < 0) log_debug("net.forget", "what=excess err=\"%s\"", err_text(r));
+    if (r > 0)
+        log_warn("net.excess", "forgotten=%d what=\"connections beyond their tenant's share\"", r);
+    map_fini(&seen);
+    mem_free(t.subnets);
+}
+
+int64_t excess_due(const struct excess *x, const struct net__state *s) {
+    return s->n_shares ? x->after_mono_ms : -1;
+}
+
+void excess_look(struct excess *x, struct conntrack *c, const struct net__state *s) {
+    if (!s->n_shares || clock_mono_ms() < x->after_mono_ms) return;
+    uint32_t size = conntrack_size(), count = conntrack_count();
+    if (count < x->fewest) x->fewest = count;
+    if (size && count >= ((uint64_t) x->fewest + size) / 2) {
+        walk(c, s);
+        x->fewest = conntrack_count();
+    }
+    x->after_mono_ms = clock_mono_ms() + EXCESS_LOOK_MS;
+}

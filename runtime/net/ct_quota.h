@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Evicts conntrack entries above twice a tenant's quota, per category (party_of). The nftables limits miss closed,
+ * reopened and host-initiated connections, and a full table affects everyone. The table is scanned whenever its free
+ * space halves; failed deletions wait for the next scan. Runs on the event loop. */
+#ifndef ORLOP_RUNTIME_NET_CT_QUOTA_H
+#define ORLOP_RUNTIME_NET_CT_QUOTA_H
+
+#include "conntrack.h"
+#include "state.h"
+
+enum { EXCESS_LOOK_MS = 500 };
+
+struct excess {
+    uint32_t fewest; /* in the table since the last walk */
+    int64_t after_mono_ms;
+};
+
+int64_t excess_due(const struct excess *x,
+                   const struct net__state *s); /* -1: no tenant has a quota */
+void excess_look(struct excess *x, struct conntrack *c, const struct net__state *s);
+
+#endif

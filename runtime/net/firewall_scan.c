@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+/* nftables' chains, those that iptables-nft made among them. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nf_tables_compat.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <string.h>
+
+#include "firewall.h"
+#include "proto/base/str.h"
+
+enum {
+    /* Chains before the filters' are for marks and the like: nobody drops there what he wants
+     * dropped, and what they do is not to be skipped. */
+    PRIORITY_MIN = -100,
+    LOOK_TRIES = 8,
+};
+
+/* Names go into commands. */
+static bool usable(const char *name) {
+    static const char good[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    return *name && name[strspn(name, good)] == 0;
+}
+
+static bool decides(uint32_t hook) {
+    return hook == NF_INET_FORWARD || hook == NF_INET_LOCAL_IN || hook == NF_INET_LOCAL_OUT;
+}
+
+static void read_hook(const struct nlattr *nest, uint32_t *hook, int32_t *priority) {
+    const struct nlattr *a;
+    netlink_nested(a, nest) {
+        uint32_t value;
+        if (!netlink_u32(a, &value)) continue;
+        if (mnl_attr_get_type(a) == NFTA_HOOK_HOOKNUM) *hook = ntohl(value);
+        if (mnl_attr_get_type(a) == NFTA_HOOK_PRIORITY) *priority = (int32_t) ntohl(value);
+    }
+}
+
+static enum firewall_tool tool_of(const struct firewall_chain *c) {
+    if (str_eq(c->table, "firewalld")) return FIREWALL_FIREWALLD;
+    bool iptables =
+        c->family == NFPROTO_IPV4 && str_eq(c->table, "filter") &&
+        (str_eq(c->name, "INPUT") || str_eq(c->name, "FORWARD") || str_eq(c->name, "OUTPUT"));
+    return iptables ? FIREWALL_IPTABLES : FIREWALL_NFT;
+}
+
+void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
+    if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg) || f->n == FIREWALL_CHAINS_MAX)
+        return;
+    struct firewall_chain c = {
+        .family = ((const struct nfgenmsg *) mnl_nlmsg_get_payload(h))->nfgen_family};
+    if (c.family != NFPROTO_IPV4 && c.family != NFPROTO_INET) return;
+    const struct nlattr *a;
+    uint32_t hook = NF_INET_NUMHOOKS, policy = htonl(NF_ACCEPT);
+    int32_t priority = 0;
+    char type[16] = "";
+    netlink_attrs(a, h, sizeof(struct nfgenmsg)) {
+        uint16_t t = mnl_attr_get_type(a);
+        bool fits = true;
+        if (t == NFTA_CHAIN_TABLE) fits = netlink_text(a, c.table, sizeof c.table);
+        if (t == NFTA_CHAIN_NAME) fits = netlink_text(a, c.name, sizeof c.name);
+        if (t == NFTA_CHAIN_TYPE) fits = netlink_text(a, type, sizeof type);
+        if (t == NFTA_CHAIN_HOOK) read_hook(a, &hook, &priority);
+        if (t == NFTA_CHAIN_POLICY) fits = netlink_u32(a, &policy);
+        if (!fits) return;
+    }
+    if (!decides(hook) || priority < PRIORITY_MIN || !str_eq(type, "filter")) return;
+    if (!usable(c.table) || !usable(c.name) || str_starts(c.table, "orlop")) return;
+    if (str_starts(c.table, "firewalld_")) return; /* there during its reload only */
+    c.hook = hook;
+    c.drops = ntohl(policy) == NF_DROP;
+    c.tool = tool_of(&c);
+    if (c.family == NFPROTO_IPV4 && c.tool == FIREWALL_NFT && str_eq(c.table, "security")) return;
+    if (c.tool == FIREWALL_FIREWALLD && hook != NF_INET_FORWARD) return; /* one stands for all */
+    f->chains[f->n++] = c;
+}
+
+/* What a rule says, as far as it matters here. */
+struct meaning {
+    bool asks; /* it is not for every packet */
+    bool accepts, refuses;
+    uint32_t port; /* the one that it asks for; 0 = none */
+};
+
+static void read_verdict(const struct nlattr *data, struct meaning *m) {
+    const struct nlattr *a, *b, *c;
+    netlink_nested(a, data) {
+        if (mnl_attr_get_type(a) != NFTA_IMMEDIATE_DATA) continue;
+        netlink_nested(b, a) {
+            if (mnl_attr_get_type(b) != NFTA_DATA_VERDICT) continue;
+            netlink_nested(c, b) {
+                uint32_t code;
+                if (mnl_attr_get_type(c) != NFTA_VERDICT_CODE || !netlink_u32(c, &code)) continue;
+                m->accepts = ntohl(code) == NF_ACCEPT;
+                m->refuses = ntohl(code) == NF_DROP;
+            }
+        }
+    }
+}
+
+/* nft, and iptables since 1.8.8, compare the two bytes of the packet. */
+static void read_comparison(const struct nlattr *data, struct meaning *m) {
+    const struct nlattr *a, *b;
+    netlink_nested(a, data) {
+        if (mnl_attr_get_type(a) != NFTA_CMP_DATA) continue;
+        netlink_nested(b, a) {
+            uint16_t port;
+            if (mnl_attr_get_payload_len(b) != sizeof port) continue;
+            memcpy(&port, mnl_attr_get_payload(b), sizeof port);
+            m->port = ntohs(port);
+        }
+    }
+}
+
+/* An extension of iptables': a match, or what it does with the packet. */
+static void read_extension(const struct nlattr *data, bool match, struct meaning *m) {
+    const struct nlattr *a;
+    char name[32] = "";
+    uint16_t ports[4]; /* sources from, to; destinations from, to */
+    netlink_nested(a, data) {
+        uint16_t type = mnl_attr_get_type(a);
+        if (type == NFTA_MATCH_NAME) (void) netlink_text(a, name, sizeof name);
+        bool has_ports = match && (str_eq(name, "tcp") || str_eq(name, "udp"));
+        if (type != NFTA_MATCH_INFO || !has_ports || mnl_attr_get_payload_len(a) < sizeof ports)
+            continue;
+        memcpy(ports, mnl_attr_get_payload(a), sizeof ports);
+        if (ports[2] == ports[3]) m->port = ports[2];
+    }
+    if (match) m->asks = m->asks || !str_eq(name, "comment");
+    if (!match) m->refuses = str_eq(name, "REJECT");
+}
+
+static void read_expression(const struct nlattr *expression, struct meaning *m) {
+    const struct nlattr *a, *data = NULL;
+    char name[32] = "";
+    netlink_nested(a, expression) {
+        if (mnl_attr_get_type(a) == NFTA_EXPR_NAME) (void) netlink_text(a, name, sizeof name);
+        if (mnl_attr_get_type(a) == NFTA_EXPR_DATA) data = a;
+    }
+    if (str_eq(name, "cmp") || str_eq(name, "lookup") || str_eq(name, "range")) m->asks = true;
+    if (str_eq(name, "reject")) m->refuses = true;
+    if (!data) return;
+    if (str_eq(name, "immediate")) read_verdict(data, m);
+    if (str_eq(name, "cmp")) read_comparison(data, m);
+    if (str_eq(name, "match") || str_eq(name, "target"))
+        read_extension(data, str_eq(name, "match"), m);
+}
+
+static struct meaning read_rule(const struct nlmsghdr *h) {
+    struct meaning m = {0};
+    const struct nlattr *a, *b;
+    netlink_attrs(a, h, sizeof(struct nfgenmsg)) {
+        if (mnl_attr_get_type(a) != NFTA_RULE_EXPRESSIONS) continue;
+        netlink_nested(b, a) read_expression(b, &m);
+    }
+    return m;
+}
+
+void firewall__port_message(struct firewall *f, const struct nlmsghdr *h) {
+    if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return;
+    struct meaning m = read_rule(h);
+    if (m.accepts && m.port && f->n_open < FIREWALL_OPEN_MAX)
+        f->open[f->n_open++] = (uint16_t) m.port;
+}
+
+void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h) {
+    const struct nlattr *a;
+    uint64_t handle = 0;
+    if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return;
+    netlink_attrs(a, h, sizeof(struct nfgenmsg)) {
+        if (mnl_attr_get_type(a) == NFTA_RULE_HANDLE &&
+            mnl_attr_get_payload_len(a) == sizeof handle)
+            handle = be64toh(mnl_attr_get_u64(a));
+    }
+    if (c->tool != FIREWALL_FIREWALLD) {
+        struct meaning m = read_rule(h);
+        if (m.refuses && !m.asks) c->drops = true; /* the chain's end, whatever its policy */
+        firewall__rule(c, h, h->nlmsg_len, handle);
+        return;
+    }
+    /* Its rules for an interface "ol+" compare a name's first two bytes. */
+    static const struct {
+        struct nlattr head;
+        char prefix[2];
+    } ours = {{sizeof ours, NFTA_DATA_VALUE}, {'o', 'l'}};
+    c->n_rules++;
+    if (c->n_ours == 0 && memmem(h, h->nlmsg_len, &ours, sizeof ours)) c->n_ours = 1;
+}
+
+static int on_chain(const struct nlmsghdr *h, void *arg) {
+    firewall__chain_message(arg, h);
+    return 0;
+}
+
+static int on_rule(const struct nlmsghdr *h, void *arg) {
+    firewall__rule_message(arg, h);
+    return 0;
+}
+
+static int list_chains(struct netlink *n, struct firewall *f) {
+    _Alignas(struct nlmsghdr) char buf[256];
+    struct nfgenmsg *g;
+    f->n = 0;
+    f->n_open = 0;
+    return netlink_dump(
+        n, netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, 0, sizeof *g, &g),
+        on_chain, f);
+}
+
+static int on_port(const struct nlmsghdr *h, void *arg) {
+    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__port_message(arg, h); /* tasks alone */
+    return 0;
+}
+
+/* Of one chain of TABLE, or with CHAIN = NULL of all. */
+static int dump_rules(struct netlink *n, const struct firewall_chain *c, bool all,
+                      netlink_each_cb each, void *arg) {
+    _Alignas(struct nlmsghdr) char buf[512];
+    struct nfgenmsg *g;
+    struct nlmsghdr *h =
+        netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, 0, sizeof *g, &g);
+    g->nfgen_family = c->family;
+    mnl_attr_put_strz(h, NFTA_RULE_TABLE, c->table);
+    if (!all) mnl_attr_put_strz(h, NFTA_RULE_CHAIN, c->name);
+    return netlink_dump(n, h, each, arg);
+}
+
+static int list_rules(struct netlink *n, struct firewall *f, struct firewall_chain *c) {
+    bool firewalld = c->tool == FIREWALL_FIREWALLD;
+    int r = dump_rules(n, c, firewalld, on_rule, c);
+    if (r == 0 && (firewalld || (c->hook == NF_INET_LOCAL_IN && c->drops)))
+        r = dump_rules(n, c, true, on_port, f);
+    return r;
+}
+
+int firewall_look(struct firewall *ret, struct err *err) {
+    struct netlink n;
+    int r = netlink_open(&n, NETLINK_NETFILTER, err);
+    if (r < 0) return r;
+    r = -EINTR; /* what changes while it is read is read again */
+    for (int i = 0; r == -EINTR && i < LOOK_TRIES; i++) {
+        r = list_chains(&n, ret);
+        for (size_t k = 0; r == 0 && k < ret->n; k++) {
+            r = list_rules(&n, ret, &ret->chains[k]);
+            if (r == -ENOENT) r = -EINTR;
+        }
+    }
+    netlink_close(&n);
+    if (r < 0 && r != -EINTR) return err_set(err, r, "list the firewall's rules");
+    return firewall__look_legacy(ret, err);
+}

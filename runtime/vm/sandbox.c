@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sandbox.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/audit.h>
+#include <linux/if_tun.h>
+#include <linux/kvm.h>
+#include <linux/seccomp.h>
+#include <sched.h>
+#include <stddef.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "proto/base/mem.h"
+
+/* What QEMU, glibc and their threads need when nothing is opened but read-only and no process is made.
+ * Sockets: those that it was given. Whatever is not here does not exist (ENOSYS), so that libraries do
+ * without it. Nothing here loads a filter: the kernel has one pool for those of all (net.core.bpf_jit_limit). */
+static const int allowed[] = {
+    /* descriptors */
+    SYS_read,
+    SYS_write,
+    SYS_readv,
+    SYS_writev,
+    SYS_pread64,
+    SYS_pwrite64,
+    SYS_preadv,
+    SYS_pwritev,
+    SYS_preadv2,
+    SYS_pwritev2,
+    SYS_close,
+    SYS_close_range,
+    SYS_lseek,
+    SYS_dup,
+    SYS_dup2,
+    SYS_dup3,
+    SYS_fstat,
+    SYS_stat,
+    SYS_lstat,
+    SYS_newfstatat,
+    SYS_statx,
+    SYS_fstatfs,
+    SYS_statfs,
+    SYS_access,
+    SYS_faccessat,
+    SYS_faccessat2,
+    SYS_readlink,
+    SYS_readlinkat,
+    SYS_getdents64,
+    SYS_getcwd,
+    SYS_fchdir,
+    SYS_fsync,
+    SYS_fdatasync,
+    SYS_sync_file_range,
+    SYS_ftruncate,
+    SYS_fadvise64,
+    SYS_pipe,
+    SYS_pipe2,
+    SYS_sendmsg,
+    SYS_recvmsg,
+    SYS_sendto,
+    SYS_recvfrom,
+    SYS_shutdown,
+    SYS_getsockopt,
+    SYS_getsockname,
+    SYS_getpeername,
+    /* waiting */
+    SYS_poll,
+    SYS_ppoll,
+    SYS_select,
+    SYS_pselect6,
+    SYS_epoll_create1,
+    SYS_epoll_ctl,
+    SYS_epoll_wait,
+    SYS_epoll_pwait,
+    SYS_epoll_pwait2,
+    SYS_eventfd2,
+    SYS_signalfd4,
+    SYS_timerfd_create,
+    SYS_timerfd_settime,
+    SYS_timerfd_gettime,
+    SYS_futex,
+    SYS_restart_syscall,
+    /* memory */
+    SYS_munmap,
+    SYS_mprotect,
+    SYS_mremap,
+    SYS_madvise,
+    SYS_msync,
+    SYS_mincore,
+    SYS_brk,
+    SYS_mlock,
+    SYS_mlock2,
+    SYS_munlock,
+    SYS_membarrier,
+    SYS_get_mempolicy,
+    SYS_set_mempolicy,
+    SYS_mbind,
+    /* itself and its threads */
+    SYS_exit,
+    SYS_exit_group,
+    SYS_getpid,
+    SYS_getppid,
+    SYS_gettid,
+    SYS_getpgrp,
+    SYS_setpgid,
+    SYS_getuid,
+    SYS_geteuid,
+    SYS_getgid,
+    SYS_getegid,
+    SYS_getresuid,
+    SYS_getresgid,
+    SYS_getgroups,
+    SYS_arch_prctl,
+    SYS_set_tid_address,
+    SYS_set_robust_list,
+    SYS_rseq,
+    SYS_prlimit64,
+    SYS_getrlimit,
+    SYS_getrusage,
+    SYS_umask,
+    SYS_rt_sigaction,
+    SYS_rt_sigprocmask,
+    SYS_rt_sigreturn,
+    SYS_rt_sigsuspend,
+    SYS_rt_sigtimedwait,
+    SYS_rt_sigpending,
+    SYS_sigaltstack,
+    SYS_sched_yield,
+    SYS_sched_getaffinity,
+    SYS_sched_getparam,
+    SYS_sched_getscheduler,
+    SYS_sched_get_priority_max,
+    SYS_sched_get_priority_min,
+    SYS_getcpu,
+    /* time, and the machine */
+    SYS_clock_gettime,
+    SYS_clock_getres,
+    SYS_clock_nanosleep,
+    SYS_nanosleep,
+    SYS_gettimeofday,
+    SYS_time,
+    SYS_timer_create,
+    SYS_timer_settime,
+    SYS_timer_gettime,
+    SYS_timer_getoverrun,
+    SYS_timer_delete,
+    SYS_uname,
+    SYS_sysinfo,
+    SYS_getrandom,
+};
+
+#define NAMESPACES                                                                                 \
+    (CLONE_NEWNS | CLONE_NEWCGROUP | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWUSER | CLONE_NEWPID |  \
+     CLONE_NEWNET)
+
+enum { DENY = (int) (SECCOMP_RET_ERRNO | EPERM), ABSENT = (int) (SECCOMP_RET_ERRNO | ENOSYS) };
+
+static void add(struct cage *c, struct sock_filter f) {
+    ensure(c->n < CAGE_MAX);
+    c->program[c->n++] = f;
+}
+
+static void answer(struct cage *c, uint32_t value) {
+    add(c, (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, value));
+}
+
+static void load(struct cage *c, size_t offset) {
+    add(c, (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t) offset));
+}
+
+static void load_low(struct cage *c, int argument) { /* the lower half: little-endian */
+    load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * (size_t) argument);
+}
+
+/* Go on behind the next COUNT instructions unless the system call is NR. */
+static void only_for(struct cage *c, int nr, uint8_t count) {
+    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t) nr, 0, count));
+}
+
+static void allow(struct cage *c, int nr) {
+    only_for(c, nr, 1);
+    answer(c, SECCOMP_RET_ALLOW);
+}
+
+static void refuse(struct cage *c, int nr) {
+    only_for(c, nr, 1);
+    answer(c, DENY);
+}
+
+/* NR with ARGUMENT, in whose bits of MASK there must be one of the N values; else it fails with ERROR. */
+static void allow_any(struct cage *c, int nr, int argument, uint32_t mask, const uint32_t *values,
+                      uint8_t n, uint32_t error) {
+    only_for(c, nr, (uint8_t) (n + 4));
+    load_low(c, argument);
+    add(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
+    for (uint8_t i = 0; i < n; i++)
+        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, values[i],
+                                             (uint8_t) (n - i), 0));
+    answer(c, SECCOMP_RET_ERRNO | error);
+    answer(c, SECCOMP_RET_ALLOW);
+}
+
+static void allow_bits(struct cage *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
+    allow_any(c, nr, argument, mask, &wanted, 1, EPERM);
+}
+
+/* RLIMIT_FSIZE does not see room that is reserved behind a file's end, or put into its middle: other modes of fallocate
+ * do that. The answer is that of a file system that cannot. */
+static void allow_bounded_files(struct cage *c) {
+    static const uint32_t modes[] = {0, FALLOC_FL_ZERO_RANGE,
+                                     FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE};
+    allow_any(c, SYS_fallocate, 1, UINT32_MAX, modes, array_len(modes), EOPNOTSUPP);
+}
+
+/* No memory limit counts the huge pages that the node has reserved. */
+static void allow_counted_memory(struct cage *c) {
+    allow_bits(c, SYS_mmap, 3, MAP_HUGETLB, 0);
+    allow_bits(c, SYS_memfd_create, 1, MFD_HUGETLB, 0);
+}
+
+/* No memory limit counts locks on parts of files, and a lease would hold up whoever opens a disk. */
+static void allow_descriptor_flags(struct cage *c) {
+    static const uint32_t commands[] = {F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD,     F_SETFD,
+                                        F_GETFL, F_SETFL,         F_GET_SEALS, F_ADD_SEALS};
+    allow_any(c, SYS_fcntl, 1, UINT32_MAX, commands, array_len(commands), EPERM);
+}
+
+/* KVM's, and these. Those of file systems reserve room, too; others make a tap outlive its machine, or write to the
+ * kernel's log. */
+static void allow_ioctls(struct cage *c) {
+    static const uint32_t named[] = {
+        FIONBIO,         TUNGETIFF,       TUNGETFEATURES, TUNSETOFFLOAD, TUNSETSNDBUF,
+        TUNGETVNETHDRSZ, TUNSETVNETHDRSZ, TUNSETVNETLE,   TUNSETVNETBE,  TUNSETSTEERINGEBPF};
+    const uint8_t n = array_len(named);
+    only_for(c, SYS_ioctl, n + 5);
+    load_low(c, 1);
+    for (uint8_t i = 0; i < n; i++)
+        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, named[i],
+                                             (uint8_t) (n - i + 2), 0));
+    add(c,
+        (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, _IOC_TYPEMASK << _IOC_TYPESHIFT));
+    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, KVMIO << _IOC_TYPESHIFT, 1, 0));
+    answer(c, SECCOMP_RET_ERRNO | ENOTTY);
+    answer(c, SECCOMP_RET_ALLOW);
+}
+
+static void allow_own_settings(struct cage *c) {
+    static const uint32_t options[] = {PR_SET_NAME, PR_GET_NAME, PR_SET_TIMERSLACK, PR_MCE_KILL,
+                                       PR_CAPBSET_READ};
+    allow_any(c, SYS_prctl, 0, UINT32_MAX, options, array_len(options), EPERM);
+}
+
+/* Each half of the key's words, as 32 bits are all that is compared at once. */
+static void allow_exec(struct cage *c, const struct cage_key *key) {
+    enum { HALVES = 6, FIRST_UNUSED = 3 };
+    only_for(c, SYS_execve, 2 * HALVES + 2);
+    for (int i = 0; i < HALVES; i++) {
+        uint32_t half = (uint32_t) (key->words[i / 2] >> (i % 2 ? 32 : 0));
+        load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * FIRST_UNUSED +
+                    sizeof half * (size_t) i);
+        uint8_t to_denial = (uint8_t) (2 * (HALVES - 1 - i) + 1);
+        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half, 0, to_denial));
+    }
+    answer(c, SECCOMP_RET_ALLOW);
+    answer(c, DENY);
+}
+
+void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key *key) {
+    const uint32_t changes =
+        O_CREAT | O_TRUNC | O_APPEND | (O_TMPFILE & ~O_DIRECTORY) | (writable ? 0 : O_ACCMODE);
+    static const int refused[] = {SYS_socket, SYS_socketpair, SYS_connect, SYS_bind,  SYS_listen,
+                                  SYS_accept, SYS_accept4,    SYS_fork,    SYS_vfork, SYS_execveat,
+                                  SYS_ptrace, SYS_mount,      SYS_tkill,   SYS_creat};
+    c->n = 0;
+    load(c, offsetof(struct seccomp_data, arch));
+    only_for(c, (int) AUDIT_ARCH_X86_64, 1);
+    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JA, 1, 0, 0));
+    answer(c, SECCOMP_RET_KILL_PROCESS);
+    load(c, offsetof(struct seccomp_data, nr));
+    /* Each of these loads an argument only for its own system call, and answers there. */
+    allow_bits(c, SYS_clone, 0, CLONE_THREAD | NAMESPACES, CLONE_THREAD);
+    allow_bits(c, SYS_open, 1, changes, 0);
+    allow_bits(c, SYS_openat, 2, changes, 0);
+    allow_bits(c, SYS_kill, 0, UINT32_MAX, (uint32_t) self);
+    allow_bits(c, SYS_tgkill, 0, UINT32_MAX, (uint32_t) self);
+    allow_bounded_files(c);
+    allow_counted_memory(c);
+    allow_descriptor_flags(c);
+    allow_ioctls(c);
+    allow_own_settings(c);
+    allow_exec(c, key);
+    for (size_t i = 0; i < array_len(refused); i++) refuse(c, refused[i]);
+    for (size_t i = 0; i < array_len(allowed); i++) allow(c, allowed[i]);
+    answer(c, ABSENT);
+}
+
+/* Its memory is the guest's: never in a core file. */
+static int limit(uint64_t file_bytes, struct err *err) {
+    static const struct rlimit none = {0, 0}, files = {1024, 1024};
+    const struct rlimit size = {file_bytes, file_bytes};
+    if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0 ||
+        setrlimit(RLIMIT_FSIZE, &size) < 0)
+        return err_set(err, -errno, "set QEMU's resource limits");
+    return 0;
+}
+
+int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+              struct err *err) {
+    static struct cage cage;
+    static char *const no_environment[] = {NULL};
+    struct cage_key key;
+    int r = limit(file_bytes, err);
+    if (r < 0) return r;
+    if (getrandom(&key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "random bytes");
+    cage_make(&cage, getpid(), writable, &key);
+    struct sock_fprog filter = {.len = (unsigned short) cage.n, .filter = cage.program};
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
+        syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter) < 0)
+        return err_set(err, -errno, "load the seccomp program");
+    syscall(SYS_execve, program, argv, no_environment, key.words[0], key.words[1], key.words[2]);
+    return err_set(err, -errno, "%s", program);
+}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Carries the original caller's identity in a forwarded request (FOR_MEMBER). A follower may not have applied the
+ * caller's removal yet, so the leader authorizes the request again. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_API_CALLER_H
+#define ORLOP_SCHEDULER_API_CALLER_H
+
+#include "scope.h"
+
+/* Wraps Q, received from PEER, in FOR_MEMBER. -ENOMEM. */
+must_use int asker_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q);
+/* Unwraps Q and replaces *PEER, which must be a scheduler, with the original caller. */
+must_use int asker_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer,
+                          struct scope *q, struct err *why);
+
+#endif

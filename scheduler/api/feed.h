@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A change feed whose rows are encoded once and shared by many readers. A row is an Overview with one object;
+ * concatenated rows form one valid message. Rows are ordered by last change, so a reader's position is one number
+ * and slow readers skip superseded versions.
+ * Each pass puts or keeps every existing object. The others become tombstones until all readers have seen them. No
+ * I/O; not thread-safe. */
+#ifndef ORLOP_SCHEDULER_API_FEED_H
+#define ORLOP_SCHEDULER_API_FEED_H
+
+#include "http.pb-c.h"
+#include "proto/base/buf.h"
+#include "proto/base/list.h"
+#include "proto/base/map.h"
+
+enum board_kind {
+    BOARD_APP,
+    BOARD_SERVICE,
+    BOARD_NODE,
+    BOARD_CONTAINER,
+    BOARD_PROBLEM,
+    BOARD__KINDS
+};
+
+struct board {
+    struct map rows[BOARD__KINDS];
+    struct list order;
+    uint64_t last; /* the number of the last change */
+    uint64_t pass;
+    size_t n_gone;
+};
+
+void board_init(struct board *b);
+void board_fini(struct board *b);
+
+/* Keeps the row and returns true if it was last put with the same MARK. */
+bool board_keep(struct board *b, enum board_kind kind, const char *key, uint64_t mark);
+/* Stores ROW; it counts as a change only if its encoding differs. -ENOMEM. */
+must_use int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t mark,
+                       const Orlop__Overview *row);
+/* READ is the position of the slowest reader. -ENOMEM. */
+must_use int board_end_pass(struct board *b, uint64_t read);
+/* Appends the rows after position READ until TO has MOST bytes. Returns the new position. */
+uint64_t board_read(const struct board *b, uint64_t read, size_t most, struct buf *to);
+
+#endif

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "task_report.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/str.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
+
+enum { SPAN_MAX = 32 };
+
+static const char *span(int64_t ms, char ret[static SPAN_MAX]) {
+    static const struct {
+        int64_t ms;
+        const char *name;
+    } units[] = {{86400000, "days"}, {3600000, "h"}, {60000, "min"}};
+    size_t i = 0;
+    while (i < array_len(units) && ms < 2 * units[i].ms) i++;
+    bool small = i == array_len(units);
+    snprintf(ret, SPAN_MAX, "%lld %s", (long long) (small ? ms / 1000 : ms / units[i].ms),
+             small ? "s" : units[i].name);
+    return ret;
+}
+
+bool told_down(const struct node *n, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+    char since[SPAN_MAX];
+    *ret = 0;
+    if (n->up) return false;
+    if (n->returning_idx)
+        snprintf(ret, TOLD_TEXT_MAX, "%s is reconnecting", n->name);
+    else if (n->down_ms && now_ms >= n->down_ms)
+        snprintf(ret, TOLD_TEXT_MAX, "%s has been down for %s", n->name,
+                 span(now_ms - n->down_ms, since));
+    else
+        snprintf(ret, TOLD_TEXT_MAX, "%s is down", n->name);
+    return true;
+}
+
+bool told_of_backup(const struct task *t) {
+    const struct state *s = t->service->app->state;
+    return s->restored && t->node && !rule_final(t) && t->node->synced_inc != s->inc;
+}
+
+bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+    *ret = 0;
+    if (t->node && !rule_final(t) && told_down(t->node, now_ms, ret)) return true;
+    if (!t->node || !told_of_backup(t)) return false;
+    snprintf(ret, TOLD_TEXT_MAX, "%s has not reported since the restore", t->node->name);
+    return true;
+}
+
+bool told_ended(const struct task *t) {
+    return t->status.state == ORLOP__TASK_STATE__COMPLETE && !rule_is_oneshot(t->service);
+}
+
+static bool has(const uint32_t *v, size_t n, uint32_t port) {
+    for (size_t i = 0; i < n; i++)
+        if (v[i] == port) return true;
+    return false;
+}
+
+/* Where it can be reached. */
+static size_t list_heard(const struct task *t, char *ret, size_t size) {
+    size_t n = 0, found = 0;
+    *ret = 0;
+    for (size_t i = 0; i < t->more->n_heard_ports; i++) {
+        if (has(t->more->silent_ports, t->status.n_silent_ports, t->more->heard_ports[i])) continue;
+        int r = snprintf(ret + n, size - n, "%s%u", found++ ? ", " : "", t->more->heard_ports[i]);
+        n += r > 0 && (size_t) r < size - n ? (size_t) r : 0;
+    }
+    return found;
+}
+
+bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
+                    char ret[static TOLD_TEXT_MAX]) {
+    const struct task_status *st = &t->status;
+    char name[STATE_NAME_MAX], heard[LIMIT_STATUS_PORTS * 8];
+    *ret = 0;
+    if (!has(t->more->silent_ports, st->n_silent_ports, port) || !t->ready_ms || !rule_serving(t))
+        return false;
+    size_t n = list_heard(t, heard, sizeof heard);
+    bool loopback = has(t->more->heard_ports, t->more->n_heard_ports, port);
+    if (now_ms - t->ready_ms < (n || loopback ? TOLD_ELSEWHERE_MS : TOLD_NOWHERE_MS)) return false;
+    state_task_name(t, name);
+    if (loopback)
+        snprintf(ret, TOLD_TEXT_MAX,
+                 "%s listens on %u only on its loopback interface, which is unreachable from "
+                 "outside; make it listen on 0.0.0.0",
+                 name, port);
+    else
+        snprintf(ret, TOLD_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
+                 n ? "; it listens on " : "", heard);
+    return true;
+}
+
+bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+    return told_silent_on(t, t->status.n_silent_ports ? t->more->silent_ports[0] : 0, now_ms, ret);
+}
+
+const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]) {
+    char heard[LIMIT_STATUS_PORTS * 8];
+    size_t n = list_heard(t, heard, sizeof heard);
+    int len = snprintf(ret, TOLD_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
+                       t->more->silent_ports[0], n ? "; it listens on " : "", heard);
+    if (update_is_silent(t))
+        snprintf(ret + len, TOLD_TEXT_MAX - (size_t) len,
+                 "; the update fails if this lasts for %d s", UPDATE_SILENT_MS / 1000);
+    return ret;
+}
+
+bool told_loops(const struct task *t, int64_t now_ms) {
+    if (rule_final(t) || t->status.failures < TOLD_FAILURES) return false;
+    return t->status.state != ORLOP__TASK_STATE__RUNNING || !t->ready_ms ||
+           now_ms - t->ready_ms < TOLD_STANDS_MS;
+}
+
+bool told_restarts(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+    const struct task_status *st = &t->status;
+    char up[SPAN_MAX + 16] = "", since[SPAN_MAX];
+    *ret = 0;
+    if (!st->restarts || rule_final(t)) return false;
+    if (st->state == ORLOP__TASK_STATE__RUNNING && st->started_unix_ms > 0) {
+        int64_t ms = now_ms - st->started_unix_ms; /* by its node's clock */
+        snprintf(up, sizeof up, "up for %s; ", span(ms > 0 ? ms : 0, since));
+    }
+    snprintf(ret, TOLD_TEXT_MAX, "%srestarted %u time%s in %s%s%s", up, st->restarts,
+             st->restarts == 1 ? "" : "s", span(now_ms - t->created_ms, since),
+             *t->more->last_end ? ", last: " : "", t->more->last_end);
+    return true;
+}
+
+const struct task *told_container(const struct service *svc, uint32_t slot) {
+    const struct task *best = NULL;
+    list_each (it, &svc->tasks) { /* oldest first */
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->status.state != ORLOP__TASK_STATE__RUNNING || (slot && t->slot != slot)) continue;
+        bool stays = t->want == ORLOP__WANT__WANT_RUN;
+        if (!best || t->slot < best->slot || (t->slot == best->slot && stays)) best = t;
+    }
+    return best;
+}
+
+const char *told_role(const struct task *t) {
+    const struct task *other = rule_final(t) ? NULL : rule_beside(t->service, t->slot, t);
+    if (!other) return "";
+    if (t->want != ORLOP__WANT__WANT_RUN) return "stopping";
+    return rule_newest(t->service->app->state, t->service, t->slot) != t
+               ? "serving until its replacement is ready"
+               : "replacing the serving container";
+}

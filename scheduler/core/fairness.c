@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "fairness.h"
+
+#include "cpu_budget.h"
+#include "proto/base/mem.h"
+#include "scheduler/plan/plan.h"
+
+/* 0: W has had its turn, and may be gone. Else how long it has to wait. Who no longer leads tells everybody at once. */
+static int64_t look(struct sched *s, struct sched_waiter *w) {
+    struct times_work work;
+    const char *app = w->app ? w->app : "";
+    int64_t wait_ms = s->ready ? times_wait_ms(s, app, TIMES_WAITERS) : 0;
+    if (wait_ms) return wait_ms;
+    times_begin(&work, app);
+    w->turn(w);
+    times_end(s, &work, TIMES_WAITERS);
+    return 0;
+}
+
+void turns_look(struct sched *s) {
+    struct list later;
+    int64_t first_ms = INT64_MAX;
+    list_init(&later);
+    s->turning = true;
+    list_each_safe (it, &s->waiting) {
+        int64_t wait_ms = look(s, list_entry(it, struct sched_waiter, link));
+        if (!wait_ms) continue;
+        if (wait_ms < first_ms) first_ms = wait_ms;
+        list_del(it);
+        list_add_head(&later, it);
+    }
+    list_each_safe (it, &later) {
+        list_del(it);
+        list_add_head(&s->waiting, it);
+    }
+    s->turning = false;
+    map_fini(&s->marks);
+    s->look_ms = first_ms == INT64_MAX ? INT64_MAX : sched_now_ms(s) + first_ms;
+}
+
+void turns_look_at(struct sched *s, struct sched_waiter *w) {
+    if (look(s, w)) sched__soon(s);
+}
+
+/* For all apps before any is planned: else a tenant's first app could take the time of its others for ever. */
+static void put_off(struct sched *s, int64_t now_ms) {
+    const char *name;
+    void *value;
+    for (size_t i = 0; map_len(&s->tenants_times) && map_next(&s->apps, &i, &name, &value);) {
+        struct app_work *w = value;
+        int64_t wait_ms = w->dirty ? times_wait_ms(s, name, TIMES_PLANS) : 0;
+        if (!wait_ms) continue;
+        w->dirty = false;
+        w->wake_ms = now_ms + wait_ms;
+    }
+}
+
+static void plan_one(struct sched *s, struct plan *p, const char *name, struct app_work *w) {
+    const struct app *a = state_app(&s->state, name);
+    struct times_work work;
+    size_t before = p->n;
+    p->wake_ms = INT64_MAX;
+    times_begin(&work, name);
+    if (a && plan_app(p, a) < 0) sched_die("out of memory for a plan");
+    times_end(s, &work, TIMES_PLANS);
+    w->dirty = p->full;
+    w->planned = p->n > before;
+    w->wake_ms = p->wake_ms;
+    if (!a) mem_free(map_del(&s->apps, name));
+}
+
+/* The dirty apps at the places behind FROM, up to TO. */
+static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to) {
+    const char *name;
+    void *value;
+    for (size_t i = from; !plan_is_over(p) && map_next(&s->apps, &i, &name, &value) && i <= to;) {
+        if (((struct app_work *) value)->dirty) plan_one(s, p, name, value);
+        if (plan_is_over(p)) s->plan_from = i;
+    }
+}
+
+void turns_plan(struct sched *s, struct plan *p) {
+    size_t from = s->plan_from;
+    s->plan_from = 0;
+    put_off(s, p->now_ms);
+    plan_between(s, p, from, SIZE_MAX);
+    plan_between(s, p, 0, from);
+}

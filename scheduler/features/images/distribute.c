@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+/* On IMAGE_SOURCE, the leader selects a source node and sends it IMAGE_OFFER. Once the source is ready, the
+ * requesting node gets its address and becomes a source too. After a refusal or timeout, another source is tried. If
+ * none is known, all requesters wait for a search (image_search.c), which may end in ENOENT.
+ * Both streams stay open until the transfer completes, but the transfer survives their loss. */
+#include "distribute.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "bus.pb-c.h"
+#include "image_authz.h"
+#include "image_search.h"
+#include "image_sources.h"
+#include "images.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/codec/arena.h"
+#include "scheduler/cluster/internal.h"
+#include "scheduler/core/roles.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/spec.h"
+
+enum { TICKET_LEN = 16, ANSWER_BUDGET = 1024, FOUND_MAX = 4 };
+
+struct spread_image {
+    struct sched *sched;
+    char digest[FIND_DIGEST_MAX];
+    struct holders holders;
+    struct list takers;
+    struct find *find; /* nobody is known to have it: all are asked */
+    int64_t used_ms;
+};
+
+struct taker {
+    struct list link;
+    struct spread_image *image;
+    struct bus_stream *stream;
+    char node[HOLDERS_NODE_MAX], not_from[HOLDERS_NODE_MAX];
+    struct holder *from, *self; /* NULL: nobody was chosen yet */
+    struct bus_stream *offer;   /* to FROM; NULL: it is over, or there was none */
+    uv_timer_t silence;         /* of the offer */
+    uint8_t ticket[TICKET_LEN];
+    bool told, whole;
+};
+
+static const struct bus_stream_ops nobody = {0};
+
+/* ---- images ---- */
+
+static void image_free(struct spread_image *i) {
+    (void) map_del(&i->sched->cluster->spreading, i->digest);
+    find_stop(i->find);
+    holders_fini(&i->holders);
+    mem_free(i);
+}
+
+/* What is known of it is worth nothing, or old. */
+static void forget_old(struct cluster *c) {
+    int64_t now = clock_mono_ms();
+    void *value;
+    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
+        struct spread_image *i = value;
+        if (list_empty(&i->takers) && now - i->used_ms > SPREAD_KEEP_MS) image_free(i);
+    }
+}
+
+/* Several that have it from the start are several sources. */
+static void add_runs(struct spread_image *i) {
+    void *value;
+    for (size_t k = 0; map_next(&i->sched->state.tasks, &k, NULL, &value);) {
+        const struct task *t = value;
+        if (t->node && t->status.state == ORLOP__TASK_STATE__RUNNING &&
+            needs_task_has(t, i->digest))
+            (void) holders_add(&i->holders, t->node->name); /* without memory: one source less */
+    }
+}
+
+static struct spread_image *image_of(struct sched *s, const char *digest) {
+    struct map *all = &s->cluster->spreading;
+    struct spread_image *i = map_get(all, digest);
+    if (i) return i;
+    i = strlen(digest) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
+    if (!i) return NULL;
+    i->sched = s;
+    snprintf(i->digest, sizeof i->digest, "%s", digest);
+    holders_init(&i->holders);
+    list_init(&i->takers);
+    if (map_set(all, digest, i) < 0) {
+        mem_free(i);
+        return NULL;
+    }
+    add_runs(i);
+    return i;
+}
+
+/* ---- who gets it from whom ---- */
+
+static void assign(struct taker *t, struct holder *from, struct holder *self) {
+    holder_ref(from);
+    holder_ref(self);
+    from->gives++;
+    self->from = from;
+    t->from = from;
+    t->self = self;
+}
+
+static void release(struct taker *t) {
+    if (!t->from) return;
+    t->from->gives--;
+    t->from->failed += t->told && !t->whole;
+    t->self->from = NULL;
+    if (!t->whole) t->self->gone = true;
+    holder_unref(t->from);
+    holder_unref(t->self);
+    t->from = t->self = NULL;
+}
+
+static void close_offer(struct taker *t) {
+    if (!t->offer) return;
+    bus_stream_accept(t->offer, &nobody, NULL);
+    bus_cancel(t->offer);
+    t->offer = NULL;
+}
+
+static void on_taker_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+static void taker_free(struct taker *t) {
+    close_offer(t);
+    release(t);
+    list_del(&t->link);
+    t->image->used_ms = clock_mono_ms();
+    uv_close((uv_handle_t *) &t->silence, on_taker_closed);
+}
+
+/* ---- to the node that asks ---- */
+
+/* "": by the scheduler. */
+static void address_of(const struct taker *t, uint32_t port, char ret[static HOST_MAX]) {
+    const struct node *n = state_node(&t->image->sched->state, t->from->node);
+    struct host_ip ip = {0};
+    char text[HOST_IP_MAX];
+    *ret = 0;
+    if (!n || !port) return;
+    ip.v4 = n->inventory->address;
+    if (n->inventory->address6.len == sizeof ip.v6)
+        memcpy(ip.v6, n->inventory->address6.data, sizeof ip.v6);
+    if (!host_is_known(&ip)) return;
+    snprintf(ret, HOST_MAX, host_is_v6(&ip) ? "[%s]:%u" : "%s:%u", host_from_ip(&ip, text),
+             (unsigned) port);
+}
+
+static void tell(struct taker *t, uint32_t port) {
+    Orlop__ImageSource m = ORLOP__IMAGE_SOURCE__INIT;
+    char address[HOST_MAX];
+    address_of(t, port, address);
+    m.node = t->from->node;
+    m.address = address;
+    m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
+    t->told = true;
+    if (bus_send_pb(t->stream, &m.base) < 0) bus_fail(t->stream, -ENOMEM, "out of memory");
+}
+
+/* ---- to the node that has it ---- */
+
+static void serve(struct taker *t);
+static void look_for_others(struct spread_image *i);
+
+static void on_ready(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+    struct taker *t = ctx;
+    struct arena a;
+    arena_init(&a, ANSWER_BUDGET);
+    const Orlop__ImageOffered *m = arena_unpack(&a, &orlop__image_offered__descriptor, body, len);
+    if (m && m->port <= UINT16_MAX && !t->told)
+        tell(t, m->port);
+    else
+        bus_fail(stream, -EBADMSG, "malformed response");
+    arena_fini(&a);
+}
+
+static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct taker *t = ctx;
+    (void) stream;
+    t->offer = NULL;
+    if (t->told) return;
+    struct holder *from = t->from;
+    holder_ref(from);
+    release(t);
+    if (err->code == -ENOENT || err->code == -ETIMEDOUT)
+        from->gone = true;
+    else if (err->code == -ENOSYS || err->code == -EOPNOTSUPP)
+        from->by_scheduler = true;
+    else
+        from->not_before_ms = clock_mono_ms() + HOLDERS_REFUSED_MS;
+    bool refuses = !from->gone && !from->by_scheduler;
+    holder_unref(from);
+    if (refuses) look_for_others(t->image);
+    serve(t);
+}
+
+static void on_offer_silent(uv_timer_t *timer) {
+    struct taker *t = timer->data;
+    if (t->offer && !t->told) bus_fail(t->offer, -ETIMEDOUT, "no response");
+}
+
+static int offer(struct taker *t, struct bus_conn *node) {
+    static const struct bus_stream_ops ops = {.data = on_ready, .closed = on_offer_closed};
+    Orlop__ImageOffer m = ORLOP__IMAGE_OFFER__INIT;
+    if (getrandom(t->ticket, TICKET_LEN, 0) != TICKET_LEN) return -EIO;
+    m.digest = t->image->digest;
+    m.node = t->node;
+    m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
+    (void) uv_timer_start(&t->silence, on_offer_silent, FIND_SILENT_MS, 0); /* has a callback */
+    return bus_request_pb(node, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &m.base, &ops, t, &t->offer);
+}
+
+/* ---- nobody is known to have it ---- */
+
+static void serve_all(struct spread_image *i) {
+    list_each (it, &i->takers) {
+        struct taker *t = list_entry(it, struct taker, link);
+        if (!t->from) serve(t);
+    }
+}
+
+static bool on_found(void *ctx, const char *node) {
+    struct spread_image *i = ctx;
+    (void) holders_add(&i->holders, node); /* without memory nobody is served: they ask again */
+    bool enough = holders_count(&i->holders) >= FOUND_MAX;
+    if (enough) i->find = NULL;
+    serve_all(i);
+    return enough;
+}
+
+static void refuse(const struct taker *t, int code, const char *text) {
+    bus_fail(t->stream, code, "%s %s", text, t->image->digest);
+}
+
+static void on_nobody(void *ctx) {
+    struct spread_image *i = ctx;
+    i->find = NULL;
+    list_each (it, &i->takers) {
+        struct taker *t = list_entry(it, struct taker, link);
+        if (!t->from) refuse(t, -ENOENT, "no available node has image");
+    }
+}
+
+static int ask_all(struct spread_image *i) {
+    static const struct find_ops ops = {on_found, on_nobody};
+    return i->find ? 0 : find_begin(i->sched, i->digest, NULL, &ops, i, &i->find);
+}
+
+static void look_for_it(struct taker *t) {
+    if (ask_all(t->image) < 0) refuse(t, -ENOENT, "no available node has image");
+}
+
+/* One that is known has not given it, and may never do so: who only keeps a copy is not known until he is asked. */
+static void look_for_others(struct spread_image *i) {
+    if (holders_count(&i->holders) < FOUND_MAX) (void) ask_all(i); /* or there is no other */
+}
+
+/* ---- */
+
+static void serve(struct taker *t) {
+    struct spread_image *i = t->image;
+    struct holder *from, *self;
+    struct bus_conn *conn = NULL;
+    bool busy;
+    while ((from = holders_choose(&i->holders, t->node, t->not_from, clock_mono_ms(), &busy)) &&
+           !(conn = agents_conn(i->sched->agents, from->node)))
+        holders_drop(from);
+    if (busy) {
+        refuse(t, -EAGAIN, "no source node is free to send image");
+    } else if (!from) {
+        look_for_it(t);
+    } else if (!(self = holders_add(&i->holders, t->node))) {
+        refuse(t, -ENOMEM, "out of memory while locating image");
+    } else {
+        if (from->failed) look_for_others(i);
+        assign(t, from, self);
+        if (from->by_scheduler)
+            tell(t, 0);
+        else if (offer(t, conn) < 0)
+            refuse(t, -EAGAIN, "too many open requests to the node that has image");
+    }
+}
+
+static void on_whole(void *ctx, struct bus_stream *stream) {
+    ((struct taker *) ctx)->whole = true;
+    bus_end(stream);
+}
+
+static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct taker *t = ctx;
+    struct spread_image *i = t->image;
+    (void) stream;
+    (void) err;
+    taker_free(t);
+    if (list_empty(&i->takers) && list_empty(&i->holders.all)) image_free(i); /* nobody has it */
+}
+
+/* A node has one place for an image, or it could take all of them. It gives that up by naming who has failed it. */
+static bool has_place_already(struct spread_image *i, const Orlop__ImageWanted *m) {
+    list_each (it, &i->takers) {
+        struct taker *t = list_entry(it, struct taker, link);
+        if (!str_eq(t->node, m->node)) continue;
+        if (!t->from || !str_eq(t->from->node, m->not_from)) return true;
+        bus_stream_accept(t->stream, &nobody, NULL);
+        bus_cancel(t->stream);
+        taker_free(t);
+        break;
+    }
+    return false;
+}
+
+void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
+    const Orlop__ImageWanted *m = (const void *) req;
+    struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    forget_old(s->cluster);
+    if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= HOLDERS_NODE_MAX) {
+        bus_fail(stream, -EAGAIN, "the leader has changed; retry");
+        return;
+    }
+    if (!needs_image(s, m->node, m->digest)) {
+        bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", m->digest);
+        return;
+    }
+    struct spread_image *i = image_of(s, m->digest);
+    if (i && has_place_already(i, m)) {
+        bus_fail(stream, -EAGAIN, "image %s is already being sent to that node", i->digest);
+        return;
+    }
+    struct taker *t = i ? mem_zalloc(sizeof *t) : NULL;
+    if (!t) {
+        bus_fail(stream, -EINVAL, "invalid image digest");
+        return;
+    }
+    t->image = i;
+    t->stream = stream;
+    t->silence.data = t;
+    (void) uv_timer_init(s->loop, &t->silence); /* cannot fail */
+    snprintf(t->node, sizeof t->node, "%s", m->node);
+    snprintf(t->not_from, sizeof t->not_from, "%s", m->not_from);
+    list_add_tail(&i->takers, &t->link);
+    bus_stream_accept(stream, &ops, t);
+    serve(t);
+}
+
+void spread_close(struct cluster *c) {
+    void *value;
+    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
+        struct spread_image *i = value;
+        list_each_safe (it, &i->takers) {
+            struct taker *t = list_entry(it, struct taker, link);
+            bus_stream_accept(t->stream, &nobody, NULL);
+            taker_free(t);
+        }
+        image_free(i);
+    }
+    map_fini(&c->spreading);
+}

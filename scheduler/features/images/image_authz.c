@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "image_authz.h"
+
+#include "proto/base/str.h"
+#include "scheduler/cluster/internal.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/spec.h"
+
+bool needs_task_has(const struct task *t, const char *digest) {
+    const Orlop__Service *def = t->def->def;
+    bool has = str_eq(def->image_digest, digest);
+    for (size_t i = 0; !has && i < def->n_mounts; i++)
+        has = str_eq(def->mounts[i]->image_digest, digest);
+    return has;
+}
+
+static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const char *node,
+                            const char *digest) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->n_fills < 2 || !str_eq(w->fills[1]->node, node))
+        return false;
+    for (size_t i = 0; i < w->n_only; i++) {
+        const struct service *svc = state_service(s, w->app, w->only[i]);
+        const struct spec_service *def = svc ? rule_wanted(svc) : NULL;
+        if (def && str_eq(def->def->image_digest, digest)) return true;
+    }
+    return false;
+}
+
+bool needs_image(const struct sched *s, const char *node, const char *digest) {
+    const struct node *n = state_node(&s->state, node);
+    if (state_member_on(&s->state, node)) return true; /* it saves what plain nodes have */
+    if (!n || !*digest) return false;                  /* as each mount has it that is no image */
+    list_each (it, &n->tasks)
+        if (needs_task_has(list_entry(it, struct task, node_link), digest)) return true;
+    const Orlop__Swap *w;
+    for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
+        if (is_moving_there(&s->state, w, node, digest)) return true;
+    return s->cluster && copies_asked(&s->cluster->copies, digest, node);
+}
+
+bool needs_image_there(const struct sched *s, const struct bus_conn *c, const char *digest) {
+    struct bus_peer p = bus_conn_peer(c);
+    return p.uid != (uid_t) -1 || needs_image(s, p.name, digest);
+}

@@ -1,0 +1,500 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A request by name goes first to the node that tagged the image. If that node is unavailable, IMAGE_NAME first tags
+ * the image on all nodes that have it.
+ * When no node knows the name, IMAGE_RESOLVE sends IMAGE_NAME and retries once if the tagging node was lost during
+ * the request, or if an app from an older release uses the name. If no node has the image either, it reports the
+ * last known location or ENOENT. */
+#include "image_names.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "image_access.h"
+#include "image_verify.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "scheduler/api/api.h"
+#include "scheduler/core/events.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/session/agents.h"
+
+enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
+enum { ID_DIGITS = 12 };
+enum {
+    PLAIN_NAMES_MAX = 64
+}; /* of an image that came to a plain node: each is an entry of the log */
+
+/* NULL: no name, or one that has or is a digest, which needs no help. */
+static char *full_name(const char *text) {
+    char *full = NULL, hex[IMAGE_HEX_MAX];
+    if (image_name_parse(text, &full, hex, NULL) < 0) return NULL;
+    if (*hex || image_name_is_digest(full)) mem_free(steal_ptr(&full));
+    return full;
+}
+
+/* ---- what is kept ---- */
+
+/* Should this be lost: the apps have the digest, too. */
+static void keep(struct sched *s, const char *full, const char *digest, const char *node,
+                 Orlop__ImageOrigin origin) {
+    char hex[IMAGE_HEX_MAX];
+    if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* a node may say megabytes */
+    const Orlop__ImageName *was = images_find(&s->state, full);
+    bool same = was && str_eq(was->digest, digest) && was->origin == origin;
+    if (same && (str_eq(was->node, node) || !*digest || agents_conn(s->agents, was->node))) return;
+    Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
+    m.name = (char *) (uintptr_t) full;
+    m.digest = (char *) (uintptr_t) digest;
+    m.node = (char *) (uintptr_t) node;
+    m.origin = origin;
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_IMAGE_NAME, &m, NULL, NULL);
+}
+
+static void tell(struct sched *s, const char *kind, const char *name, const char *digest) {
+    events_tell(s->events, kind, sched_now_ms(s), "", name, digest);
+    sched__soon(s);
+}
+
+/* A plain node would name the digest of anybody's image: the tenant could run it there, and it would be sent it. */
+static void note_given(struct sched *s, const char *tenant, const char *digest, const char *node) {
+    if (route_trusts(s, node)) image_given_note(s, tenant, digest);
+}
+
+struct arrival {
+    struct sched *sched;
+    uint32_t method;
+    bool arrived;                 /* a node says so once */
+    char *full;                   /* NULL: those that came with it */
+    char tenant[TENANT_NAME_MAX]; /* it gives no name, there or here */
+};
+
+static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
+    bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
+    if (*w->tenant) {
+        note_given(w->sched, w->tenant, m->digest, node);
+        return;
+    }
+    tell(w->sched, file ? "image.imported" : "image.pulled",
+         w->full      ? image_name_short(w->full)
+         : m->n_names ? m->names[0]
+                      : m->digest,
+         m->digest);
+    if (!file && !w->full && !route_trusts(w->sched, node)) return; /* pulled by its digest */
+    size_t left = w->full ? 1 : route_trusts(w->sched, node) ? SIZE_MAX : PLAIN_NAMES_MAX;
+    for (size_t i = 0; left && i < m->n_names; i++) {
+        auto_free char *full = full_name(m->names[i]);
+        if (!full || (w->full && !str_eq(full, w->full))) continue;
+        keep(w->sched, full, m->digest, node,
+             file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        left--;
+    }
+}
+
+static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t len) {
+    struct arrival *w = ctx;
+    struct arena a;
+    if (!body) {
+        mem_free(w->full);
+        mem_free(w);
+        return;
+    }
+    if (w->arrived) return;
+    arena_init(&a, HEARD_BYTES);
+    const Orlop__ImageInfo *m = NULL;
+    if (w->method != ORLOP__METHOD__IMAGE_PULL) {
+        m = arena_unpack(&a, &orlop__image_info__descriptor, body, len);
+    } else {
+        const Orlop__ImagePullAnswer *p =
+            arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
+        if (p && p->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) m = p->image;
+    }
+    if (m) keep_arrived(w, m, node);
+    w->arrived = m != NULL;
+    arena_fini(&a);
+}
+
+static void pass_on(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
+                    const ProtobufCMessage *req, const char *name, const char *tenant) {
+    struct arrival *w = mem_alloc(sizeof *w);
+    if (!w) {
+        bus_fail(stream, -ENOMEM, "out of memory");
+        return;
+    }
+    *w = (struct arrival){.sched = s, .method = method, .full = *name ? full_name(name) : NULL};
+    snprintf(w->tenant, sizeof w->tenant, "%s", tenant);
+    route_overheard(s, stream, node, method, req, on_heard, w);
+}
+
+void image_names_import(struct sched *s, struct bus_stream *stream,
+                        const Orlop__ImageImportRequest *r) {
+    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base, r->name, "");
+}
+
+void image_names_pull(struct sched *s, struct bus_stream *stream,
+                      const Orlop__ImagePullRequest *r) {
+    const Orlop__Tenant *t = tenants_find(&s->state, r->tenant);
+    Orlop__ImagePullRequest out = *r;
+    out.image_bytes = t ? t->disk_bytes : 0;
+    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant);
+}
+
+void image_names_ask_registry(struct sched *s, struct bus_stream *stream,
+                              const Orlop__ImageRef *r) {
+    if (*r->tenant)
+        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, "", r->tenant);
+    else
+        route_one(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
+}
+
+void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                        const char *node) {
+    const Orlop__ImageTagRequest *r = (const void *) req;
+    auto_free char *full = full_name(r->to);
+    const char *digest = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
+    if (!full) return;
+    keep(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    tell(s, "image.tagged", image_name_short(full), digest);
+}
+
+/* A plain node takes away the names that it has given, and the one that it was asked to. */
+static bool may_unname(const struct sched *s, const ProtobufCMessage *req, const char *full,
+                       const char *node) {
+    const Orlop__ImageName *was = images_find(&s->state, full);
+    if (was && str_eq(was->node, node)) return true;
+    if (was && agents_conn(s->agents, was->node)) return false;
+    if (route_trusts(s, node)) return true;
+    if (req->descriptor != &orlop__image_ref__descriptor) return false;
+    auto_free char *asked = full_name(((const Orlop__ImageRef *) (const void *) req)->name);
+    return asked && str_eq(asked, full);
+}
+
+void image_names_removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                         const char *node) {
+    const Orlop__ImageRemoveAnswer *m = (const void *) one;
+    struct map done = {0};
+    for (size_t i = 0; i < m->n_untagged; i++) {
+        auto_free char *full = full_name(m->untagged[i]);
+        if (!full || map_get(&done, full) || !may_unname(s, req, full, node)) continue;
+        tell(s, "image.untagged", image_name_short(full), "");
+        keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        (void) !map_set(&done, full, s); /* without memory the log may have it twice */
+    }
+    for (size_t i = 0; route_trusts(s, node) && i < m->n_deleted; i++)
+        tell(s, "image.deleted", m->deleted[i], m->deleted[i]);
+    map_fini(&done);
+}
+
+/* ---- what is made of it ---- */
+
+bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m) {
+    const struct node *n = state_node(&s->state, m->node);
+    /* The connection of a node that lost power outlasts its heartbeats. */
+    return *m->digest && (!n || !n->up || !agents_conn(s->agents, m->node));
+}
+
+static int add_name(struct arena *a, Orlop__ImageInfo *to, const char *full) {
+    const char *name = image_name_short(full);
+    for (size_t i = 0; i < to->n_names; i++)
+        if (str_eq(to->names[i], name)) return 0;
+    char **v = arena_alloc(a, (to->n_names + 1) * sizeof *v);
+    if (!v || !(v[to->n_names] = arena_strdup(a, name))) return -ENOMEM;
+    if (to->n_names) memcpy(v, to->names, to->n_names * sizeof *v);
+    to->names = v;
+    to->n_names++;
+    return 0;
+}
+
+int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
+    const Orlop__ImageListAnswer *m = (const void *) sum;
+    struct map by_digest = {0};
+    int r = 0;
+    for (size_t i = 0; i < m->n_images && !r; i++) {
+        Orlop__ImageInfo *x = m->images[i];
+        if (x->n_nodes && route_trusts(s, x->nodes[0]))
+            x->disputed = false; /* the row is that one's */
+        r = map_set(&by_digest, x->digest, x);
+    }
+    const Orlop__ImageName *name;
+    for (size_t i = 0; !r && (name = images_next(&s->state, &i));) {
+        Orlop__ImageInfo *to = map_get(&by_digest, name->digest);
+        if (to && image_names_is_orphan(s, name)) r = add_name(a, to, name->name);
+    }
+    map_fini(&by_digest);
+    return r;
+}
+
+/* ---- whose word counts ---- */
+
+/* What NAME means to the cluster: to people, or to an app. "": nothing yet. */
+static const char *meaning(const struct sched *s, const char *name) {
+    auto_free char *full = full_name(name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    const char *digest = m ? m->digest : full ? images_of_apps(&s->state, full) : NULL;
+    return digest ? digest : "";
+}
+
+static bool means(const struct sched *s, const char *name, const char *digest) {
+    const char *at = strchr(name, '@');
+    const char *own = at ? at + 1 : image_name_is_digest(name) ? name : NULL;
+    return *digest && str_eq(digest, own ? own : meaning(s, name));
+}
+
+static const char SHA256[] = "sha256:";
+
+/* The digits of TEXT, a digest as `orlop images` shows it, or more of it; NULL: it is none. An image with fewer given digits is
+ * soon made. */
+static const char *id_digits(const char *text) {
+    const char *hex = str_starts(text, SHA256) ? text + strlen(SHA256) : text;
+    return strlen(hex) >= ID_DIGITS && !hex[strspn(hex, "0123456789abcdef")] ? hex : NULL;
+}
+
+static bool is_id_of(const char *text, const char *digest) {
+    const char *hex = id_digits(text);
+    return hex && str_starts(digest, SHA256) && str_starts(digest + strlen(SHA256), hex);
+}
+
+bool image_names_is_known(const struct sched *s, const char *name) {
+    return *meaning(s, name) || strchr(name, '@') || id_digits(name);
+}
+
+bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
+                       Orlop__ImageName *ret) {
+    auto_free char *full = full_name(name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    if (!full || !*meaning(s, name)) return false;
+    orlop__image_name__init(ret);
+    ret->name = arena_strdup(a, full);
+    ret->digest = arena_strdup(a, meaning(s, name));
+    if (m) ret->node = arena_strdup(a, m->node);
+    ret->origin = m ? m->origin : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
+    return ret->name && ret->digest && ret->node;
+}
+
+bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
+                            const ProtobufCMessage *one, const char *node) {
+    const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
+    const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
+    return route_trusts(s, node) || means(s, name, got) || is_id_of(name, got);
+}
+
+/* A plain node that was taken over would say that it has whatever is asked for, and all others would run that. */
+static bool is_meant(const struct sched *s, const ProtobufCMessage *req,
+                     const ProtobufCMessage *one, const char *node) {
+    const Orlop__ImageRef *r = (const void *) req;
+    const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
+    return route_trusts(s, node) || means(s, r->name, got);
+}
+
+bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
+                               const ProtobufCMessage *one, const char *node) {
+    const Orlop__ImageRef *r = (const void *) req;
+    const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
+    return !image_names_is_known(s, r->name) || is_meant(s, req, one, node) ||
+           is_id_of(r->name, got);
+}
+
+/* Containers and images are made from what the config says. Who may only look gets one without its values, which has another
+ * hash. */
+bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
+                                   const ProtobufCMessage *one, const char *node) {
+    const Orlop__ImageRef *r = (const void *) req;
+    if (!image_names_is_not_denied(s, req, one, node)) return false;
+    return route_trusts(s, node) || r->without_values || !image_names_is_known(s, r->name) ||
+           image_proof_holds((const void *) one);
+}
+
+/* A request that waits for another one. */
+struct waiting {
+    struct sched *sched;
+    struct arena arena;
+    uint32_t method;
+    ProtobufCMessage *req;
+    const struct route_kind *kind;
+    Orlop__ImageName *name; /* given before; NULL: none is */
+};
+
+static void waiting_free(struct waiting *w) {
+    if (!w) return;
+    arena_fini(&w->arena);
+    mem_free(w);
+}
+
+/* NULL: STREAM was told why. */
+static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, uint32_t method,
+                                   const ProtobufCMessage *req, const struct route_kind *kind,
+                                   const Orlop__ImageName *name) {
+    struct waiting *w = mem_zalloc(sizeof *w);
+    if (w) {
+        *w = (struct waiting){.sched = s, .method = method, .kind = kind};
+        arena_init(&w->arena, API_BUDGET_BYTES);
+        w->req = arena_copy(&w->arena, req);
+        if (name) w->name = arena_copy(&w->arena, &name->base);
+    }
+    if (w && w->req && (w->name || !name)) return w;
+    waiting_free(w);
+    bus_fail(stream, -ENOMEM, "out of memory");
+    return NULL;
+}
+
+/* The login for a registry would be told to a machine that need not know it. */
+static bool tells_password(const struct waiting *w, const char *node) {
+    const Orlop__ImagePushRequest *r = (const void *) w->req;
+    return w->method == ORLOP__METHOD__IMAGE_PUSH && r->login && node &&
+           !route_trusts(w->sched, node);
+}
+
+static void on_found(void *ctx, struct bus_stream *stream, const struct route_result *found) {
+    struct waiting *w = ctx;
+    const char *node = found->node;
+    if (stream && tells_password(w, node))
+        bus_fail(stream, -EPERM,
+                 "the image is only on worker node %s, which is not trusted with your registry "
+                 "credentials; copy it here with 'orlop image save' and 'orlop image import'",
+                 node);
+    else if (stream && node && w->kind && !route_trusts(w->sched, node))
+        w->kind->plain(w->sched, stream, node, w->req);
+    else if (stream)
+        route_one(w->sched, stream, node ? node : "", w->method, w->req);
+    waiting_free(w);
+}
+
+static const struct route_kind has_it = {
+    .answer = &orlop__image_info__descriptor, .first = true, .counts = image_names_is_not_denied};
+
+/* NODE: to be asked first. */
+static void ask(struct sched *s, struct bus_stream *stream, const char *node, const char *name,
+                uint32_t method, const ProtobufCMessage *req, const struct route_kind *kind) {
+    if (kind && !kind->plain) {
+        route_all_from(s, stream, node, method, req, kind);
+        return;
+    }
+    struct waiting *w = waiting_new(s, stream, method, req, kind, NULL);
+    Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
+    who.name = (char *) (uintptr_t) name;
+    if (w)
+        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found,
+                     w);
+}
+
+/* Anybody can say that it has the image: a plain node does not become the name's giver by that. */
+static void on_named(void *ctx, struct bus_stream *stream, const struct route_result *named) {
+    struct waiting *w = ctx;
+    const char *node = named->node;
+    const Orlop__ImageName *m = w->name;
+    if (node && route_trusts(w->sched, node)) keep(w->sched, m->name, m->digest, node, m->origin);
+    if (stream) ask(w->sched, stream, node, m->name, w->method, w->req, w->kind);
+    waiting_free(w);
+}
+
+/* Who has the image gives it the name; then REQ goes on. */
+static void name_before(struct sched *s, struct bus_stream *stream, const Orlop__ImageName *name,
+                        uint32_t method, const ProtobufCMessage *req,
+                        const struct route_kind *kind) {
+    static const struct route_kind all = {.answer = &orlop__empty__descriptor};
+    struct waiting *w = waiting_new(s, stream, method, req, kind, name);
+    if (w)
+        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
+}
+
+void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,
+                     const ProtobufCMessage *req, const struct route_kind *kind) {
+    auto_free char *full = full_name(name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    if (m && image_names_is_orphan(s, m))
+        name_before(s, stream, m, method, req, kind);
+    else
+        ask(s, stream, m ? m->node : NULL, name, method, req, kind);
+}
+
+/* ---- IMAGE_RESOLVE ---- */
+
+/* What somebody's login has brought is not a tenant's. */
+static const Orlop__ImageName *known_to(const struct sched *s, const Orlop__ImageRef *r,
+                                        const char *full) {
+    const Orlop__ImageName *m = images_find(&s->state, full);
+    bool is_others = m && *r->tenant && m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
+    return m && *m->digest && !is_others ? m : NULL;
+}
+
+static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                     const struct err *why) {
+    const Orlop__ImageRef *r = (const void *) req;
+    auto_free char *full = full_name(r->name);
+    const Orlop__ImageName *m = full ? known_to(s, r, full) : NULL;
+    if (!m || !r->known || why->code != -ENOENT) return false;
+    Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
+    answer.digest = m->digest;
+    answer.names = (char **) (uintptr_t) &m->name;
+    answer.n_names = 1;
+    answer.remote = true;
+    answer.lost_on = m->node;
+    answer.origin = m->origin;
+    bus_answer_pb(stream, &answer.base);
+    return true;
+}
+
+/* Of an older release: the next one who asks finds it here. A tenant is told of what is everybody's, so a plain
+ * node does not say where an image came from. */
+static void learn(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                  const char *node) {
+    const Orlop__ImageInfo *m = (const void *) one;
+    const Orlop__ImageRef *r = (const void *) req;
+    if (*r->tenant) note_given(s, r->tenant, m->digest, node);
+    auto_free char *full = *r->tenant ? NULL : full_name(r->name);
+    if (full && m->origin && route_trusts(s, node) && !images_find(&s->state, full))
+        keep(s, full, m->digest, node, m->origin);
+}
+
+static bool ask_apps(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                     const struct err *why) {
+    static const struct route_kind again = {.answer = &orlop__image_info__descriptor,
+                                            .first = true,
+                                            .counts = is_meant,
+                                            .nobody = say_lost};
+    const Orlop__ImageRef *r = (const void *) req;
+    auto_free char *full = full_name(r->name);
+    const char *digest = full && !*r->tenant && !images_find(&s->state, full)
+                             ? images_of_apps(&s->state, full)
+                             : NULL;
+    if (!digest) return say_lost(s, stream, req, why);
+    Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
+    m.name = full;
+    m.digest = (char *) (uintptr_t) digest;
+    m.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY; /* not known: no tenant's */
+    name_before(s, stream, &m, ORLOP__METHOD__IMAGE_RESOLVE, req, &again);
+    return true;
+}
+
+static const struct route_kind last_attempt = {.answer = &orlop__image_info__descriptor,
+                                               .first = true,
+                                               .counts = is_meant,
+                                               .done = learn,
+                                               .nobody = ask_apps};
+
+/* Nodes that run a copy know the image only by its digest, until they are told the name. False: the node that gave the name
+ * is available, and nothing was done. */
+static bool resolve_orphan(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
+    auto_free char *full = full_name(r->name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    if (!m || !image_names_is_orphan(s, m)) return false;
+    name_before(s, stream, m, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &last_attempt);
+    return true;
+}
+
+static bool on_unresolved(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                          const struct err *why) {
+    return resolve_orphan(s, stream, (const void *) req) || ask_apps(s, stream, req, why);
+}
+
+void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
+    static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
+                                           .first = true,
+                                           .counts = is_meant,
+                                           .done = learn,
+                                           .nobody = on_unresolved};
+    if (!resolve_orphan(s, stream, r))
+        image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Resolves image names, even while the node that tagged an image is down. Nodes serve image requests; this module
+ * records names in the state (state/images.h) and falls back on them. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_NAMES_H
+#define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_NAMES_H
+
+#include "scheduler/fanout/fanout.h"
+
+/* Sends REQ about the image NAME. With a NULL KIND, one node that has the image responds. */
+void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,
+                     const ProtobufCMessage *req, const struct route_kind *kind);
+void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r);
+/* Resolves R's name at the registry, through a single node. */
+void image_names_ask_registry(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r);
+
+/* Forward to the requested node ("": the client's), and record the resulting names. */
+void image_names_import(struct sched *s, struct bus_stream *stream,
+                        const Orlop__ImageImportRequest *r);
+void image_names_pull(struct sched *s, struct bus_stream *stream, const Orlop__ImagePullRequest *r);
+
+/* route_kind.done for IMAGE_TAG, and for methods that return an ImageRemoveAnswer. */
+void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                        const char *node);
+void image_names_removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                         const char *node);
+
+/* The node that assigned the name M is unavailable; other nodes know the image only by digest. */
+bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m);
+/* For route_kind.finish: an ImageListAnswer gets the names of such images. */
+int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *sum);
+
+/* route_kind.counts for IMAGE_TAG: a worker node's image must match the cluster's record of that name or ID. */
+bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
+                            const ProtobufCMessage *one, const char *node);
+/* The same for reads and exports, but also accepts an image of which the cluster has no record. */
+bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
+                               const ProtobufCMessage *one, const char *node);
+/* For IMAGE_INSPECT: also verifies the image config. */
+bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
+                                   const ProtobufCMessage *one, const char *node);
+
+/* Whether NAME can be resolved without trusting a node. */
+bool image_names_is_known(const struct sched *s, const char *name);
+/* Builds an IMAGE_NAME request in A. False: NAME is unknown, or A is exhausted. */
+bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
+                       Orlop__ImageName *ret);
+
+#endif

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Relays an image through the scheduler when a direct transfer (distribute.c) is impossible. The source is a node that
+ * runs the image, else one that image_search.c locates; without any, the result is ENOENT. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "bus.pb-c.h"
+#include "image_authz.h"
+#include "image_search.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/internal.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/spec.h"
+
+struct search {
+    struct list link; /* cluster->searches */
+    struct sched *sched;
+    struct bus_stream *stream; /* who asked */
+    struct find *find;
+    char node[CERT_NAME_MAX + 1]; /* who asked; "": on this machine */
+    char digest[FIND_DIGEST_MAX];
+};
+
+static const struct bus_stream_ops nobody = {0};
+
+/* Whoever heard of FROM's end until now does not any more: the search may be gone by then. */
+static void pass_on(struct bus_stream *from, struct bus_conn *node, const char *digest) {
+    struct bus_stream *out;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    ref.name = (char *) (uintptr_t) digest;
+    bus_stream_accept(from, &nobody, NULL);
+    int r = bus_request_pb(node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, &nobody, NULL, &out);
+    if (r < 0) {
+        bus_fail(from, -EAGAIN, "too many open requests to the node that has the image; retry");
+        return;
+    }
+    bus_relay(from, out);
+}
+
+static struct bus_conn *other_node(const struct sched *s, const char *name,
+                                   struct bus_stream *who) {
+    struct bus_conn *c = agents_conn(s->agents, name);
+    return c == bus_stream_conn(who) ? NULL : c;
+}
+
+static struct bus_conn *runs_somewhere(const struct sched *s, const char *digest,
+                                       struct bus_stream *who) {
+    void *value;
+    for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING || !needs_task_has(t, digest))
+            continue;
+        struct bus_conn *c = other_node(s, t->node->name, who);
+        if (c) return c;
+    }
+    return NULL;
+}
+
+/* ---- the search ---- */
+
+static void search_free(struct search *q) {
+    list_del(&q->link);
+    mem_free(q);
+}
+
+static size_t count_searches(const struct sched *s, const char *node) {
+    size_t n = 0;
+    list_each (it, &s->cluster->searches)
+        n += str_eq(list_entry(it, struct search, link)->node, node);
+    return n;
+}
+
+static bool on_found(void *ctx, const char *node) {
+    struct search *q = ctx;
+    pass_on(q->stream, agents_conn(q->sched->agents, node), q->digest);
+    search_free(q);
+    return true;
+}
+
+static void fail(struct bus_stream *stream, const char *digest) {
+    bus_stream_accept(stream, &nobody, NULL);
+    bus_fail(stream, -ENOENT, "no available node has image %s", digest);
+}
+
+static void on_over(void *ctx) {
+    struct search *q = ctx;
+    fail(q->stream, q->digest);
+    search_free(q);
+}
+
+static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct search *q = ctx;
+    (void) stream;
+    (void) err;
+    find_stop(q->find);
+    search_free(q);
+}
+
+void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct bus_stream_ops ops = {.closed = on_gone};
+    static const struct find_ops find_ops = {on_found, on_over};
+    const Orlop__ImageRef *ref = (const void *) req;
+    if (!needs_image_there(s, bus_stream_conn(stream), ref->name)) {
+        bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
+        return;
+    }
+    struct bus_conn *node = runs_somewhere(s, ref->name, stream);
+    if (node) {
+        pass_on(stream, node, ref->name);
+        return;
+    }
+    const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    if (*peer.name && count_searches(s, peer.name) >= FIND_OF_ONE_MAX) {
+        bus_fail(stream, -EAGAIN, "%d image searches are already in progress; retry",
+                 FIND_OF_ONE_MAX);
+        return;
+    }
+    struct search *q = strlen(ref->name) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *q) : NULL;
+    if (!q) {
+        bus_fail(stream, -EINVAL, "invalid image digest");
+        return;
+    }
+    q->sched = s;
+    q->stream = stream;
+    memcpy(q->node, peer.name, sizeof q->node);
+    list_add_tail(&s->cluster->searches, &q->link);
+    snprintf(q->digest, sizeof q->digest, "%s", ref->name);
+    if (find_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
+        fail(stream, q->digest);
+        search_free(q);
+        return;
+    }
+    bus_stream_accept(stream, &ops, q);
+}

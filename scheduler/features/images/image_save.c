@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+/* For each name: IMAGE_RESOLVE to all, then IMAGE_KEEP and IMAGE_NAME to the trusted node. At last IMAGE_SAVE to that one. */
+#include "image_save.h"
+
+#include <errno.h>
+
+#include "image_names.h"
+#include "images.pb-c.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/api/api.h"
+
+struct saving {
+    struct sched *sched;
+    struct arena arena;
+    const Orlop__ImageSaveRequest *request;
+    const char *node; /* the trusted one */
+    size_t next;
+    char *name; /* that is under way */
+};
+
+static const struct route_kind done = {.answer = &orlop__empty__descriptor};
+
+static void saving_free(struct saving *x) {
+    if (x) arena_fini(&x->arena);
+    mem_free(x);
+}
+
+/* True: it is over, and X is freed. */
+static bool has_failed(struct saving *x, struct bus_stream *stream, const struct route_result *r) {
+    if (stream && r->node) return false;
+    if (stream)
+        bus_fail(stream, r->err.code && r->err.code != -EBUSY ? r->err.code : -EAGAIN,
+                 "cannot verify and save image %s on node %s: %s", x->name, x->node,
+                 r->err.code ? r->err.text : "it is not connected");
+    saving_free(x);
+    return true;
+}
+
+static void go_on(struct saving *x, struct bus_stream *stream);
+
+static void on_named(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+    if (!has_failed(ctx, stream, r)) go_on(ctx, stream);
+}
+
+static void on_fetched(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+    struct saving *x = ctx;
+    Orlop__ImageName name;
+    if (has_failed(x, stream, r)) return;
+    if (image_names_entry(x->sched, x->name, &x->arena, &name))
+        route_before(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base, &done,
+                     on_named, x);
+    else
+        go_on(x, stream);
+}
+
+static void on_resolved(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+    struct saving *x = ctx;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    if (has_failed(x, stream, r)) return;
+    const Orlop__ImageInfo *m = (const void *) r->answer;
+    Orlop__ImageName name;
+    if (m->all_platforms && !route_trusts(x->sched, r->node) &&
+        image_names_entry(x->sched, x->name, &x->arena, &name) && str_eq(name.node, r->node)) {
+        bus_fail(stream, -ENOTSUP,
+                 "only worker node %s has all platforms of %s; pull the image on a scheduler node",
+                 r->node, x->name);
+        saving_free(x);
+        return;
+    }
+    ref.name = m->digest;
+    route_before(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &done,
+                 on_fetched, x);
+}
+
+/* X->next becomes the next name that the cluster knows. False: there is none. */
+static bool find_known(struct saving *x) {
+    const Orlop__ImageSaveRequest *q = x->request;
+    while (x->next < q->n_names && !image_names_is_known(x->sched, q->names[x->next])) x->next++;
+    return x->next < q->n_names;
+}
+
+static void go_on(struct saving *x, struct bus_stream *stream) {
+    static const struct route_kind has_it = {.answer = &orlop__image_info__descriptor,
+                                             .first = true,
+                                             .counts = image_names_is_not_denied};
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    if (!find_known(x)) {
+        route_one(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_SAVE, &x->request->base);
+        saving_free(x);
+        return;
+    }
+    ref.name = x->name = x->request->names[x->next++];
+    route_before(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &has_it,
+                 on_resolved, x);
+}
+
+void image_save_checked(struct sched *s, struct bus_stream *stream, const char *plain,
+                        const ProtobufCMessage *req) {
+    const Orlop__ImageSaveRequest *r = (const void *) req;
+    const char *trusted = route_trusted_node(s);
+    if (!find_known(&(struct saving){.sched = s, .request = r})) {
+        route_one(s, stream, plain, ORLOP__METHOD__IMAGE_SAVE, &r->base);
+        return;
+    }
+    if (!trusted) {
+        bus_fail(stream, -EAGAIN,
+                 "images from worker node %s must be verified on a scheduler node, and none is "
+                 "connected",
+                 plain);
+        return;
+    }
+    struct saving *x = mem_zalloc(sizeof *x);
+    if (x) {
+        x->sched = s;
+        arena_init(&x->arena, API_BUDGET_BYTES);
+        x->request = arena_copy(&x->arena, &r->base);
+        x->node = arena_strdup(&x->arena, trusted);
+    }
+    if (x && x->request && x->node) {
+        go_on(x, stream);
+        return;
+    }
+    bus_fail(stream, -ENOMEM, "out of memory");
+    saving_free(x);
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "image_sources.h"
+
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+void holders_init(struct holders *h) {
+    list_init(&h->all);
+}
+
+static void free_if_gone(struct holder *h) {
+    if (h->users || !h->gone) return;
+    list_del(&h->link);
+    mem_free(h);
+}
+
+void holders_fini(struct holders *h) {
+    list_each_safe (it, &h->all) holders_drop(list_entry(it, struct holder, link));
+}
+
+struct holder *holders_add(struct holders *h, const char *node) {
+    list_each (it, &h->all) {
+        struct holder *old = list_entry(it, struct holder, link);
+        if (!str_eq(old->node, node)) continue;
+        old->gone = false;
+        return old;
+    }
+    struct holder *new = mem_zalloc(sizeof *new);
+    if (!new) return NULL;
+    snprintf(new->node, sizeof new->node, "%s", node);
+    list_add_tail(&h->all, &new->link);
+    return new;
+}
+
+void holders_drop(struct holder *h) {
+    h->gone = true;
+    free_if_gone(h);
+}
+
+size_t holders_count(const struct holders *h) {
+    size_t n = 0;
+    list_each (it, &h->all) n += !list_entry(it, struct holder, link)->gone;
+    return n;
+}
+
+void holder_ref(struct holder *h) {
+    h->users++;
+}
+
+void holder_unref(struct holder *h) {
+    h->users--;
+    free_if_gone(h);
+}
+
+/* Nodes between H and one that has all of it; HOLDERS_CHAIN_MAX: too many, or NODE is among them. */
+static unsigned distance(const struct holder *h, const char *node) {
+    unsigned n = 0;
+    for (; h && n < HOLDERS_CHAIN_MAX; h = h->from, n++)
+        if (str_eq(h->node, node)) return HOLDERS_CHAIN_MAX;
+    return n;
+}
+
+/* Who is reached by the scheduler alone comes last: its bytes pass through there. Before it who has failed, be it that
+ * what he gives is something else. */
+static unsigned cost(const struct holder *h, const char *not_from, unsigned away) {
+    unsigned failed = h->failed < HOLDERS_FAILED_MAX ? h->failed : HOLDERS_FAILED_MAX - 1;
+    unsigned c = str_eq(h->node, not_from) * 2u + h->by_scheduler;
+    c = c * HOLDERS_FAILED_MAX + failed;
+    c = c * HOLDERS_GIVES_MAX + h->gives;
+    return c * HOLDERS_CHAIN_MAX + away;
+}
+
+struct holder *holders_choose(const struct holders *h, const char *node, const char *not_from,
+                              int64_t now_ms, bool *ret_busy) {
+    struct holder *best = NULL;
+    unsigned least = 0;
+    *ret_busy = false;
+    list_each (it, &h->all) {
+        struct holder *v = list_entry(it, struct holder, link);
+        unsigned away = distance(v, node);
+        if (v->gone || away == HOLDERS_CHAIN_MAX) continue;
+        *ret_busy = true;
+        if (v->gives >= HOLDERS_GIVES_MAX || now_ms < v->not_before_ms) continue;
+        unsigned c = cost(v, not_from, away);
+        if (best && c >= least) continue;
+        best = v;
+        least = c;
+    }
+    if (best) *ret_busy = false;
+    return best;
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Verifies an image config against the image's digest. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_VERIFY_H
+#define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_VERIFY_H
+
+#include <stdbool.h>
+
+#include "api.pb-c.h"
+
+/* M's manifest has M's digest, and names M's config_json as its config. */
+bool image_proof_holds(const Orlop__ImageInfo *m);
+
+#endif

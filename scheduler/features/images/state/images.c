@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "images.h"
+
+#include <errno.h>
+
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+
+enum { ROW_BYTES = 4096, NAME_BYTES_MAX = 1024 };
+
+struct row {
+    struct arena arena;
+    Orlop__ImageName *m;
+};
+
+static void row_free(struct row *r) {
+    if (!r) return;
+    arena_fini(&r->arena);
+    mem_free(r);
+}
+
+const Orlop__ImageName *images_find(const struct state *s, const char *full) {
+    const struct row *r = map_get(&s->images, full);
+    return r ? r->m : NULL;
+}
+
+const Orlop__ImageName *images_next(const struct state *s, size_t *pos) {
+    void *row;
+    return map_next(&s->images, pos, NULL, &row) ? ((struct row *) row)->m : NULL;
+}
+
+static int check(const Orlop__ImageName *m, struct err *why) {
+    char hex[IMAGE_HEX_MAX];
+    if (!*m->name || strlen(m->name) > NAME_BYTES_MAX || !check_is_name(m->node, CHECK_NAME_MAX) ||
+        m->origin > ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY)
+        return err_say(why, -EINVAL, "the name of an image is damaged");
+    return *m->digest ? image_digest_parse(m->digest, hex, why) : 0;
+}
+
+int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
+    const char *oldest;
+    size_t first = 0;
+    int r = check(m, why);
+    if (r < 0) return r;
+    struct row *row = mem_zalloc(sizeof *row);
+    if (!row) return -ENOMEM;
+    arena_init(&row->arena, ROW_BYTES);
+    row->m = arena_copy(&row->arena, &m->base);
+    if (!row->m) {
+        r = arena_error(&row->arena, "the name of an image", why);
+        row_free(row);
+        return r;
+    }
+    row_free(map_del(&s->images, m->name)); /* it goes to the end */
+    if (map_len(&s->images) >= STATE_IMAGES_MAX && map_next(&s->images, &first, &oldest, NULL))
+        row_free(map_del(&s->images, oldest));
+    if (map_set(&s->images, m->name, row) == 0) return 0;
+    row_free(row);
+    return -ENOMEM;
+}
+
+int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    void *row;
+    out->images = arena_alloc(a, (map_len(&s->images) + 1) * sizeof *out->images);
+    if (!out->images) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->images, &i, NULL, &row);)
+        out->images[out->n_images++] = ((struct row *) row)->m;
+    return 0;
+}
+
+void images_fini(struct state *s) {
+    void *row;
+    for (size_t i = 0; map_next(&s->images, &i, NULL, &row);) row_free(row);
+    map_fini(&s->images);
+}
+
+const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest) {
+    auto_free char *name = NULL;
+    char hex[IMAGE_HEX_MAX];
+    if (image_name_parse(image, &name, hex, NULL) < 0) return NULL;
+    const Orlop__ImageName *m = images_find(s, name);
+    return m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && str_eq(m->digest, digest) ? m
+                                                                                          : NULL;
+}
+
+static bool are_given(const struct state *s, const Orlop__Service *d) {
+    bool all = images_given(s, d->image, d->image_digest) != NULL;
+    for (size_t i = 0; all && i < d->n_mounts; i++)
+        all = !*d->mounts[i]->image_digest ||
+              images_given(s, d->mounts[i]->source, d->mounts[i]->image_digest);
+    return all;
+}
+
+uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                            const Orlop__Service *d) {
+    if (!tenant || are_given(s, d)) return 0;
+    return tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
+}
+
+/* ---- what revisions know ---- */
+
+static bool is_called(const char *image, const char *full) {
+    auto_free char *name = NULL;
+    char hex[IMAGE_HEX_MAX];
+    return image_name_parse(image, &name, hex, NULL) == 0 && !*hex && str_eq(name, full);
+}
+
+static const char *digest_in(const struct spec *p, const char *full) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        if (*d->image_digest && is_called(d->image, full)) return d->image_digest;
+        for (size_t k = 0; k < d->n_mounts; k++)
+            if (*d->mounts[k]->image_digest && is_called(d->mounts[k]->source, full))
+                return d->mounts[k]->image_digest;
+    }
+    return NULL;
+}
+
+const char *images_of_apps(const struct state *s, const char *full) {
+    const char *newest = NULL;
+    int64_t newest_ms = INT64_MIN;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const char *digest =
+            *a->spec->app->tenant || a->updated_ms < newest_ms ? NULL : digest_in(a->spec, full);
+        if (!digest) continue;
+        newest = digest;
+        newest_ms = a->updated_ms;
+    }
+    return newest;
+}
+
+static int add_digests(const Orlop__App *app, struct map *ret) {
+    int r = 0;
+    for (size_t i = 0; i < app->n_services && !r; i++) {
+        const Orlop__Service *d = app->services[i];
+        r = map_set(ret, d->image_digest, d->image_digest);
+        for (size_t k = 0; k < d->n_mounts && !r; k++)
+            if (d->mounts[k]->kind ==
+                ORLOP__MOUNT__KIND__IMAGE) /* of others nobody has asked whose it is */
+                r = map_set(ret, d->mounts[k]->image_digest, d->mounts[k]->image_digest);
+    }
+    return r;
+}
+
+int images_of_app(const struct app *a, struct map *ret) {
+    int r = a->spec ? add_digests(a->spec->app, ret) : 0;
+    for (size_t k = 0; k < a->n_history && !r; k++) r = add_digests(a->history[k]->app, ret);
+    return r;
+}
+
+int images_of_snapshots(const struct state *s, struct map *ret) {
+    const Orlop__App *app;
+    int r = 0;
+    for (size_t i = 0; !r && (app = snaps_next_manifest(s, &i));) r = add_digests(app, ret);
+    return r;
+}

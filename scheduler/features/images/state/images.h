@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Maps image names to their latest digests, so that a name resolves while the node that tagged it is down. Other
+ * nodes fetch images by digest only. Beyond STATE_IMAGES_MAX, the oldest names are evicted. Event loop only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_STATE_IMAGES_H
+#define ORLOP_SCHEDULER_FEATURES_IMAGES_STATE_IMAGES_H
+
+#include "scheduler/state/state.h"
+
+/* FULL is normalized by image_name_parse(). NULL: unknown, or tagged by an older release. */
+const Orlop__ImageName *images_find(const struct state *s, const char *full);
+/* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST; otherwise NULL. */
+const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest);
+/* TaskSpec.image_bytes for D of TENANT (may be NULL). 0 if images_given() finds all of D's images. */
+uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                            const Orlop__Service *d);
+/* Iterates like map_next(). */
+const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
+/* The digest of FULL in the most recently deployed non-tenant app that uses it, or NULL. */
+const char *images_of_apps(const struct state *s, const char *full);
+
+/* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
+must_use int images_of_app(const struct app *a, struct map *ret);
+must_use int images_of_snapshots(const struct state *s,
+                                 struct map *ret); /* the same for all snapshots */
+
+/* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
+must_use int images_take(struct state *s, const Orlop__ImageName *m, struct err *why);
+must_use int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+void images_fini(struct state *s);
+
+#endif

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "route_status.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "proto/base/clock.h"
+#include "proto/identity/cert.h"
+#include "proto/identity/route_cert.h"
+#include "proto/model/state_version.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/task_report.h"
+#include "scheduler/api/write.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/session/serving.h"
+#include "scheduler/state/names.h"
+#include "scheduler/state/rules.h"
+
+enum { ROUTE_MOMENT_MAX = 32, GIVEN_WARN_S = 14 * 86400 };
+
+/* --- proxies --------------------------------------------------------------------------------- */
+
+/* NULL: it serves as it is told. */
+static const char *proxy_trouble(struct describe *d, const char *node) {
+    const struct node *n = state_node(d->s, node);
+    const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
+    if (!n) return "the node was removed";
+    if (!n->up) return "the node is down";
+    if (n->inventory->rules < RULES_ROUTES) return "its Orlop version is too old for routes";
+    if (p && *p->fault) return p->fault;
+    if (!p || !p->idx) return "it has not started yet";
+    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    const char *closed = describe_closed_port(d, node, r->http_port);
+    return closed ? closed : describe_closed_port(d, node, r->https_port);
+}
+
+static bool some_proxy_serves(const struct describe *d) {
+    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    for (size_t i = 0; i < r->n_nodes; i++) {
+        const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, r->nodes[i]) : NULL;
+        const struct node *n = state_node(d->s, r->nodes[i]);
+        if (p && p->idx && n && n->up) return true;
+    }
+    return false;
+}
+
+/* --- one route ------------------------------------------------------------------------------- */
+
+static const char *moment_text(int64_t unix_s, char buf[static ROUTE_MOMENT_MAX]) {
+    struct tm tm;
+    const time_t t = (time_t) unix_s;
+    *buf = 0;
+    if (gmtime_r(&t, &tm)) (void) strftime(buf, ROUTE_MOMENT_MAX, "%Y-%m-%d %H:%M UTC", &tm);
+    return buf;
+}
+
+static char *given_trouble(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
+    char at[ROUTE_MOMENT_MAX];
+    struct site_times t;
+    struct err why = {0};
+    int64_t now_s = clock_unix_ms() / 1000;
+    const Orlop__Content *c = spec_secret(svc->app->spec, m->route->certificate);
+    if (!c || site_look(c->data.data, c->data.len, m->route->host, &t, &why) < 0)
+        return describe_printf(d, "its certificate cannot be read: %s", why.text);
+    m->expires_unix_s = t.until_s;
+    if (t.from_s > now_s)
+        return describe_printf(d, "its certificate is not valid before %s",
+                               moment_text(t.from_s, at));
+    if (t.until_s > now_s + GIVEN_WARN_S) return NULL;
+    return describe_printf(
+        d, "its certificate %s %s: put a new one into secret %s, then `orlop up`",
+        t.until_s > now_s ? "expires" : "has expired", moment_text(t.until_s, at), c->name);
+}
+
+static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
+    char at[ROUTE_MOMENT_MAX], next[ROUTE_MOMENT_MAX];
+    const Orlop__StoredCertificate *c = routing_certificate(d->s, m->route->host);
+    bool has = c && c->last->pem.len;
+    if (has) m->expires_unix_s = c->last->until_unix_s;
+    bool valid = m->expires_unix_s > clock_unix_ms() / 1000;
+    const char *how =
+        !has ? "it has no certificate"
+             : describe_printf(d, "its certificate %s %s", valid ? "expires" : "has expired",
+                               moment_text(m->expires_unix_s, at));
+    if (!how) return NULL;
+    if (!*routing_settings(d->s)->routing->acme_server)
+        return describe_printf(d,
+                               "%s, and no ACME server is configured; run `orlop route set --acme "
+                               "letsencrypt`, or set the route's `certificate`",
+                               how);
+    if (c && c->refusals)
+        return describe_printf(d,
+                               "%s, and the last ACME order failed: %s; next attempt at %s, or run "
+                               "`orlop route retry`",
+                               how, c->last->refusal,
+                               moment_text(routing_due_ms(d->s, m->route->host) / 1000, next));
+    return valid ? NULL : describe_printf(d, "%s: requesting one from the ACME server", how);
+}
+
+static bool gets_requests(const struct serving *v, const struct task *t) {
+    Orlop__Endpoint e;
+    return t->n_addresses && serving_endpoint(v, t, t->addresses[0].network, &e) && e.serving;
+}
+
+static uint32_t count_serving(const struct service *svc) {
+    const struct serving v = serving_of(svc, NULL);
+    uint32_t n = 0;
+    list_each (it, &svc->tasks) n += gets_requests(&v, list_entry(it, struct task, service_link));
+    return n;
+}
+
+/* NULL: all that get requests listen on PORT, or may still come to. */
+static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
+    const struct serving v = serving_of(svc, NULL);
+    char text[TOLD_TEXT_MAX];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (told_silent_on(t, port, d->now_ms, text) && gets_requests(&v, t))
+            return describe_printf(d, "%s", text);
+    }
+    return NULL;
+}
+
+/* A network of another app may be internal without this one's file saying so. */
+static bool is_walled_in(const struct service *svc) {
+    for (size_t i = 0; i < svc->n_vips; i++) {
+        const struct network *n = state_network(svc->app->state, svc->vips[i].network);
+        if (n && !n->internal) return false;
+    }
+    return true;
+}
+
+/* What keeps it from being served at all. */
+static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
+    const char *tenant = svc->app->spec->app->tenant;
+    if (!routes_is_allowed(d->s, tenant, r->host))
+        return describe_printf(d, "tenant %s may no longer use that host name", tenant);
+    if (!routing_settings(d->s)->routing->n_nodes)
+        return describe_printf(d,
+                               "no node serves routes: `orlop route set --node NAME` selects one");
+    if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
+    return some_proxy_serves(d) ? NULL : describe_printf(d, "no proxy serves it");
+}
+
+static char *url_of(struct describe *d, const Orlop__Route *r) {
+    const Orlop__Routing *how = routing_settings(d->s)->routing;
+    uint32_t port = r->plain ? how->http_port : how->https_port;
+    char own[16] = "";
+    if (port != (r->plain ? ROUTE_HTTP_PORT : ROUTE_HTTPS_PORT))
+        snprintf(own, sizeof own, ":%u", port);
+    return describe_printf(d, "%s://%s%s%s", r->plain ? "http" : "https", r->host, own, r->path);
+}
+
+Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r, uint32_t serving) {
+    static char given[] = "given", acme[] = "acme", none[] = "none";
+    static char nobody[] = "no container of the service is ready: requests get 503";
+    Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
+    if (!m) return NULL;
+    orlop__route_info__init(m);
+    m->app = (char *) (uintptr_t) tenant_bare(svc->app->name);
+    m->service = svc->name;
+    m->route = (Orlop__Route *) (uintptr_t) r;
+    m->serving = serving;
+    m->url = url_of(d, r);
+    char *tls = r->plain ? NULL : *r->certificate ? given_trouble(d, svc, m) : acme_trouble(d, m);
+    if (!r->plain) m->certificate = *r->certificate ? given : m->expires_unix_s ? acme : none;
+    char *trouble = route_trouble(d, svc, r);
+    if (trouble || tls || !serving) m->trouble = trouble ? trouble : tls ? tls : nobody;
+    return d->arena.exhausted ? NULL : m;
+}
+
+/* --- `up` and `why` -------------------------------------------------------------------------- */
+
+static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_tenant) {
+    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    for (size_t i = 0; i < r->n_nodes; i++) {
+        const char *trouble = proxy_trouble(d, r->nodes[i]);
+        if (!trouble) continue;
+        l->trouble = true;
+        l->v[l->n++] = describe_printf(d, "the proxy on node %s: %s", r->nodes[i],
+                                       of_tenant ? "it is unhealthy" : trouble);
+    }
+}
+
+bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret) {
+    const struct spec_service *now = routes_def(svc);
+    *ret = (struct route_lines){0};
+    if (!now || (!now->def->n_routes && !*now->def->unread_labels)) return true;
+    const Orlop__Service *def = now->def;
+    size_t proxies = routing_settings(d->s)->routing->n_nodes;
+    uint32_t serving = count_serving(svc);
+    if (!(ret->v = arena_alloc(&d->arena, (def->n_routes + proxies + 1) * sizeof *ret->v)))
+        return false;
+    if (def->n_routes) add_proxy_lines(d, ret, *svc->app->spec->app->tenant);
+    /* Labels that nobody serves are as they always were. */
+    if (*def->unread_labels) {
+        ret->v[ret->n++] = describe_printf(d, "cannot convert its Traefik labels to a route: %s",
+                                           def->unread_labels);
+        ret->trouble |= proxies > 0;
+    }
+    for (size_t i = 0; i < def->n_routes; i++) {
+        const Orlop__RouteInfo *m = describe_route(d, svc, def->routes[i], serving);
+        if (!m) return false;
+        ret->trouble |= *m->trouble && (proxies || !m->route->of_labels);
+        ret->v[ret->n++] = *m->trouble
+                               ? describe_printf(d, "%s: %s", m->url, m->trouble)
+                               : describe_printf(d, "%s routes to port %u", m->url, m->route->port);
+    }
+    return !d->arena.exhausted;
+}
+
+int64_t describe_certificate_end(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r) {
+    Orlop__RouteInfo m = ORLOP__ROUTE_INFO__INIT;
+    m.route = (Orlop__Route *) (uintptr_t) r;
+    if (!r->plain) (void) (*r->certificate ? given_trouble(d, svc, &m) : acme_trouble(d, &m));
+    return m.expires_unix_s;
+}
+
+bool describe_routes_lag(const struct describe *d, const struct service *svc) {
+    const struct app *a = svc->app;
+    bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
+    return any && routing_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
+}
+
+bool describe_route_notes(struct describe *d, const struct service *svc,
+                          Orlop__ServiceStatus *out) {
+    struct route_lines l;
+    if (!describe_routes(d, svc, &l)) return false;
+    if (!l.n) return true;
+    char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
+    if (!all) return false;
+    memcpy(all, out->notes, out->n_notes * sizeof *all);
+    memcpy(all + out->n_notes, l.v, l.n * sizeof *all);
+    out->notes = all;
+    out->n_notes += l.n;
+    return true;
+}
+
+/* --- methods --------------------------------------------------------------------------------- */
+
+struct route_listing {
+    struct describe d;
+    const char *app;
+    Orlop__RouteListAnswer m;
+};
+
+/* True: no memory. */
+static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
+    struct route_listing *l = ctx;
+    if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;
+    Orlop__RouteInfo *m = describe_route(&l->d, svc, r, count_serving(svc));
+    char *deaf = m && !*m->trouble ? port_trouble(&l->d, svc, r->port) : NULL;
+    if (deaf) m->trouble = deaf; /* `why` has it among the notes of the service */
+    l->m.routes[l->m.n_routes++] = m;
+    return l->d.arena.exhausted || !m;
+}
+
+static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {
+    m->routing = routing_settings(d->s)->routing;
+    m->proxies = arena_alloc(&d->arena, (m->routing->n_nodes + 1) * sizeof *m->proxies);
+    for (size_t i = 0; m->proxies && i < m->routing->n_nodes; i++) {
+        Orlop__ProxyInfo *p = m->proxies[m->n_proxies++] = arena_alloc(&d->arena, sizeof *p);
+        const char *trouble = proxy_trouble(d, m->routing->nodes[i]);
+        if (!p) return false;
+        orlop__proxy_info__init(p);
+        p->node = m->routing->nodes[i];
+        if (trouble) p->trouble = (char *) (uintptr_t) trouble;
+    }
+    return m->proxies != NULL;
+}
+
+void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__RouteListRequest *r = (const void *) req;
+    struct route_listing l = {.app = r->app, .m = ORLOP__ROUTE_LIST_ANSWER__INIT};
+    describe_init(&l.d, s);
+    l.m.routes = arena_alloc(&l.d.arena, ROUTES_MAX * sizeof *l.m.routes);
+    if (l.m.routes && !routes_each(&s->state, list_route, &l) &&
+        (tenant_len(r->app) || list_proxies(&l.d, &l.m)))
+        bus_answer_pb(stream, &l.m.base);
+    else
+        bus_fail(stream, -ENOMEM, "out of memory");
+    arena_fini(&l.d.arena);
+}
+
+void api__route_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__RouteSetRequest r = *(const Orlop__RouteSetRequest *) (const void *) req;
+    char jwk[SITE_JWK_MAX], thumbprint[SITE_THUMBPRINT_MAX] = "", *key = NULL;
+    struct err err = {0};
+    int e = routing_settings(&s->state)->account_key.len ? 0 : cert_new_key(&key, &err);
+    if (key) e = site_account(key, jwk, thumbprint, &err);
+    r.account_key = (ProtobufCBinaryData){key ? strlen(key) : 0, (uint8_t *) key};
+    r.thumbprint = thumbprint;
+    if (e < 0)
+        bus_fail(stream, e, "%s", err.text);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_ROUTE_SET, &r.base, r.request);
+    cert_forget_key(key);
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Status of ingress routes, for `orlop route`, `up` and `why`. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
+#define ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
+
+#include "scheduler/api/describe.h"
+
+struct route_lines {
+    char **v; /* in the arena */
+    size_t n;
+    bool trouble; /* at least one line reports a problem */
+};
+
+/* SERVING is the number of replicas that receive requests. NULL: out of memory. */
+Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r, uint32_t serving);
+/* One line for each route of SVC and each failing proxy. False: out of memory. */
+bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
+/* Expiry as Unix time; 0 if the route has no certificate. */
+int64_t describe_certificate_end(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r);
+/* Whether a proxy has yet to apply SVC's routes. A route change replaces no container, so it is tracked separately. */
+bool describe_routes_lag(const struct describe *d, const struct service *svc);
+/* Like describe_routes, but appends to OUT's notes. */
+bool describe_route_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out);
+
+#endif

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ingress_config.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/identity/route_cert.h"
+#include "proto/ipc/acme.h"
+#include "proto/model/state_version.h"
+#include "routes.h"
+#include "scheduler/state/changes.h"
+
+enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
+#define ROUTING_LAST_S INT64_C(253402300799) /* of the year 9999, as X.509 has it */
+
+struct kept_certificate {
+    struct arena arena;
+    Orlop__StoredCertificate *m;
+};
+
+struct routing {
+    struct arena arena;
+    Orlop__StoredRouting *m;
+    uint64_t ver;
+    struct map certificates; /* host -> struct kept_certificate, the oldest first */
+};
+
+/* --- settings -------------------------------------------------------------------------------- */
+
+const Orlop__StoredRouting *routing_settings(const struct state *s) {
+    static char none[] = "";
+    static Orlop__Routing usual = {PROTOBUF_C_MESSAGE_INIT(&orlop__routing__descriptor),
+                                   .http_port = ROUTE_HTTP_PORT,
+                                   .https_port = ROUTE_HTTPS_PORT,
+                                   .acme_server = none,
+                                   .acme_root = none,
+                                   .acme_email = none};
+    static const Orlop__StoredRouting unsaid = {
+        PROTOBUF_C_MESSAGE_INIT(&orlop__stored_routing__descriptor), .routing = &usual,
+        .thumbprint = none};
+    return s->routing ? s->routing->m : &unsaid;
+}
+
+uint64_t routing_ver(const struct state *s) {
+    return s->routing ? s->routing->ver : 0;
+}
+
+bool routing_is_proxy(const struct state *s, const char *node) {
+    const Orlop__Routing *r = routing_settings(s)->routing;
+    for (size_t i = 0; i < r->n_nodes; i++)
+        if (str_eq(r->nodes[i], node)) return true;
+    return false;
+}
+
+static bool is_one_word(const char *s, size_t size) {
+    size_t n = 0;
+    while (s[n] > ' ' && s[n] < 0x7f) n++;
+    return !s[n] && n < size;
+}
+
+static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
+    const Orlop__Routing *r = m->routing;
+    if (!r) return err_say(why, -EINVAL, "the request has no settings");
+    if (r->n_nodes > ROUTE_NODES_MAX)
+        return err_say(why, -EINVAL, "at most %d nodes run a proxy", ROUTE_NODES_MAX);
+    if (r->http_port > UINT16_MAX || r->https_port > UINT16_MAX ||
+        (r->http_port ? r->http_port : ROUTE_HTTP_PORT) ==
+            (r->https_port ? r->https_port : ROUTE_HTTPS_PORT))
+        return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
+    if (!is_one_word(r->acme_server, ACME_URL_MAX) ||
+        (*r->acme_server && !str_starts(r->acme_server, "https://")))
+        return err_say(why, -EINVAL, "the ACME server's URL must begin with https://");
+    if (!is_one_word(r->acme_email, ACME_EMAIL_MAX) ||
+        (*r->acme_email && !strchr(r->acme_email, '@')))
+        return err_say(why, -EINVAL, "invalid e-mail address \"%.80s\"", r->acme_email);
+    if (strlen(r->acme_root) >= ACME_ROOT_MAX)
+        return err_say(why, -EINVAL, "the ACME server's root certificate exceeds %d KiB",
+                       ACME_ROOT_MAX >> 10);
+    if (m->account_key.len >= ACME_KEY_MAX || strlen(m->thumbprint) >= SITE_THUMBPRINT_MAX)
+        return err_say(why, -EINVAL, "invalid ACME account key");
+    return 0;
+}
+
+static Orlop__StoredRouting settings_of(const struct state *s, const Orlop__RouteSetRequest *r) {
+    Orlop__StoredRouting m = *routing_settings(s);
+    m.routing = r->wanted;
+    if (m.account_key.len) return m;
+    m.account_key = r->account_key;
+    m.thumbprint = r->thumbprint;
+    return m;
+}
+
+static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, struct err *why) {
+    if (s->rules < RULES_ROUTES)
+        return err_say(why, -ENOTSUP,
+                       "some schedulers do not support routes: upgrade them all first");
+    int e = check_settings(m, why);
+    for (size_t i = 0; !e && i < m->routing->n_nodes; i++) {
+        const char *node = m->routing->nodes[i];
+        if (!state_node(s, node) && !routing_is_proxy(s, node))
+            e = err_say(why, -ENOENT, "there is no node %.64s", node);
+        for (size_t k = 0; !e && k < i; k++)
+            if (str_eq(node, m->routing->nodes[k]))
+                e = err_say(why, -EINVAL, "node %s is named twice", node);
+    }
+    return e;
+}
+
+int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
+    const Orlop__StoredRouting m = settings_of(s, r);
+    if (r->wanted) pb_forget_unknown(&r->wanted->base);
+    int e = check_wanted(s, &m, why);
+    if (e < 0 || !*m.routing->acme_root) return e;
+    e = site_check_root(m.routing->acme_root, why);
+    return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
+}
+
+static int keep_settings(struct state *s, const Orlop__StoredRouting *m, struct err *why) {
+    struct arena a;
+    arena_init(&a, ROUTING_BUDGET);
+    Orlop__StoredRouting *own = arena_copy(&a, &m->base);
+    int e = own ? 0 : arena_error(&a, "the settings of routes", why);
+    if (!e && !s->routing && !(s->routing = mem_zalloc(sizeof *s->routing))) e = -ENOMEM;
+    if (!own || e < 0) {
+        arena_fini(&a);
+        return e;
+    }
+    if (!own->routing->http_port) own->routing->http_port = ROUTE_HTTP_PORT;
+    if (!own->routing->https_port) own->routing->https_port = ROUTE_HTTPS_PORT;
+    if (s->routing->m) arena_fini(&s->routing->arena);
+    s->routing->arena = a; /* moved: nothing more is taken from it */
+    s->routing->m = own;
+    s->routing->ver = s->applied_idx;
+    return 0;
+}
+
+int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
+    const Orlop__StoredRouting m = settings_of(s, r);
+    char nodes[ERR_TEXT_MAX], text[ROUTING_TEXT_MAX];
+    void *value;
+    int e = check_wanted(s, &m, why);
+    if (!e) e = keep_settings(s, &m, why);
+    if (e < 0) return e;
+    for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
+        ((struct kept_certificate *) value)->m->refusals = 0; /* people may have mended it */
+    routes_touch(s, NULL);
+    str_join(r->wanted->nodes, r->wanted->n_nodes, nodes, sizeof nodes);
+    snprintf(text, sizeof text, "proxies on %s; ACME server: %.200s", *nodes ? nodes : "no node",
+             *r->wanted->acme_server ? r->wanted->acme_server : "none");
+    state__emit(s, CHANGE_ROUTING, NULL, NULL, NULL, text);
+    return 0;
+}
+
+/* --- certificates ---------------------------------------------------------------------------- */
+
+const Orlop__StoredCertificate *routing_certificate(const struct state *s, const char *host) {
+    const struct kept_certificate *c = s->routing ? map_get(&s->routing->certificates, host) : NULL;
+    return c ? c->m : NULL;
+}
+
+int64_t routing_due_ms(const struct state *s, const char *host) {
+    const Orlop__StoredCertificate *c = routing_certificate(s, host);
+    if (!c) return 0;
+    const Orlop__EntryCertificate *last = c->last;
+    if (c->refusals) {
+        int64_t pause = (int64_t) ROUTING_PAUSE_MS << (c->refusals < 16 ? c->refusals - 1 : 15);
+        return c->refused_unix_ms + (pause < ROUTING_PAUSE_MAX_MS ? pause : ROUTING_PAUSE_MAX_MS);
+    }
+    if (!last->pem.len || !str_eq(last->server, routing_settings(s)->routing->acme_server))
+        return 0;
+    return last->until_unix_s * 1000 - (last->until_unix_s - last->from_unix_s) * 1000 / 3;
+}
+
+struct most_due {
+    const struct state *s;
+    int64_t now_ms;
+    const char *turn, *tenant, *host;
+    int64_t ms; /* since when it waits */
+};
+
+/* A tenant may make up hosts all day. So those of no tenant come first, and tenants take turns by their names. */
+static int by_turn(const char *turn, const char *a, const char *b) {
+    if (!*a || !*b) return !*b - !*a;
+    int had = (strcmp(a, turn) <= 0) - (strcmp(b, turn) <= 0);
+    return had ? had : strcmp(a, b);
+}
+
+static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
+    struct most_due *d = ctx;
+    const char *tenant = svc->app->spec->app->tenant;
+    if (r->plain || *r->certificate || !routes_is_allowed(d->s, tenant, r->host)) return false;
+    int64_t ms = routing_due_ms(d->s, r->host);
+    if (!ms && *tenant) ms = d->now_ms; /* what serves already is renewed first */
+    int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
+    if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
+    d->tenant = tenant;
+    d->host = r->host;
+    d->ms = ms;
+    return false;
+}
+
+const char *routing_next_due(const struct state *s, int64_t now_ms,
+                             char turn[static TENANT_NAME_MAX]) {
+    struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
+    if (*routing_settings(s)->routing->acme_server) (void) routes_each(s, note_due, &d);
+    if (*d.tenant) snprintf(turn, TENANT_NAME_MAX, "%s", d.tenant);
+    return d.host;
+}
+
+static void free_certificate(struct kept_certificate *c) {
+    if (!c) return;
+    if (c->m && c->m->last->pem.len) explicit_bzero(c->m->last->pem.data, c->m->last->pem.len);
+    arena_fini(&c->arena);
+    mem_free(c);
+}
+
+static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) {
+    if (!e || e->pem.len > ROUTE_PEM_MAX || strlen(e->server) >= ACME_URL_MAX ||
+        strlen(e->refusal) >= ACME_REFUSAL_MAX || e->from_unix_s < 0 ||
+        e->from_unix_s > e->until_unix_s || e->until_unix_s > ROUTING_LAST_S)
+        return err_say(why, -EINVAL, "a certificate is damaged");
+    return route_check_host(e->host, why);
+}
+
+static int keep_certificate(struct routing *r, const Orlop__StoredCertificate *m, struct err *why) {
+    struct kept_certificate *c = mem_zalloc(sizeof *c);
+    if (!c) return -ENOMEM;
+    arena_init(&c->arena, ROUTING_BUDGET);
+    c->m = arena_copy(&c->arena, &m->base); /* M may borrow from the one before */
+    if (c->m) free_certificate(map_del(&r->certificates, c->m->last->host));
+    int e = c->m ? map_set(&r->certificates, c->m->last->host, c)
+                 : arena_error(&c->arena, "a certificate", why);
+    if (e < 0) free_certificate(c);
+    return e;
+}
+
+/* True: no memory. */
+static bool note_host(void *hosts, struct service *svc, const Orlop__Route *r) {
+    return map_set(hosts, r->host, svc) < 0;
+}
+
+/* There are fewer routes than certificates then. */
+static int drop_unused_certificate(struct state *s) {
+    struct map hosts = {0};
+    const char *host;
+    bool failed = routes_each(s, note_host, &hosts);
+    for (size_t i = 0; !failed && map_next(&s->routing->certificates, &i, &host, NULL);) {
+        if (map_get(&hosts, host)) continue;
+        free_certificate(map_del(&s->routing->certificates, host));
+        break;
+    }
+    map_fini(&hosts);
+    return failed ? -ENOMEM : 0;
+}
+
+static bool tell_certificate(void *ctx, struct service *svc, const Orlop__Route *r) {
+    const Orlop__EntryCertificate *e = ctx;
+    char text[ROUTING_TEXT_MAX];
+    if (!str_eq(r->host, e->host) || r->plain || *r->certificate) return false;
+    snprintf(text, sizeof text, "%s: %s", e->host, e->pem.len ? "given" : e->refusal);
+    state__emit(svc->app->state, CHANGE_CERTIFICATE, svc->app, svc, NULL, text);
+    return true;
+}
+
+int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why) {
+    if (!s->routing) return err_say(why, -ECANCELED, "no ACME server is configured");
+    int r = check_certificate(e, why);
+    if (r < 0) return r;
+    const Orlop__StoredCertificate *old = routing_certificate(s, e->host);
+    Orlop__StoredCertificate m = ORLOP__STORED_CERTIFICATE__INIT;
+    Orlop__EntryCertificate last = !e->pem.len && old ? *old->last : *e;
+    m.last = &last;
+    if (!e->pem.len) { /* the one of before goes on serving */
+        last.refusal = e->refusal;
+        m.refusals = old ? old->refusals + 1 : 1;
+        m.refused_unix_ms = s->now_ms;
+    }
+    if (!old && map_len(&s->routing->certificates) >= ROUTING_CERTIFICATES_MAX)
+        r = drop_unused_certificate(s);
+    if (!r) r = keep_certificate(s->routing, &m, why);
+    if (r < 0) return r;
+    if (e->pem.len) routes_touch(s, e->host);
+    (void) routes_each(s, tell_certificate, (void *) (uintptr_t) e);
+    return 0;
+}
+
+/* --- snapshots ------------------------------------------------------------------------------- */
+
+int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    void *value;
+    if (!s->routing) return 0;
+    out->routing = s->routing->m;
+    out->certificates = arena_alloc(a, (map_len(&s->routing->certificates) + 1) * sizeof(void *));
+    if (!out->certificates) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
+        out->certificates[out->n_certificates++] = ((struct kept_certificate *) value)->m;
+    return 0;
+}
+
+int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    if (!m->routing) return 0;
+    int e = check_settings(m->routing, why);
+    if (!e) e = keep_settings(s, m->routing, why);
+    for (size_t i = 0; !e && i < m->n_certificates; i++) {
+        const Orlop__StoredCertificate *c = m->certificates[i];
+        bool timely = c->refused_unix_ms >= 0 && c->refused_unix_ms <= ROUTING_LAST_S * 1000;
+        e = check_certificate(timely ? c->last : NULL, why);
+        if (!e) e = keep_certificate(s->routing, c, why);
+    }
+    return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "ingress settings") : e;
+}
+
+void routing_clamp_times(struct state *s) {
+    void *value;
+    for (size_t i = 0; s->routing && map_next(&s->routing->certificates, &i, NULL, &value);) {
+        Orlop__StoredCertificate *c = ((struct kept_certificate *) value)->m;
+        if (c->refused_unix_ms > s->now_ms) c->refused_unix_ms = s->now_ms;
+    }
+}
+
+void routing_fini(struct state *s) {
+    void *value;
+    if (!s->routing) return;
+    for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
+        free_certificate(value);
+    map_fini(&s->routing->certificates);
+    arena_fini(&s->routing->arena);
+    mem_free(steal_ptr(&s->routing));
+}

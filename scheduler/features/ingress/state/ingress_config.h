@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Ingress settings: the proxy nodes and the ACME certificates, which scheduler/features/ingress/certificates.h obtains. Event loop
+ * only.
+ * The cluster has one ACME account and one certificate per host; every proxy serves all challenges and certificates.
+ * An unused certificate stays until the table is full, as its app may return. */
+#ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_INGRESS_CONFIG_H
+#define ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_INGRESS_CONFIG_H
+
+#include "proto/model/tenant.h"
+#include "proto/validate/route.h"
+#include "scheduler/state/state.h"
+
+enum {
+    ROUTING_CERTIFICATES_MAX = ROUTES_MAX + 200,
+    /* Exponential back-off after a failure: Let's Encrypt allows five an hour. */
+    ROUTING_PAUSE_MS = 120000,
+    ROUTING_PAUSE_MAX_MS = 4 * 3600000,
+};
+
+/* Never NULL, nor is its `routing`, whose ports are never 0. */
+const Orlop__StoredRouting *routing_settings(const struct state *s);
+uint64_t routing_ver(const struct state *s); /* idx of their last change */
+bool routing_is_proxy(const struct state *s, const char *node);
+
+/* NULL if none was ever requested. Its `last` is never NULL. */
+const Orlop__StoredCertificate *routing_certificate(const struct state *s, const char *host);
+/* When to request or renew HOST's certificate, in Unix ms. */
+int64_t routing_due_ms(const struct state *s, const char *host);
+/* A host that is due at NOW_MS (borrowed), or NULL. TURN (in and out) is the tenant served last. */
+const char *routing_next_due(const struct state *s, int64_t now_ms,
+                             char turn[static TENANT_NAME_MAX]);
+
+/* Admission check. */
+must_use int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r,
+                            struct err *why);
+must_use int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why);
+must_use int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why);
+
+/* For Raft snapshots. OUT borrows from the state. */
+must_use int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
+void routing_fini(struct state *s);
+/* For clock_set.h: the back-off after a refused certificate. */
+void routing_clamp_times(struct state *s);
+
+#endif

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "routes.h"
+
+#include <errno.h>
+
+#include "proto/identity/route_cert.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/route.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/changes.h"
+
+const struct spec_service *routes_def(const struct service *svc) {
+    if (svc->removed || svc->oneoff || svc->app->removing) return NULL;
+    return state_def_in(svc->app->spec, svc);
+}
+
+bool routes_is_allowed(const struct state *s, const char *tenant, const char *host) {
+    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    for (size_t i = 0; t && i < t->n_hosts; i++)
+        if (route_matches_pattern(host, t->hosts[i])) return true;
+    return !*tenant;
+}
+
+int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *a,
+                     ProtobufCBinaryData *ret, struct err *why) {
+    *ret = (ProtobufCBinaryData){0};
+    if (!*r->certificate) return 0;
+    const Orlop__Content *cert = spec_secret(p, r->certificate), *key = spec_secret(p, r->key);
+    if (!cert || !key)
+        return err_say(why, -ENOENT, "there is no secret %.100s", cert ? r->key : r->certificate);
+    size_t first = cert->data.len, second = key == cert ? 0 : key->data.len;
+    /* Also for nodes: two requests that were each admitted may together give a route any secret. */
+    if (first + 1 + second > ROUTE_PEM_MAX)
+        return err_say(why, -EINVAL, "certificates and key have more than %d KiB",
+                       ROUTE_PEM_MAX >> 10);
+    uint8_t *both = arena_alloc(a, first + 1 + second);
+    if (!both) return -ENOMEM;
+    if (first) memcpy(both, cert->data.data, first);
+    both[first] = '\n';
+    if (second) memcpy(both + first + 1, key->data.data, second);
+    *ret = (ProtobufCBinaryData){first + 1 + second, both};
+    return 0;
+}
+
+bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        for (size_t k = 0; a->spec->has_routes && !a->removing && k < a->spec->app->n_services;
+             k++) {
+            const Orlop__Service *def = a->spec->app->services[k];
+            struct service *svc = def->n_routes ? map_get(&a->services, def->name) : NULL;
+            for (size_t n = 0; svc && n < def->n_routes; n++)
+                if (fn(ctx, svc, def->routes[n])) return true;
+        }
+    }
+    return false;
+}
+
+static bool touch_routed(void *host, struct service *svc, const Orlop__Route *r) {
+    if (!host || str_eq(host, r->host)) state__touch_service(svc->app->state, svc);
+    return false;
+}
+
+void routes_touch(struct state *s, const char *host) {
+    (void) routes_each(s, touch_routed, (void *) (uintptr_t) host);
+}
+
+/* --- a new revision -------------------------------------------------------------------------- */
+
+int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) {
+    static char nothing[] = "";
+    for (size_t i = 0; s->rules < RULES_ROUTES && i < app->n_services; i++) {
+        Orlop__Service *d = app->services[i];
+        if (d->n_routes && !d->routes[0]->of_labels)
+            return err_say(why, -ENOTSUP,
+                           "some schedulers do not support routes: upgrade them all first");
+        d->n_routes = 0;
+        d->unread_labels = nothing;
+    }
+    return 0;
+}
+
+struct claims {
+    const struct state *s;
+    const struct app *app; /* whose routes are given up */
+    const struct spec *spec;
+    struct map taken; /* route_key -> the full name of its app */
+    size_t n, of_tenants, of_tenant;
+};
+
+static int note_claim(struct claims *c, const char *tenant, const char *app,
+                      const Orlop__Route *r) {
+    char key[ROUTE_KEY_MAX];
+    c->n++;
+    c->of_tenants += *tenant != 0;
+    c->of_tenant += *tenant && str_eq(tenant, c->spec->app->tenant);
+    return map_set(&c->taken, route_key(r, key), (void *) (uintptr_t) app);
+}
+
+/* True: no memory. */
+static bool note_others(void *ctx, struct service *svc, const Orlop__Route *r) {
+    struct claims *c = ctx;
+    const struct app *a = svc->app;
+    return a != c->app && note_claim(c, a->spec->app->tenant, a->name, r) < 0;
+}
+
+static int check_room_for(const struct claims *c, size_t more, struct err *why) {
+    const char *tenant = c->spec->app->tenant;
+    if (*tenant && c->of_tenant + more > ROUTES_OF_TENANT_MAX)
+        return err_say(why, -EDQUOT, "a tenant has at most %d routes", ROUTES_OF_TENANT_MAX);
+    if (*tenant && c->of_tenants + more > ROUTES_OF_TENANTS_MAX)
+        return err_say(why, -ENOSPC, "there is no more room for routes of tenants");
+    if (c->n + more <= ROUTES_MAX) return 0;
+    return err_say(why, -ENOSPC, "a cluster has at most %d routes", ROUTES_MAX);
+}
+
+static int check_claim(const struct claims *c, const Orlop__Service *d, size_t at,
+                       struct err *why) {
+    const Orlop__Route *r = d->routes[at];
+    const Orlop__App *app = c->spec->app;
+    char key[ROUTE_KEY_MAX];
+    if (!routes_is_allowed(c->s, app->tenant, r->host))
+        return err_say(why, -EPERM,
+                       "tenant %s must not have the host %.100s: it is given by `orlop tenant "
+                       "update --host`",
+                       app->tenant, r->host);
+    const char *holder = map_get(&c->taken, route_key(r, key));
+    for (size_t i = 0; i < at; i++)
+        if (route_same_place(r, d->routes[i])) holder = app->name;
+    if (!holder) return 0;
+    if (holder == app->name)
+        return err_say(why, -EEXIST, "the app has the route %.100s%.60s twice", r->host, r->path);
+    if (*app->tenant && !tenant_same(holder, tenant_full(app->tenant, "", key)))
+        return err_say(why, -EADDRINUSE, "the route %.100s%.60s is taken", r->host, r->path);
+    return err_say(why, -EADDRINUSE, "the route %.100s%.60s is that of app %s", r->host, r->path,
+                   *app->tenant ? tenant_bare(holder) : holder);
+}
+
+/* Not when it is applied: another OpenSSL might judge otherwise. */
+static int check_given(const struct claims *c, const Orlop__Route *r, struct err *why) {
+    ProtobufCBinaryData pem;
+    struct site_times times;
+    struct arena a;
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    int e = routes_given_pem(c->spec, r, &a, &pem, why);
+    if (!e && pem.len) e = site_read(pem.data, pem.len, r->host, &times, NULL, why);
+    if (pem.len) explicit_bzero(pem.data, pem.len);
+    arena_fini(&a);
+    return e < 0 && e != -ENOMEM ? err_wrap(why, e, "secret %.60s", r->certificate) : e;
+}
+
+static int take_routes_of(struct claims *c, const Orlop__Service *d, bool asked, struct err *why) {
+    const Orlop__App *app = c->spec->app;
+    int e = check_room_for(c, d->n_routes, why);
+    for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
+    for (size_t i = 0; !e && asked && i < d->n_routes; i++) e = check_given(c, d->routes[i], why);
+    for (size_t i = 0; !e && i < d->n_routes; i++)
+        e = note_claim(c, app->tenant, app->name, d->routes[i]);
+    return e;
+}
+
+/* Those that labels gave, or the others. */
+static int take_kind(struct claims *c, struct spec *p, bool of_labels, bool asked,
+                     struct err *why) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        Orlop__Service *d = p->app->services[i];
+        struct err fault = {0};
+        if (!d->n_routes || !d->routes[0]->of_labels == of_labels) continue;
+        int e = take_routes_of(c, d, asked, &fault);
+        if (e == -ENOMEM) return e;
+        if (e < 0 && !of_labels) return err_say(why, e, "service %s: %s", d->name, fault.text);
+        if (e < 0) d->n_routes = 0;
+        if (e < 0 && !(d->unread_labels = arena_strdup(&p->arena, fault.text))) return -ENOMEM;
+    }
+    return 0;
+}
+
+int routes_take(const struct state *s, const struct app *a, struct spec *p, bool asked,
+                struct err *why) {
+    struct claims c = {.s = s, .app = a, .spec = p};
+    bool any = false;
+    for (size_t i = 0; i < p->app->n_services; i++) any |= p->app->services[i]->n_routes > 0;
+    if (!any || s->rules < RULES_ROUTES) return 0;
+    int e = routes_each(s, note_others, &c) ? -ENOMEM : take_kind(&c, p, false, asked, why);
+    if (!e) e = take_kind(&c, p, true, asked, why);
+    map_fini(&c.taken);
+    return e;
+}

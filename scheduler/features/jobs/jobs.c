@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "jobs.h"
+
+#include <errno.h>
+
+#include "job_status.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/write.h"
+#include "scheduler/state/names.h"
+#include "scheduler/state/rules.h"
+
+void api__job_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__JobRunRequest *r = (const void *) req;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_JOB_RUN, req, r->request);
+}
+
+static const char *state_of(const struct service *run) {
+    const struct task *t = jobs_task(run);
+    if (!t) return "waiting";
+    if (jobs_completed(run)) return "completed";
+    if (rule_final(t)) return run->n_resting ? "stopped" : "failed";
+    if (t->node && !t->node->up) return "unknown";
+    return run->n_resting ? "stopping" : rule_started(t) ? "running" : "waiting";
+}
+
+static char *detail_of(struct describe *d, const struct service *run) {
+    const struct task *t = jobs_task(run);
+    struct err why = {0};
+    if (t && run->n_resting && (run->job.text || rule_final(t)))
+        return arena_strdup(&d->arena, run->job.text          ? run->job.text
+                                       : t->more->orders.kill ? "by `orlop kill`"
+                                                              : "by `orlop stop`");
+    if (t) describe_trouble(d, t, &why);
+    return arena_strdup(&d->arena,
+                        why.text + (str_starts(why.text, "failed: ") ? strlen("failed: ") : 0));
+}
+
+Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
+    const Orlop__OneOff *of = jobs_run_of(run);
+    const struct service *job = map_get(&run->app->services, of->service);
+    const struct task *t = jobs_task(run);
+    struct schedule when = {0};
+    char at[ZONE_TEXT_MAX];
+    Orlop__JobRun *m = arena_alloc(&d->arena, sizeof *m);
+    if (!m) return NULL;
+    orlop__job_run__init(m);
+    if (job) (void) jobs_schedule(job, &when); /* UTC, where it is one no more */
+    m->name = (char *) (uintptr_t) jobs_container_name(run);
+    m->number = of->run;
+    m->for_unix_ms = of->for_unix_s * 1000;
+    m->due = arena_strdup(&d->arena,
+                          of->for_unix_s ? zone_format(&when.zone, of->for_unix_s, at) : "by hand");
+    m->state = (char *) (uintptr_t) state_of(run);
+    m->detail = detail_of(d, run);
+    if (t && t->node) m->node = t->node->name;
+    if (t) m->started_unix_ms = t->status.started_unix_ms;
+    if (t && rule_final(t)) m->ended_unix_ms = t->status.ended_unix_ms;
+    return m->due && m->detail ? m : NULL;
+}
+
+static Orlop__JobInfo *job_with(struct describe *d, const struct service *job,
+                                const struct runs *all) {
+    const Orlop__Schedule *def = jobs_schedule(job, NULL);
+    const struct runs runs = jobs_runs_of(all, job->name);
+    static char utc[] = "UTC";
+    char at[ZONE_TEXT_MAX];
+    Orlop__JobInfo *m = arena_alloc(&d->arena, sizeof *m);
+    if (!m) return NULL;
+    orlop__job_info__init(m);
+    m->app = (char *) (uintptr_t) tenant_bare(job->app->name);
+    m->service = job->name;
+    m->schedule = def->text;
+    m->timezone = def->zone ? def->zone->name : utc;
+    m->stopped = job->job.stopped;
+    m->next_unix_ms = job_words_next(job, at) * 1000;
+    m->next = arena_strdup(&d->arena, at);
+    m->skipped = job->job.skipped;
+    if (job->job.text) m->skipped_why = job->job.text;
+    m->runs = arena_alloc(&d->arena, (runs.n + 1) * sizeof *m->runs);
+    for (size_t i = 0; m->runs && i < runs.n; i++) {
+        if (!(m->runs[m->n_runs++] = describe_run(d, runs.v[i]))) return NULL;
+        m->active += !rule_oneoff_over(runs.v[i]);
+    }
+    return m->next && m->runs ? m : NULL;
+}
+
+Orlop__JobInfo *describe_job(struct describe *d, const struct service *job) {
+    struct runs all;
+    if (jobs_runs(job->app, &all) < 0) return NULL;
+    Orlop__JobInfo *m = job_with(d, job, &all);
+    mem_free(all.v);
+    return m;
+}
+
+static bool add_jobs(struct describe *d, const struct app *a, const char *only,
+                     Orlop__JobListAnswer *to) {
+    struct runs all = {0};
+    bool ok = jobs_runs(a, &all) == 0;
+    for (size_t i = 0; ok && i < a->spec->app->n_services; i++) {
+        const struct service *job = map_get(&a->services, a->spec->app->services[i]->name);
+        if (!job || !jobs_schedule(job, NULL) || (*only && !str_eq(only, job->name))) continue;
+        ok = (to->jobs[to->n_jobs++] = job_with(d, job, &all)) != NULL;
+    }
+    mem_free(all.v);
+    return ok;
+}
+
+void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__JobListRequest *r = (const void *) req;
+    Orlop__JobListAnswer m = ORLOP__JOB_LIST_ANSWER__INIT;
+    struct describe d;
+    size_t most = 1;
+    void *value;
+    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->spec->has_jobs) most += a->spec->app->n_services;
+    }
+    describe_init(&d, s);
+    bool ok = (m.jobs = arena_alloc(&d.arena, most * sizeof *m.jobs)) != NULL;
+    for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->spec->has_jobs && names_app(r->app, a->name)) ok = add_jobs(&d, a, r->service, &m);
+    }
+    if (!ok)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else if (*r->service && !m.n_jobs)
+        bus_fail(stream, -ENOENT, "app %.64s has no service %.64s with a schedule",
+                 tenant_bare(r->app), r->service);
+    else
+        bus_answer_pb(stream, &m.base);
+    arena_fini(&d.arena);
+}

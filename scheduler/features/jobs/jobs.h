@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Describes jobs and their runs, for JOB_LIST and `why`. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_JOBS_JOBS_H
+#define ORLOP_SCHEDULER_FEATURES_JOBS_JOBS_H
+
+#include "scheduler/api/describe.h"
+
+/* In D's arena; NULL: out of memory. */
+Orlop__JobInfo *describe_job(struct describe *d, const struct service *job);
+Orlop__JobRun *describe_run(struct describe *d, const struct service *run);
+
+#endif

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Job entries: scheduled runs, manual runs and stopping runs. No clock is read here.
+ * Each entry names its scheduled time and the previous one, so a duplicate from a second leader is rejected. The
+ * same entry creates the run and advances the schedule, so no run is lost. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "job_app.h"
+#include "jobs.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/features/tenants/state/quota_lingering.h"
+#include "scheduler/state/apply_internal.h"
+
+static int note(struct service *svc, const char *text) {
+    mem_free(svc->job.text);
+    return (svc->job.text = mem_strdup(text)) ? 0 : -ENOMEM;
+}
+
+static int find_job(const struct state *s, const char *app, const char *service,
+                    struct service **ret, struct err *why) {
+    const struct app *a = state_app(s, app);
+    if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(app));
+    if (a->removing) return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(app));
+    *ret = map_get(&a->services, service);
+    if (*ret && jobs_schedule(*ret, NULL)) return 0;
+    return err_say(why, -ENOENT, "app %s has no service %.64s with a schedule", tenant_bare(app),
+                   service);
+}
+
+/* --- runs ------------------------------------------------------------------------------------ */
+
+/* As `orlop stop` does it. One that has no container yet leaves no trace. */
+static int stop_run(struct state *s, struct service *run, const char *reason) {
+    if (rule_oneoff_over(run) || run->n_resting) return 0;
+    const struct task *t = jobs_task(run);
+    state__emit(s, CHANGE_JOB_TOLD, run->app, run, t, reason);
+    if (!t) return apply__drop_oneoff(s, run);
+    run->n_resting += slots_add(&run->resting, 1);
+    state__bump(&run->mod, &run->mod_before, s->applied_idx);
+    state__touch_service(s, run);
+    return note(run, reason);
+}
+
+static int make_way(struct state *s, const Orlop__Schedule *def, const struct runs *runs,
+                    const char *next) {
+    char text[ERR_TEXT_MAX];
+    int e = 0;
+    for (size_t i = 0; i < runs->n && !e; i++) {
+        bool lost = jobs_is_lost(runs->v[i], s->now_ms);
+        snprintf(text, sizeof text, "%s%s takes its place", lost ? "its node is down, and " : "",
+                 next);
+        if (lost || def->overlap == ORLOP__SCHEDULE__OVERLAP__REPLACE)
+            e = stop_run(s, runs->v[i], text);
+    }
+    return e;
+}
+
+/* A tenant's oldest runs that have ended go, as far as the new one needs their room. */
+static int make_room(struct state *s, const struct service *job, struct runs *runs) {
+    uint64_t excess = 0;
+    int e = quota_disk_excess(s, job->app->spec->app->tenant, &excess);
+    for (size_t i = runs->n; !e && excess && i--;) {
+        uint64_t bytes = quota_left_files(runs->v[i]);
+        if (!bytes) continue;
+        excess -= bytes < excess ? bytes : excess;
+        e = apply__drop_oneoff(s, runs->v[i]);
+        memmove(&runs->v[i], &runs->v[i + 1], (--runs->n - i) * sizeof(struct service *));
+    }
+    return e;
+}
+
+/* RET: the name of its container. */
+static int start_run(struct state *s, struct service *job, int64_t for_s,
+                     char ret[static STATE_NAME_MAX], struct err *why) {
+    const Orlop__Schedule *def = jobs_schedule(job, NULL);
+    struct runs all;
+    struct arena arena;
+    Orlop__AppRunRequest r;
+    if (jobs_runs(job->app, &all) < 0) return -ENOMEM;
+    struct runs before = jobs_runs_of(&all, job->name);
+    arena_init(&arena, SPEC_BUDGET_BYTES);
+    int e = jobs_may_run(def, &before, s->now_ms, why);
+    if (!e) e = job_app_make(job, for_s, &arena, &r);
+    if (!e) e = apply__app_run(s, &r, why);
+    if (!e) {
+        job->job.runs = r.app->services[0]->oneoff->run;
+        snprintf(ret, STATE_NAME_MAX, "%s", r.app->services[0]->container_name);
+        e = make_room(s, job, &before);
+    }
+    if (!e) e = make_way(s, def, &before, ret);
+    arena_fini(&arena);
+    mem_free(all.v);
+    return e;
+}
+
+/* A run has a copy of its job and of what that needs: a tenant's is held to its shares as `orlop run` is. */
+static int admit_copy(const struct state *s, const struct service *job, struct err *why) {
+    struct arena arena;
+    Orlop__AppRunRequest r;
+    arena_init(&arena, SPEC_BUDGET_BYTES);
+    int e = job_app_make(job, 0, &arena, &r);
+    if (!e) e = apply__admits_oneoff(s, &r, why);
+    arena_fini(&arena);
+    return e;
+}
+
+int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, struct err *why) {
+    struct service *job;
+    struct runs all;
+    int e = find_job(s, r->app, r->service, &job, why);
+    if (!e) e = jobs_runs(job->app, &all);
+    if (e < 0) return e;
+    const struct runs own = jobs_runs_of(&all, job->name);
+    e = jobs_may_run(jobs_schedule(job, NULL), &own, s->now_ms, why);
+    mem_free(all.v);
+    return e || !*job->app->spec->app->tenant ? e : admit_copy(s, job, why);
+}
+
+int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,
+                   struct err *why) {
+    struct service *job;
+    char name[STATE_NAME_MAX];
+    int e = find_job(s, r->app, r->service, &job, why);
+    if (!e) e = start_run(s, job, 0, name, why);
+    if (e < 0) return e;
+    Orlop__Version v = ORLOP__VERSION__INIT;
+    Orlop__JobRunAnswer m = ORLOP__JOB_RUN_ANSWER__INIT;
+    v.inc = s->inc;
+    v.idx = s->applied_idx;
+    m.version = &v;
+    m.name = name;
+    size_t len;
+    auto_free uint8_t *data = pb_pack(&m.base, &len);
+    return data ? buf_add(answer, data, len) : -ENOMEM;
+}
+
+int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *why) {
+    struct service *run = state_service(s, e->app, e->service);
+    if (!run || run->removed || run->app->removing || !jobs_run_of(run))
+        return err_say(why, -ENOENT, "app %s has no run %s", e->app, e->service);
+    return stop_run(s, run, e->reason);
+}
+
+/* --- the schedule ---------------------------------------------------------------------------- */
+
+/* N moments from FIRST_S on get no run. */
+static int skip(struct state *s, struct service *job, uint32_t n, int64_t first_s,
+                const char *reason) {
+    struct schedule when;
+    char text[2 * ERR_TEXT_MAX], at[ZONE_TEXT_MAX];
+    ensure(jobs_schedule(job, &when));
+    zone_format(&when.zone, first_s, at);
+    if (n == 1)
+        snprintf(text, sizeof text, "skipped the run of %s: %s", at, reason);
+    else
+        snprintf(text, sizeof text, "skipped %s%u runs since %s: %s",
+                 n < JOBS_MISSED_MAX ? "" : "at least ", n, at, reason);
+    job->job.skipped += n;
+    state__emit(s, CHANGE_JOB_SKIPPED, job->app, job, NULL, text);
+    return note(job, text);
+}
+
+static int run_for(struct state *s, struct service *job, const Orlop__EntryJobDue *e) {
+    char name[STATE_NAME_MAX];
+    struct err why = {0};
+    if (e->what == ORLOP__ENTRY_JOB_DUE__WHAT__LATE)
+        return skip(s, job, 1, e->at_unix_s, "its start deadline had passed");
+    int r = start_run(s, job, e->at_unix_s, name, &why);
+    return r == 0 || r == -ENOMEM ? r : skip(s, job, 1, e->at_unix_s, why.text);
+}
+
+int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why) {
+    struct service *job;
+    struct schedule when;
+    int r = find_job(s, e->app, e->service, &job, why);
+    if (r < 0) return r;
+    bool begins = e->what == ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN;
+    if (job->job.stopped || job->job.last_s != e->after_unix_s)
+        return err_say(why, -ESTALE, "the schedule of job %s has changed meanwhile", job->name);
+    if (e->at_unix_s <= (begins ? 0 : e->after_unix_s) || e->at_unix_s > ZONE_LAST_S)
+        return err_say(why, -EINVAL, "invalid scheduled time for job %s", job->name);
+    job->job.last_s = e->at_unix_s;
+    if (begins) {
+        state__emit(s, CHANGE_JOB_TOLD, job->app, job, NULL,
+                    e->after_unix_s ? "the clock was set back: schedule restarted"
+                                    : "schedule started");
+        return 0;
+    }
+    ensure(jobs_schedule(job, &when));
+    if (e->missed)
+        r = skip(s, job, e->missed, schedule_next(&when, e->after_unix_s),
+                 "the next run was due before it could start");
+    return r < 0 ? r : run_for(s, job, e);
+}
+
+void apply__job_hold(struct state *s, struct service *svc, bool stopped) {
+    if (!jobs_schedule(svc, NULL) || svc->job.stopped == stopped) return;
+    svc->job.stopped = stopped;
+    svc->job.last_s = 0; /* what falls between is not made up for */
+    state__emit(s, CHANGE_JOB_TOLD, svc->app, svc, NULL,
+                stopped ? "schedule suspended" : "schedule resumed");
+}
+
+/* --- revisions ------------------------------------------------------------------------------- */
+
+static const Orlop__Schedule *schedule_in(const struct spec *p, const char *service) {
+    const struct spec_service *def = spec_find(p, service);
+    return def ? def->def->schedule : NULL;
+}
+
+static bool same_moments(const Orlop__Schedule *a, const Orlop__Schedule *b) {
+    return a && str_eq(a->text, b->text) &&
+           str_eq(a->zone ? a->zone->name : "", b->zone ? b->zone->name : "");
+}
+
+/* Runs go with their job, and with an app that was being removed: taken back, they would run a second time. */
+int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
+    void *value;
+    int e = 0;
+    for (size_t i = 0; old->has_jobs && !e && map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        const Orlop__Schedule *def =
+            a->removing ? NULL : schedule_in(a->spec, jobs_service_name(svc));
+        if (svc->oneoff) {
+            if (!def && !svc->removed && jobs_run_of(svc)) e = apply__drop_oneoff(s, svc);
+        } else if (!def) {
+            mem_free(svc->job.text);
+            svc->job = (struct job){.runs = svc->job.runs};
+        } else if (!same_moments(schedule_in(old, svc->name), def)) {
+            svc->job.last_s = 0;
+        }
+    }
+    return e;
+}
+
+void apply__jobs_begin_anew(struct state *s) {
+    list_each (it, &s->services_changed) list_entry(it, struct service, changed)->job.last_s = 0;
+}

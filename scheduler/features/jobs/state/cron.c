@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cron.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/jobs/state/job_app.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/state/rules.h"
+
+enum {
+    RETRIES_MAX = 6,      /* of a run without `max_attempts`, once the next run is due */
+    RECENT_FAILURE_S = 5, /* a restart can be over between two checks */
+};
+
+/* Why a stuck run is stopped. */
+static const char failing_outdated[] = "it was failing, and the job has been updated";
+static const char unstarted_outdated[] = "it could not start, and the job has been updated";
+static const char retries_exhausted[] = "it kept failing until the next run was due";
+
+struct look {
+    struct plan *p;
+    int64_t wall_s;
+    const struct service *job;
+    const Orlop__Schedule *def;
+    struct schedule when;
+    struct runs runs;
+    size_t left;   /* moments */
+    bool clearing; /* a stuck run is being stopped: the next run waits instead of being skipped */
+};
+
+static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t at_s) {
+    Orlop__EntryJobDue *e =
+        plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_DUE, &orlop__entry_job_due__descriptor);
+    if (!e) return;
+    e->app = l->job->app->name;
+    e->service = l->job->name;
+    e->after_unix_s = l->job->job.last_s;
+    e->at_unix_s = at_s;
+    e->what = what;
+    if (what != ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN)
+        e->missed = schedule_count(&l->when, e->after_unix_s, at_s, JOBS_MISSED_MAX);
+}
+
+/* By whole seconds, as it is looked at. */
+static bool is_late(const struct look *l, int64_t at_s) {
+    return l->def->deadline_ms && (l->wall_s - at_s) * 1000 > (int64_t) l->def->deadline_ms;
+}
+
+static void next_moment(struct look *l) {
+    int64_t last_s = l->job->job.last_s;
+    if (!last_s || last_s > l->wall_s + DUE_CORRECTION_S) {
+        add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
+        return;
+    }
+    int64_t at_s = schedule_last(&l->when, last_s, l->wall_s);
+    if (!at_s || !l->left) return;
+    bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
+    if (blocked && (l->def->deadline_ms || l->clearing) && !late)
+        return; /* it may still come to its run */
+    l->left--;
+    add_due(l,
+            late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
+            at_s);
+}
+
+/* T is waiting for a restart, or was just restarted. A retry that keeps running may still succeed. */
+static bool is_retrying(const struct look *l, const struct task *t) {
+    if (t->status.state != ORLOP__TASK_STATE__RUNNING) return t->status.failures > 0;
+    int64_t ended_s = t->more->last_ended_unix_ms / 1000;
+    return t->status.restarts && ended_s > l->wall_s - RECENT_FAILURE_S &&
+           ended_s < l->wall_s + RECENT_FAILURE_S;
+}
+
+static bool is_outdated(const struct look *l, const struct service *run) {
+    int r = job_app_is_outdated(l->job, run);
+    if (r < 0) l->p->error = r;
+    return r > 0;
+}
+
+/* A run that makes no progress must not block the schedule. NULL: RUN is not stuck. */
+static const char *why_stuck(const struct look *l, const struct service *run) {
+    const struct task *t = jobs_task(run);
+    const Orlop__RestartPolicy *policy = t->def->def->restart;
+    bool retrying = is_retrying(l, t);
+    if (!retrying && rule_started(t)) return NULL;
+    if (retrying && is_outdated(l, run)) return failing_outdated;
+    int64_t created_s = l->wall_s - (l->p->now_ms - t->created_ms) / 1000;
+    if (!schedule_last(&l->when, created_s, l->wall_s)) return NULL;
+    if (!retrying) return is_outdated(l, run) ? unstarted_outdated : NULL;
+    bool exhausted = policy && !policy->max_attempts && t->status.restarts >= RETRIES_MAX;
+    return exhausted ? retries_exhausted : NULL;
+}
+
+/* NULL: it may go on. */
+static const char *why_to_stop(const struct look *l, const struct service *run) {
+    const struct task *t = jobs_task(run);
+    int64_t for_s = jobs_run_of(run)->for_unix_s;
+    if (!t || run->n_resting) return NULL;
+    if (!t->node && for_s && is_late(l, for_s)) return "it could not begin before its deadline";
+    bool too_long =
+        l->def->timeout_ms && l->p->now_ms - t->created_ms >= (int64_t) l->def->timeout_ms;
+    return too_long ? "it took longer than its timeout" : why_stuck(l, run);
+}
+
+static void add_stop(const struct look *l, const struct service *run, const char *reason) {
+    Orlop__EntryJobStop *e =
+        plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_STOP, &orlop__entry_job_stop__descriptor);
+    if (!e) return;
+    e->app = run->app->name;
+    e->service = run->name;
+    e->reason = (char *) (uintptr_t) reason;
+}
+
+/* RUN is stopped as stuck, and its node can end it. REASON may be NULL. */
+static bool is_being_cleared(const struct service *run, const char *reason) {
+    const struct task *t = jobs_task(run);
+    if (!reason || !t || rule_final(t) || (t->node && !t->node->up)) return false;
+    return str_eq(reason, failing_outdated) || str_eq(reason, unstarted_outdated) ||
+           str_eq(reason, retries_exhausted);
+}
+
+/* A failure is not pushed out by what goes well after it, nor the last success by failures. */
+static void look_at_runs(struct look *l) {
+    uint32_t completed = 0, others = 0;
+    l->clearing = false;
+    for (size_t i = 0; i < l->runs.n; i++) {
+        const struct service *run = l->runs.v[i];
+        bool over = rule_oneoff_over(run);
+        const char *reason = over ? NULL : why_to_stop(l, run);
+        if (reason) add_stop(l, run, reason);
+        l->clearing |= is_being_cleared(run, reason ? reason : run->job.text);
+        if (over && (jobs_completed(run) ? ++completed : ++others) > l->def->keep)
+            plan__remove_oneoff(l->p, run);
+    }
+}
+
+int due_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
+    struct look l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
+    struct runs all;
+    if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
+    if (jobs_runs(a, &all) < 0) return -ENOMEM;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        l.job = map_get(&a->services, a->spec->app->services[i]->name);
+        l.def = l.job ? jobs_schedule(l.job, &l.when) : NULL;
+        if (!l.def) continue;
+        l.runs = jobs_runs_of(&all, l.job->name);
+        look_at_runs(&l);
+        if (!l.job->job.stopped) next_moment(&l);
+    }
+    mem_free(all.v);
+    return p->error;
+}
+
+int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
+    return due_plan_some(p, a, wall_ms, SIZE_MAX);
+}

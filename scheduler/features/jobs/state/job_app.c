@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "job_app.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { LAST_STEP = 1 << 14 };
+
+/* Of a run that was removed, or of something else, a name may still be there. A tenant can take thousands, and each is held
+ * against all its services: so the steps double, and are few. The last name is left to be refused. */
+static uint64_t free_names(const struct service *job, char service[static STATE_NAME_MAX],
+                           char container[static STATE_NAME_MAX]) {
+    const struct app *a = job->app;
+    char full[TENANT_FULL_MAX];
+    for (uint64_t step = 1;; step *= 2) {
+        uint64_t n = job->job.runs + step;
+        snprintf(service, STATE_NAME_MAX, "run-%lu-%lu", (unsigned long) job->id,
+                 (unsigned long) n);
+        snprintf(container, STATE_NAME_MAX, "%.63s-%.63s-run-%lu", tenant_bare(a->name), job->name,
+                 (unsigned long) n);
+        if (step == LAST_STEP) return n ? n : 1;
+        if (n && !map_get(&a->services, service) &&
+            !state_task_named(a->state, tenant_beside(a->name, container, full)))
+            return n;
+    }
+}
+
+static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct arena *a) {
+    char service[STATE_NAME_MAX], container[STATE_NAME_MAX];
+    Orlop__Service *s = arena_copy(a, &spec_find(job->app->spec, job->name)->def->base);
+    Orlop__OneOff *of = arena_alloc(a, sizeof *of);
+    if (!s || !of) return NULL;
+    orlop__one_off__init(of);
+    of->service = job->name;
+    of->run = free_names(job, service, container);
+    of->for_unix_s = for_s;
+    s->name = arena_strdup(a, service);
+    s->container_name = arena_strdup(a, container);
+    s->oneoff = of;
+    s->schedule = NULL;
+    s->replicas = 1;
+    s->mode = ORLOP__SERVICE__MODE__REPLICATED;
+    s->update = s->rollback = NULL;
+    s->no_vip = true; /* one that is kept for its log would keep the address */
+    for (size_t i = 0; i < s->n_networks; i++) s->networks[i]->no_service_name = true;
+    return s->name && s->container_name ? s : NULL;
+}
+
+/* Reverts what make_run() has changed, and compares the hashes. */
+int job_app_is_outdated(const struct service *job, const struct service *run) {
+    const struct spec_service *now = spec_find(job->app->spec, job->name);
+    Orlop__Service def = *spec_find(run->oneoff, run->name)->def;
+    struct spec_service then = {.def = &def};
+    if (def.n_networks != now->def->n_networks) return 1;
+    def.name = now->def->name;
+    def.container_name = now->def->container_name;
+    def.oneoff = now->def->oneoff;
+    def.mode = now->def->mode;
+    def.no_vip = now->def->no_vip;
+    def.networks = now->def->networks;
+    int r = spec_hash_service(run->oneoff, &then);
+    return r < 0 ? r : !spec_is_alike(&then, now);
+}
+
+/* V has room for all that there are. */
+#define ADD_ONCE(v, n, item)                                                                       \
+    do {                                                                                           \
+        void *item_ = (void *) (uintptr_t) (item);                                                 \
+        size_t at_ = 0;                                                                            \
+        while (at_ < (n) && (void *) (v)[at_] != item_) at_++;                                     \
+        if (item_ && at_ == (n)) (v)[(n)++] = item_;                                               \
+    } while (0)
+
+/* HAS: by the place in P. Each of a thousand services may depend on all before it. */
+static void add_service(const struct spec *p, const struct spec_service *d, bool *has,
+                        Orlop__App *to) {
+    if (!d || has[d - p->services]) return;
+    has[d - p->services] = true;
+    to->services[to->n_services++] = (Orlop__Service *) (uintptr_t) d->def;
+}
+
+static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool *has,
+                             Orlop__App *to) {
+    for (size_t i = 0; i < s->n_depends_on; i++)
+        add_service(p, spec_find(p, s->depends_on[i]->service), has, to);
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        const struct spec_service *d = spec_find(p, s->mounts[i]->of_service);
+        if (d && !d->def->schedule) add_service(p, d, has, to);
+    }
+}
+
+static void add_definitions(const struct spec *p, const Orlop__Service *s, Orlop__App *to) {
+    for (size_t i = 0; i < s->n_networks; i++)
+        ADD_ONCE(to->networks, to->n_networks, spec_network(p, s->networks[i]->network));
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            ADD_ONCE(to->volumes, to->n_volumes, spec_volume(p, s->mounts[i]->source));
+    for (size_t i = 0; i < s->n_secrets; i++)
+        ADD_ONCE(to->secrets, to->n_secrets, spec_secret(p, s->secrets[i]->source));
+    for (size_t i = 0; i < s->n_configs; i++)
+        ADD_ONCE(to->configs, to->n_configs, spec_config(p, s->configs[i]->source));
+}
+
+static void *room(struct arena *a, size_t n) {
+    return arena_alloc(a, (n + 1) * sizeof(void *));
+}
+
+int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
+                 Orlop__AppRunRequest *ret) {
+    const struct spec *p = job->app->spec;
+    char full[TENANT_FULL_MAX];
+    Orlop__App *app = arena_alloc(a, sizeof *app);
+    Orlop__Service *run = make_run(job, for_s, a);
+    auto_free bool *has = mem_zalloc(p->app->n_services * sizeof *has);
+    if (!app || !run || !has) return -ENOMEM;
+    orlop__app__init(app);
+    app->name = p->app->name;
+    app->tenant = p->app->tenant;
+    app->services = room(a, p->app->n_services);
+    app->networks = room(a, p->app->n_networks);
+    app->volumes = room(a, p->app->n_volumes);
+    app->secrets = room(a, p->app->n_secrets);
+    app->configs = room(a, p->app->n_configs);
+    if (!app->services || !app->networks || !app->volumes || !app->secrets || !app->configs)
+        return -ENOMEM;
+    app->services[app->n_services++] = run;
+    for (size_t i = 0; i < app->n_services; i++) { /* it grows */
+        add_dependencies(p, app->services[i], has, app);
+        add_definitions(p, app->services[i], app);
+    }
+    orlop__app_run_request__init(ret);
+    ret->app = app;
+    ret->service = arena_strdup(a, tenant_full(app->tenant, run->name, full));
+    return ret->service ? 0 : -ENOMEM;
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "jobs.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+
+const Orlop__Schedule *jobs_schedule(const struct service *svc, struct schedule *ret) {
+    if (!svc->app->spec->has_jobs || svc->oneoff || svc->removed || svc->app->removing) return NULL;
+    const struct spec_service *now = spec_find(svc->app->spec, svc->name);
+    const Orlop__Schedule *def = now ? now->def->schedule : NULL;
+    if (def && ret) ensure(schedule_parse(def->text, def->zone, ret, NULL) == 0); /* check_app */
+    return def;
+}
+
+const Orlop__OneOff *jobs_run_of(const struct service *svc) {
+    const Orlop__OneOff *of = svc->oneoff ? spec_find(svc->oneoff, svc->name)->def->oneoff : NULL;
+    return of && of->run ? of : NULL;
+}
+
+const char *jobs_service_name(const struct service *svc) {
+    const Orlop__OneOff *of = jobs_run_of(svc);
+    return of ? of->service : svc->name;
+}
+
+const struct task *jobs_task(const struct service *run) {
+    return rule_newest(run->app->state, run, 1);
+}
+
+const char *jobs_container_name(const struct service *run) {
+    return spec_find(run->oneoff, run->name)->def->container_name;
+}
+
+bool jobs_completed(const struct service *run) {
+    const struct task *t = jobs_task(run);
+    return t && t->status.state == ORLOP__TASK_STATE__COMPLETE && !run->n_resting;
+}
+
+bool jobs_is_lost(const struct service *run, int64_t now_ms) {
+    const struct task *t = jobs_task(run);
+    return t && !rule_final(t) && t->node && !t->node->up && !t->node->returning_idx &&
+           now_ms - t->node->down_ms >= JOBS_LOST_MS && map_len(&run->app->state->nodes) > 1 &&
+           !stay_ties(t, NULL) &&
+           (t->node->leased || t->def->def->on_partition != ORLOP__SERVICE__ON_PARTITION__STOP);
+}
+
+/* --- the runs of an app ---------------------------------------------------------------------- */
+
+static int by_job(const void *a, const void *b) {
+    const struct service *x = *(struct service *const *) a, *y = *(struct service *const *) b;
+    int order = strcmp(jobs_service_name(x), jobs_service_name(y));
+    return order ? order : (x->id < y->id) - (x->id > y->id);
+}
+
+int jobs_runs(const struct app *a, struct runs *ret) {
+    struct runs all = {mem_array(map_len(&a->services) + 1, sizeof *all.v), 0};
+    void *value;
+    if (!all.v) return -ENOMEM;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        if (!svc->removed && jobs_run_of(svc)) all.v[all.n++] = svc;
+    }
+    qsort(all.v, all.n, sizeof *all.v, by_job);
+    *ret = all;
+    return 0;
+}
+
+struct runs jobs_runs_of(const struct runs *all, const char *job) {
+    size_t first = 0, n = 0;
+    for (size_t end = all->n; first < end;) {
+        size_t middle = first + (end - first) / 2;
+        if (strcmp(jobs_service_name(all->v[middle]), job) < 0)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    while (first + n < all->n && str_eq(jobs_service_name(all->v[first + n]), job)) n++;
+    return (struct runs){all->v + first, n};
+}
+
+/* --- beside each other ----------------------------------------------------------------------- */
+
+static bool is_in_the_way(const struct service *run, int64_t now_ms) {
+    return !rule_oneoff_over(run) && !jobs_is_lost(run, now_ms);
+}
+
+int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
+                 struct err *why) {
+    size_t active = 0;
+    for (size_t i = 0; i < runs->n; i++) {
+        if (def->overlap == ORLOP__SCHEDULE__OVERLAP__FORBID && is_in_the_way(runs->v[i], now_ms))
+            return err_say(why, -EBUSY,
+                           "%s is still running, and `overlap` forbids concurrent runs",
+                           jobs_container_name(runs->v[i]));
+        active += !rule_oneoff_over(runs->v[i]);
+    }
+    if (active < JOBS_ACTIVE_MAX) return 0;
+    return err_say(why, -EBUSY, "%zu runs are still active, which is the limit for a job", active);
+}
+
+bool jobs_waits(const struct service *svc, struct err *why) {
+    const Orlop__OneOff *of = jobs_run_of(svc);
+    const struct task *t = of ? jobs_task(svc) : NULL;
+    const struct service *job =
+        of && !(t && (t->node || rule_final(t))) ? map_get(&svc->app->services, of->service) : NULL;
+    const Orlop__Schedule *def = job ? jobs_schedule(job, NULL) : NULL;
+    void *value;
+    if (!def || def->overlap != ORLOP__SCHEDULE__OVERLAP__REPLACE) return false;
+    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
+        const struct service *o = value;
+        if (o->id >= svc->id || !o->oneoff || !str_eq(jobs_service_name(o), of->service) ||
+            !is_in_the_way(o, svc->app->state->now_ms))
+            continue;
+        err_say(why, -EAGAIN, "waits for the previous run %s to stop", jobs_container_name(o));
+        return true;
+    }
+    return false;
+}
+
+/* --- in snapshots ---------------------------------------------------------------------------- */
+
+int jobs_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
+    const struct job *j = &svc->job;
+    if (!j->last_s && !j->runs && !j->skipped && !j->stopped && !j->text) return 0;
+    Orlop__SnapshotJob *m = out->job = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__snapshot_job__init(m);
+    m->last_unix_s = j->last_s;
+    m->runs = j->runs;
+    m->skipped = j->skipped;
+    m->stopped = j->stopped;
+    if (j->text) m->text = j->text;
+    return 0;
+}
+
+static bool is_time(int64_t s) {
+    return s >= 0 && s <= ZONE_LAST_S;
+}
+
+int jobs_get(struct service *svc, const Orlop__SnapshotJob *m, struct err *err) {
+    const Orlop__OneOff *of = jobs_run_of(svc);
+    if ((m && !is_time(m->last_unix_s)) || (of && !is_time(of->for_unix_s)))
+        return err_say(err, -EBADMSG, "Raft snapshot: job %s is damaged", svc->name);
+    if (!m) return 0;
+    svc->job = (struct job){
+        .last_s = m->last_unix_s, .runs = m->runs, .skipped = m->skipped, .stopped = m->stopped};
+    return *m->text && !(svc->job.text = mem_strdup(m->text)) ? -ENOMEM : 0;
+}

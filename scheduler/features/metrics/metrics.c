@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: Apache-2.0
+/* METRICS: the scheduler's metrics, then the nodes'. Container ownership comes from the state, not from the node. */
+#include <errno.h>
+
+#include "metric_names.h"
+#include "metrics.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "runtime/linux/self_usage.h"
+#include "scheduler/api/describe.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/fanout/gather.h"
+#include "scheduler/features/ingress/route_status.h"
+#include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/webhooks/notifier.h"
+#include "scheduler/problems/problems.h"
+#include "scheduler/state/rules.h"
+
+enum { METRICS_CPU_PERIOD_US = 100000 }; /* quota / period is the limit, whatever the kernel has */
+
+struct scrape {
+    struct exposition_table tables[METRICS__TABLES];
+    struct exposition_place place;
+    Orlop__NodeCountersRequest request;
+    char of[TENANT_FULL_MAX]; /* "<tenant>@"; "": everybody's */
+};
+
+#define ADD_ROW(g, table, ...)                                                                     \
+    exposition_add(&((struct scrape *) (g)->ctx)->tables[table], &(g)->arena,                      \
+                   (const char *const[]){__VA_ARGS__, NULL})
+
+static bool is_seen(const struct gather *g, const struct app *a) {
+    const struct scrape *x = g->ctx;
+    return !*x->of || tenant_same(x->of, a->name);
+}
+
+/* --- the cluster ------------------------------------------------------------------------------ */
+
+static void add_scheduler(struct gather *g, const char *name) {
+    const struct sched_plans *plans = &g->sched->plans;
+    int64_t *v = ADD_ROW(g, METRICS_OF_SCHEDULER, "scheduler", name);
+    if (!v) return;
+    v[M_CPU] = own_cpu_usec();
+    v[M_RESIDENT] = own_resident_bytes();
+    v[M_PLANS] = (int64_t) plans->n;
+    v[M_PLANS_CPU] = (int64_t) plans->cpu_us;
+    for (size_t i = 0; i < SCHED_PLAN_BUCKETS; i++) v[M_WITHIN + i] = (int64_t) plans->within[i];
+}
+
+/* One that nobody can join is in no table. */
+static const char *member_name(const struct state *s, uint64_t id) {
+    for (size_t i = 0; i < s->n_members; i++)
+        if (s->members[i].id == id) return s->members[i].node;
+    return s->n_members ? NULL : "local";
+}
+
+static void add_schedulers(struct gather *g) {
+    struct sched *s = g->sched;
+    struct store_view view = {0};
+    if (s->store) store_look(s->store, &view);
+    int64_t *v = ADD_ROW(g, METRICS_OF_CLUSTER, NULL);
+    if (v) v[M_HAS_LEADER] = s->ready;
+    if (v) v[M_TERM] = (int64_t) view.term;
+    if (v) v[M_APPLIED] = (int64_t) s->state.applied_idx;
+    if ((v = ADD_ROW(g, METRICS_OF_BUILD, "version", ORLOP_VERSION))) *v = 1;
+    for (size_t i = 0; i < view.n; i++) {
+        const struct store_member *m = &view.members[i];
+        const char *name = member_name(&s->state, m->id);
+        if (!name || !(v = ADD_ROW(g, METRICS_OF_MEMBERS, "scheduler", name))) continue;
+        v[M_HEARD] = m->heard;
+        v[M_LEADS] = s->ready && m->id == view.self;
+        v[M_VOTES] = m->role == STORE_VOTER;
+        if (m->id == view.self) add_scheduler(g, name);
+    }
+}
+
+static void add_webhooks(struct gather *g) {
+    const char *name;
+    for (size_t i = 0; map_next(&g->sched->state.webhooks, &i, &name, NULL);) {
+        Orlop__WebhookInfo info = ORLOP__WEBHOOK_INFO__INIT;
+        int64_t *v = ADD_ROW(g, METRICS_OF_WEBHOOKS, "webhook", name);
+        if (!v) return;
+        couriers_tell(g->sched->couriers, name, &info);
+        v[M_DELIVERED] = (int64_t) info.delivered;
+        v[M_DROPPED] = (int64_t) info.dropped;
+        v[M_WAITING] = info.waiting;
+    }
+}
+
+static void add_problems(struct gather *g, const char *tenant) {
+    struct problem_cursor at = {0};
+    int64_t all = 0, critical = 0, *v;
+    for (const Orlop__Problem *m; (m = problems_next(g->sched, &at));) {
+        if (*tenant && !str_eq(tenant, m->tenant)) continue;
+        v = ADD_ROW(g, METRICS_OF_PROBLEMS, "code", m->code, "severity", m->severity, "tenant",
+                    m->tenant, "app", m->app, "service", m->service, "node", m->node);
+        if (!v) return;
+        *v = m->since_unix_ms / 1000;
+        all++;
+        critical += str_eq(m->severity, PROBLEM_CRITICAL);
+    }
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "tenant", tenant, "severity", PROBLEM_CRITICAL)))
+        *v = critical;
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "tenant", tenant, "severity", PROBLEM_WARNING)))
+        *v = all - critical;
+}
+
+static void add_node(struct gather *g, const struct node *n) {
+    int64_t *v = ADD_ROW(g, METRICS_OF_NODES, "node", n->name);
+    if (!v) return;
+    v[M_UP] = n->up;
+    v[M_SCHEDULABLE] = n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
+    v[M_HOLDS] = (int64_t) n->n_tasks;
+    v[M_CPU_RESERVED] = (int64_t) (n->cpu_reserved_millis * 1000);
+    v[M_MEMORY_RESERVED] = (int64_t) n->memory_reserved_bytes;
+}
+
+static size_t place_of_state(const struct task *t) {
+    if (rule_final(t)) return M_ENDED;
+    if (t->status.state == ORLOP__TASK_STATE__RUNNING) return M_RUNNING;
+    if (t->status.state == ORLOP__TASK_STATE__STOPPING) return M_STOPPING;
+    return t->node ? M_STARTING : M_PENDING;
+}
+
+static void add_routes(struct gather *g, struct describe *d, const struct service *svc) {
+    const Orlop__App *app = svc->app->spec->app;
+    const struct spec_service *now = routes_def(svc);
+    for (size_t i = 0; now && i < now->def->n_routes; i++) {
+        const Orlop__Route *r = now->def->routes[i];
+        int64_t end_s = describe_certificate_end(d, svc, r);
+        int64_t *v = end_s <= 0
+                         ? NULL
+                         : ADD_ROW(g, METRICS_OF_ROUTES, "tenant", app->tenant, "app", app->name,
+                                   "service", svc->name, "host", r->host, "path", r->path);
+        if (v) *v = end_s;
+    }
+}
+
+/* A replica that has ended with 0, as its policy allows, is not missing. */
+static void add_service(struct gather *g, struct describe *d, const struct service *svc) {
+    const Orlop__App *app = svc->app->spec->app;
+    const Orlop__ServiceStatus *st = describe_service(d, svc, false);
+    int64_t *v = ADD_ROW(g, METRICS_OF_SERVICES, "tenant", app->tenant, "app", app->name, "service",
+                         svc->name);
+    if (!st) g->arena.exhausted = true;
+    if (!st || !v) return;
+    int64_t wanted = (int64_t) rule_active(svc) - st->ended, ready = st->ready + st->older_ready;
+    v[M_WANTED] = wanted > 0 ? wanted : 0;
+    v[M_READY] = ready < v[M_WANTED] ? ready : v[M_WANTED];
+    v[M_UPDATE_FAILED] = st->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
+    list_each (it, &svc->tasks) v[place_of_state(list_entry(it, struct task, service_link))]++;
+    add_routes(g, d, svc);
+}
+
+static void add_services(struct gather *g) {
+    struct describe d;
+    void *app, *svc;
+    describe_init(&d, g->sched);
+    d.cluster = NULL; /* no sentence is needed */
+    d.agents = NULL;
+    for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &app);)
+        for (size_t k = 0; is_seen(g, app) && !g->arena.exhausted &&
+                           map_next(&((struct app *) app)->services, &k, NULL, &svc);)
+            if (!((struct service *) svc)->oneoff) add_service(g, &d, svc);
+    arena_fini(&d.arena);
+}
+
+/* --- nodes and their containers --------------------------------------------------------------- */
+
+/* While a container is replaced two have its name, and one that is started again has its id: the task tells them apart. */
+static void add_task(struct gather *g, const struct task *t) {
+    const Orlop__App *app = t->spec->app;
+    char name[STATE_NAME_MAX];
+    int64_t *v = ADD_ROW(g, METRICS_OF_TASKS, "tenant", app->tenant, "app", app->name, "service",
+                         jobs_service_name(t->service), "name", state_task_name(t, name), "node",
+                         t->node->name, "task", t->id);
+    if (!v) return;
+    v[M_RESTARTS] = t->status.restarts;
+    if (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY) v[M_HEALTHY] = 1;
+    if (t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY) v[M_HEALTHY] = 0;
+}
+
+static void add_container(struct gather *g, const struct task *t,
+                          const Orlop__ContainerCounters *m) {
+    const Orlop__App *app = t->spec->app;
+    const Orlop__Resources *limits = t->def->def->resources;
+    char name[STATE_NAME_MAX], id[STATE_TASK_ID_MAX + 8], slot[12];
+    snprintf(id, sizeof id, "/orlop/%s", t->id);
+    snprintf(slot, sizeof slot, "%u", t->slot);
+    int64_t *v =
+        ADD_ROW(g, METRICS_OF_CONTAINERS, "id", id, "name", state_task_name(t, name), "image",
+                t->def->def->image, "node", t->node->name, "tenant", app->tenant,
+                "container_label_com_docker_compose_project", app->name,
+                "container_label_com_docker_compose_service", jobs_service_name(t->service),
+                "container_label_com_docker_compose_container_number", slot);
+    if (!v) return;
+    for (size_t i = 0; i < m->n_values && i < COUNTER__COUNT; i++) v[i] = m->values[i];
+    if (t->status.started_unix_ms) v[M_STARTED] = t->status.started_unix_ms / 1000;
+    v[M_SEEN] = clock_unix_ms() / 1000;
+    v[M_MEMORY_LIMIT] = limits ? (int64_t) limits->memory_limit_bytes : 0;
+    v[M_CPU_PERIOD] = METRICS_CPU_PERIOD_US;
+    if (limits && limits->cpu_limit_millis)
+        v[M_CPU_QUOTA] = (int64_t) limits->cpu_limit_millis * (METRICS_CPU_PERIOD_US / 1000);
+}
+
+/* A line that is there twice would make Prometheus complain of the whole scrape. */
+static void add_containers(struct gather *g, const char *node, const Orlop__NodeCounters *m) {
+    struct map told = {0};
+    for (size_t i = 0; i < m->n_containers && !g->arena.exhausted; i++) {
+        struct task *t = state_task(&g->sched->state, m->containers[i]->task);
+        if (!t || !t->node || !str_eq(t->node->name, node) || !is_seen(g, t->service->app) ||
+            map_get(&told, t->id))
+            continue;
+        if (map_set(&told, t->id, t) < 0) g->arena.exhausted = true;
+        add_container(g, t, m->containers[i]);
+    }
+    map_fini(&told);
+}
+
+static void counters_heard(struct gather *g, const char *node, const void *message) {
+    const struct scrape *x = g->ctx;
+    const Orlop__NodeCounters *m = message;
+    int64_t *v = ADD_ROW(g, METRICS_OF_AGENTS, "node", node);
+    if (v) v[M_ANSWERS] = m != NULL;
+    if (!v || !m) return;
+    for (size_t i = 0; !*x->of && i < m->n_values && i < NODE_COUNTER__COUNT; i++)
+        v[i] = m->values[i];
+    add_containers(g, node, m);
+}
+
+/* A tenant hears of no node that has nothing of its own. */
+static void take_node(struct gather *g, const struct node *n) {
+    bool asked = !*((const struct scrape *) g->ctx)->of;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (rule_final(t) || !is_seen(g, t->service->app) || g->arena.exhausted) continue;
+        add_task(g, t);
+        asked = true;
+    }
+    if (asked) gather_add(g, n->name);
+}
+
+/* --- the request ------------------------------------------------------------------------------ */
+
+static void send_text(struct gather *g) {
+    struct scrape *x = g->ctx;
+    struct buf piece;
+    int r = 0;
+    bool more = true;
+    buf_init(&piece, 2 * EXPOSITION_PIECE);
+    while (more && !r && bus_may_send(g->client, piece.max)) {
+        buf_reset(&piece);
+        more = exposition_write(x->tables, METRICS__TABLES, &x->place, &piece);
+        r = buf_error(&piece);
+        if (!r && piece.len) r = bus_send(g->client, piece.data, piece.len);
+    }
+    if (r < 0)
+        bus_fail(g->client, r, "cannot send the response");
+    else if (!more)
+        bus_end(g->client);
+    buf_fini(&piece);
+}
+
+/* Without a leader nothing else is known to be true, and no node is connected. */
+static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
+    struct sched *s = g->sched;
+    bool of_all = !*q->node && !*q->tenant;
+    void *value;
+    if (of_all) add_schedulers(g);
+    if (!*q->node) add_problems(g, q->tenant);
+    if (!s->ready) return;
+    if (of_all) add_webhooks(g);
+    if (!*q->node) add_services(g);
+    if (*q->node && (value = state_node(&s->state, q->node))) take_node(g, value);
+    for (size_t i = 0; !*q->node && map_next(&s->state.nodes, &i, NULL, &value);) {
+        if (of_all) add_node(g, value);
+        if (!q->cluster) take_node(g, value);
+    }
+}
+
+static int check_scrape(const struct sched *s, const Orlop__MetricsRequest *q, struct err *why) {
+    if (*q->node && q->cluster)
+        return err_say(why, -EINVAL, "`node` and `cluster` are mutually exclusive");
+    if (!s->ready && (*q->node || *q->tenant))
+        return err_say(why, -EAGAIN, "the cluster has no leader; retry");
+    if (*q->node && !*q->tenant && !state_node(&s->state, q->node))
+        return err_say(why, -ENOENT, "no such node: %.64s", q->node);
+    return 0;
+}
+
+void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct gather_ops ops = {sizeof(struct scrape), counters_heard, send_text, NULL};
+    const Orlop__MetricsRequest *q = (const void *) req;
+    char of[TENANT_FULL_MAX];
+    struct err why = {0};
+    if (check_scrape(s, q, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    struct gather *g = gather_open(s, stream, tenant_full(q->tenant, "", of), &ops);
+    if (!g) return;
+    struct scrape *x = g->ctx;
+    memcpy(x->tables, metric_tables, sizeof x->tables);
+    snprintf(x->of, sizeof x->of, "%s", of);
+    orlop__node_counters_request__init(&x->request);
+    x->request.tenant = arena_strdup(&g->arena, q->tenant);
+    fill_scrape(g, q);
+    gather_ask(g, ORLOP__METHOD__NODE_COUNTERS, &x->request.base,
+               &orlop__node_counters__descriptor);
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+/* USAGE_HISTORY: sums the history of all nodes, since a replica may have run on any of them. */
+#include <errno.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/series.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/scope.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/fanout/gather.h"
+
+/* A step that has just ended may be read by some nodes and not yet by others: their sum would dip. */
+enum { HISTORY_SETTLE_MS = 2000, HISTORY_SILENT_MAX = 1000 };
+
+struct history_call {
+    const Orlop__UsageHistoryRequest *request;
+    Orlop__UsageHistoryRequest of_nodes;
+    struct series sums;
+    char *silent[HISTORY_SILENT_MAX];
+    size_t n_silent;
+};
+
+/* Nodes know a tenant by its name, which another one may have had within the hour. */
+static void narrow_to_own_time(struct sched *s, Orlop__UsageHistoryRequest *q) {
+    int64_t age_s = (sched_now_ms(s) - scope_since_ms(s, q->app)) / 1000 + 1;
+    if (age_s < (q->seconds ? q->seconds : SERIES_POINTS * SERIES_STEP_MS / 1000))
+        q->seconds = (uint32_t) age_s;
+}
+
+static void begin_sums(struct gather *g) {
+    struct history_call *h = g->ctx;
+    uint32_t step_ms = series_step_ms();
+    uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
+    series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
+                series_points(h->request, step_ms));
+    h->of_nodes = *h->request;
+    narrow_to_own_time(g->sched, &h->of_nodes);
+}
+
+/* A tenant hears of no node that has nothing of its own. */
+static bool concerns(const struct state *s, const char *node, const char *app) {
+    const struct node *n = state_node(s, node);
+    if (!tenant_len(app) || !n) return n != NULL;
+    list_each (it, &n->tasks)
+        if (tenant_same(app, list_entry(it, struct task, node_link)->service->app->name))
+            return true;
+    return false;
+}
+
+/* What has left a node is in its history, too, so no series is known to be invented. But a plain node does not take the
+ * room of all: it adds as many as it has tasks, and some. */
+static size_t most_with(const struct sched *s, const char *node, size_t before) {
+    const struct node *n = state_node(&s->state, node);
+    size_t most = before + SERIES_MAX / 8;
+    if (route_trusts(s, node)) return SERIES_MAX;
+    if (n)
+        list_each (it, &n->tasks) most++;
+    return most < SERIES_MAX ? most : SERIES_MAX;
+}
+
+static void history_heard(struct gather *g, const char *node, const void *message) {
+    struct history_call *h = g->ctx;
+    const Orlop__UsageHistoryAnswer *m = message;
+    h->sums.most = most_with(g->sched, node, h->sums.answer.n_series);
+    if (m && m->n_series <= SERIES_MAX && series_merge(&h->sums, m, node)) return;
+    if (h->n_silent < HISTORY_SILENT_MAX && concerns(&g->sched->state, node, h->request->app))
+        h->silent[h->n_silent++] = arena_strdup(&g->arena, node);
+}
+
+static void history_answer(struct gather *g) {
+    struct history_call *h = g->ctx;
+    h->sums.answer.silent_nodes = h->silent;
+    h->sums.answer.n_silent_nodes = h->n_silent;
+    bus_answer_pb(g->client, &h->sums.answer.base);
+}
+
+static void history_fini(struct gather *g) {
+    series_fini(&((struct history_call *) g->ctx)->sums);
+}
+
+static int check_history(const struct state *s, const Orlop__UsageHistoryRequest *q,
+                         struct err *why) {
+    bool machines = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES;
+    if ((unsigned) q->by > ORLOP__USAGE_HISTORY_REQUEST__BY__NODES)
+        return err_say(why, -EINVAL, "unsupported value of `by`");
+    if (tenant_len(q->app) && (machines || *q->node))
+        return err_say(why, -EPERM, "node metrics are not available to tenants");
+    if (machines && (*q->app || *q->service || q->slot))
+        return err_say(why, -EINVAL, "node metrics cannot be filtered by app, service or replica");
+    if (strlen(q->service) > CHECK_NAME_MAX)
+        return err_say(why, -ENOENT, "no such service: the name is too long");
+    if (*q->node && !state_node(s, q->node))
+        return err_say(why, -ENOENT, "no such node: %.64s", q->node);
+    return 0;
+}
+
+void api__usage_history(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct gather_ops ops = {sizeof(struct history_call), history_heard,
+                                          history_answer, history_fini};
+    Orlop__UsageHistoryRequest q = *(const Orlop__UsageHistoryRequest *) (const void *) req;
+    struct err why = {0};
+    const char *node;
+    if (check_history(&s->state, &q, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    struct gather *g = gather_open(s, stream, q.app, &ops);
+    if (!g) return;
+    struct history_call *h = g->ctx;
+    pb_forget_unknown(&q.base);
+    h->request = arena_copy(&g->arena, &q.base);
+    if (h->request)
+        begin_sums(g);
+    else
+        g->arena.exhausted = true;
+    if (*q.node) gather_add(g, q.node);
+    for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
+    gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, &h->of_nodes.base,
+               &orlop__usage_history_answer__descriptor);
+}

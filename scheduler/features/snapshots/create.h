@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Creates a snapshot: selects, captures and logs it. One runs per app and CREATE_AT_ONCE in total, with shares for
+ * tenants. A scheduled one times out after CREATE_SCHEDULED_HOURS, or after CREATE_TURN_MS if a snapshot that does
+ * not involve the slow node needs its slot. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_CREATE_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_CREATE_H
+
+#include "leader.h"
+
+enum { CREATE_AT_ONCE = 64, CREATE_SCHEDULED_HOURS = 3, CREATE_TURN_MS = 600000 };
+
+struct create_order {
+    const struct app *app;
+    char *const *services; /* as for choice_make */
+    size_t n_services;
+    uint32_t slot;
+    bool memory;
+    const char *name; /* "": generated from the app and the time */
+    uint64_t id;
+    const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */
+    struct bus_stream *stream;           /* the client, which gets a SnapInfo and may cancel */
+    int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
+};
+
+/* Idempotent by ID. A scheduled snapshot's failure emits an event. O is borrowed until return. */
+void create_snapshot(struct snapshots *x, const struct create_order *o);
+void creations_tick(struct snapshots *x, int64_t mono_ms);
+void creations_end(struct snapshots *x); /* on losing leadership */
+
+#endif

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop snapshot export`, `import` and `copy`. */
+#include <errno.h>
+
+#include "scheduler/api/handlers.h"
+#include "scheduler/features/snapshots/file.h"
+#include "scheduler/features/snapshots/import.h"
+#include "scheduler/features/snapshots/replication.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/session/agents.h"
+
+/* NULL and a failed stream: there is none. */
+static const Orlop__Snap *snapshot_named(const struct sched *s, struct bus_stream *stream,
+                                         const char *tenant, const char *name) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m =
+        strchr(name, '@') ? NULL : snaps_find(&s->state, tenant_full(tenant, name, key));
+    if (!m) bus_fail(stream, -ENOENT, "no such snapshot: %.160s", name);
+    return m;
+}
+
+void api__snapshot_head(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapHeadRequest *r = (const void *) req;
+    const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
+    Orlop__SnapFileHead head;
+    struct err why = {0};
+    struct arena a;
+    if (!m) return;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    if (snap_file_make(&a, &s->state, s->seal, m, NULL, &head, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        bus_answer_pb(stream, &head.base);
+    arena_fini(&a);
+}
+
+static void relay_part(struct sched *s, struct bus_stream *stream, const Orlop__Snap *m,
+                       Orlop__SnapPart *p) {
+    static const struct bus_stream_ops nobody = {0};
+    Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
+    const struct node *n = snap_holder(&s->state, p, NULL);
+    struct bus_conn *conn = n ? agents_conn(s->agents, n->name) : NULL;
+    struct bus_stream *pack;
+    char name[TENANT_FULL_MAX];
+    o.kind = ORLOP__PACK_ORDER__KIND__SEND;
+    o.app = m->app;
+    o.trees = &p->tree;
+    o.n_trees = 1;
+    if (conn &&
+        bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &nobody, NULL, &pack) == 0) {
+        bus_relay(stream, pack);
+        return;
+    }
+    struct err why = {0};
+    snap_refuse_unreachable(&s->state, snap_place_name(m->app, p->place, name), p->nodes,
+                            p->n_nodes, &why);
+    bus_fail(stream, why.code, "%s", why.text);
+}
+
+void api__snapshot_read(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapReadRequest *r = (const void *) req;
+    const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
+    for (size_t i = 0; m && i < m->n_parts; i++) {
+        if (!str_eq(m->parts[i]->tree, r->tree) || snap_is_memory(m->parts[i]->place)) continue;
+        relay_part(s, stream, m, m->parts[i]);
+        return;
+    }
+    if (m) bus_fail(stream, -ENOENT, "snapshot %s has no such part", m->name);
+}
+
+void api__snapshot_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    import_snapshot(s->snapshots, stream, (const void *) req, false);
+}
+
+void api__snapshot_adopt(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    import_snapshot(s->snapshots, stream, (const void *) req, true);
+}
+
+void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapCopyRequest *r = (const void *) req;
+    const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
+    if (m && !snap_copy_is_target(r->to))
+        bus_fail(stream, -EINVAL, "the destination must be a node or " SNAP_COPY_STORE "SECRET");
+    else if (m)
+        copying_begin(s->snapshots, m, r->to, stream);
+}

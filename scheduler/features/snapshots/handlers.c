@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop snapshot`, `app rollback --snapshot`, `clone` and `move`. */
+#include <errno.h>
+#include <sys/random.h>
+
+#include "scheduler/api/blocker.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/write.h"
+#include "scheduler/features/snapshots/create.h"
+#include "scheduler/features/snapshots/snap_gc.h"
+#include "scheduler/features/snapshots/state/clone.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/move.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/rollback.h"
+#include "scheduler/features/snapshots/state/selection.h"
+#include "scheduler/features/snapshots/swapper.h"
+#include "scheduler/state/names.h"
+
+/* The same for a request that is repeated, and never 0. */
+static uint64_t id_of_request(const Orlop__RequestId *id) {
+    return id && id->client.len ? (str_hash(id->client.data, id->client.len) + 2 * id->number) | 1
+                                : 0;
+}
+
+/* Not of the client's choosing: nodes keep the files of a swap by its id alone. Never 0. */
+static uint64_t new_swap_id(void) {
+    uint64_t id;
+    ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* so few bytes never come short */
+    return id | 1;
+}
+
+static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, const char *name,
+                                        struct err *why) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m = strchr(name, '@') ? NULL : snaps_find(s, tenant_beside(app, name, key));
+    if (m && names_app(app, m->app)) return m;
+    if (m)
+        err_say(why, -ENOENT, "snapshot %s belongs to app %s, not to %s", name, tenant_bare(m->app),
+                tenant_bare(app));
+    else
+        err_say(why, -ENOENT, "no such snapshot: %.160s", name);
+    return NULL;
+}
+
+void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapCreateRequest *r = (const void *) req;
+    struct err why = {0};
+    char *service;
+    struct create_order o = {
+        .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
+    int e = o.id ? choice_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
+                 : err_say(&why, -EINVAL, "missing or invalid request ID");
+    if (e < 0) {
+        bus_fail(stream, e, "%s", why.text);
+        return;
+    }
+    o.n_services = service != NULL;
+    o.memory = r->memory;
+    create_snapshot(s->snapshots, &o);
+}
+
+void api__snapshot_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapListRequest *r = (const void *) req;
+    Orlop__SnapListAnswer answer = ORLOP__SNAP_LIST_ANSWER__INIT;
+    struct err why = {0};
+    struct arena a;
+    const Orlop__Snap *m = *r->name ? find_snapshot(&s->state, r->app, r->name, &why) : NULL;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    if (m) LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
+    for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
+        if (names_app(r->app, m->app))
+            LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
+    if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
+    if (why.code)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        bus_answer_pb(stream, &answer.base);
+    arena_fini(&a);
+}
+
+void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapRemoveRequest *r = (const void *) req;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_SNAP_REMOVE, req, r->request);
+}
+
+static bool is_answered(const struct state *s, const Orlop__RequestId *id) {
+    const struct client *c = id && id->client.len == 16 ? state_client(s, id->client.data) : NULL;
+    return c && c->number == id->number;
+}
+
+static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
+    struct map asked = {0};
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const char *node = w->fills[i]->node;
+        if (map_get(&asked, node)) continue;
+        if (map_set(&asked, node, s) < 0) sched_die("out of memory");
+        r = sweeps_admit(s->snapshots, node, w->app, why);
+    }
+    map_fini(&asked);
+    return r;
+}
+
+void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    const Orlop__SnapRollbackRequest *r = (const void *) req;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap bare = ORLOP__SWAP__INIT;
+    struct err why = {0};
+    struct arena a;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    bare.app = r->app;
+    begin.request = r->request;
+    begin.swap = &bare;
+    begin.undo = r->undo;
+    begin.accept = r->accept;
+    if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
+        err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
+    } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
+        const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
+        if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0 &&
+            admit_swap(s, begin.swap, &why) == 0)
+            begin.swap->id = new_swap_id();
+    }
+    if (why.code)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, r->request);
+    arena_fini(&a);
+}
+
+static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *r,
+                      Orlop__SwapBeginRequest *ret, struct err *why) {
+    if (!*r->snapshot) return clone_foresee(a, s, r, why);
+    const Orlop__Snap *m = find_snapshot(s, r->app, r->snapshot, why);
+    return m ? clone_plan(a, s, m, r, ret, why) : -ENOENT;
+}
+
+/* R is an AppCloneRequest or a ServiceMoveRequest, of APP. One that is repeated has its answer, and is not planned again. */
+static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *r, Orlop__RequestId *id, char *app) {
+    static const Orlop__WriteAnswer nothing_done = ORLOP__WRITE_ANSWER__INIT;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap bare = ORLOP__SWAP__INIT;
+    struct err why = {0};
+    struct arena a;
+    int e = 0;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    bare.app = app;
+    begin.request = id;
+    if (is_answered(&s->state, id))
+        begin.swap = &bare;
+    else if (r->descriptor == &orlop__app_clone_request__descriptor)
+        e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
+    else
+        e = move_plan(&a, &s->state, (const void *) r, &begin, &why);
+    if (!e && begin.swap) e = admit_swap(s, begin.swap, &why);
+    if (e < 0) {
+        bus_fail(stream, e, "%s", why.text);
+    } else if (begin.swap) {
+        begin.swap->id = new_swap_id();
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
+    } else {
+        bus_answer_pb(stream, &nothing_done.base);
+    }
+    arena_fini(&a);
+}
+
+void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__AppCloneRequest *r = (const void *) req;
+    begin_clone_or_move(s, stream, req, r->request, r->app);
+}
+
+void api__service_move(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__ServiceMoveRequest *r = (const void *) req;
+    begin_clone_or_move(s, stream, req, r->request, r->app);
+}
+
+void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SwapStatusRequest *r = (const void *) req;
+    const Orlop__Swap *w = snaps_swap(&s->state, r->app);
+    Orlop__SwapStatusAnswer answer = ORLOP__SWAP_STATUS_ANSWER__INIT;
+    Orlop__Swap shown;
+    struct describe d;
+    describe_init(&d, s);
+    if (w) {
+        shown = *w;
+        shown.n_fills = 0;
+        shown.app = (char *) (uintptr_t) tenant_bare(w->app);
+        shown.manifest = shown.before =
+            (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
+        answer.swap = &shown;
+        answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
+        answer.blocker = blocker_of_swap(&d, r->app);
+        rollback_tell_memories(&d.arena, &s->state, w, &answer);
+    }
+    bus_answer_pb(stream, &answer.base);
+    arena_fini(&d.arena);
+}

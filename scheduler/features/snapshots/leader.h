@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The leader's in-memory state of running snapshot operations. Loop thread only. See agent/snapshot/README.md. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
+
+#include "scheduler/core/sched.h"
+
+struct snapshots {
+    struct sched *sched;
+    struct sched_waiter waiter;
+    struct map creations; /* by app: create.c */
+    struct map swaps;     /* by app: swapper.c */
+    struct map sweeps;    /* by node: snap_gc.c */
+    uint64_t swept_for;   /* the leadership or restore for which all nodes were marked */
+    struct map copies;    /* by snapshot and destination: replication.c */
+    struct map tried;     /* by app and schedule: snap_schedule.c */
+};
+
+#endif

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "precopy.h"
+
+#include <errno.h>
+
+#include "images.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/volname.h"
+#include "snap_capture.h"
+#include "snap_gc.h"
+
+enum {
+    MOVER_AGAIN_MS = 500,
+    MOVER_SHORT_MS = 1000, /* in such a round little is written */
+};
+
+struct mover {
+    struct snapshots *x; /* NULL: it has ended, and goes with its stream */
+    struct arena arena;
+    Orlop__Swap *swap;        /* a copy of the row */
+    struct map held;          /* nodes */
+    struct bus_stream *image; /* NULL: none is on its way to the new node */
+    size_t images_sent;
+    struct choice choice;
+    struct taking *taking; /* NULL: none is under way */
+    bool has_trees, is_last;
+    unsigned rounds, tries;
+    int64_t began_ms, last_round_ms, not_before_ms;
+    struct err said;
+};
+
+static void free_mover(struct mover *m) {
+    if (m->x || m->image) return;
+    choice_fini(&m->choice);
+    map_fini(&m->held);
+    arena_fini(&m->arena);
+    mem_free(m);
+}
+
+static void wake_swapper(const struct mover *m) {
+    if (m->x && m->x->sched->ready) sched__soon(m->x->sched);
+}
+
+/* --- images ---------------------------------------------------------------------------------- */
+
+static void send_next_image(struct mover *m);
+
+/* Whatever it says: a node that lacks one tries again, and in more ways, when the container starts. */
+static void on_image_kept(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct mover *m = ctx;
+    (void) stream;
+    m->image = NULL;
+    if (m->x && err->code) log_warn("move.image", "app=%s err=\"%s\"", m->swap->app, err->text);
+    if (m->x && m->x->sched->ready) send_next_image(m);
+    wake_swapper(m);
+    free_mover(m);
+}
+
+/* They go ahead as the files do. A node takes one at a time. */
+static void send_next_image(struct mover *m) {
+    static const struct bus_stream_ops ops = {.closed = on_image_kept};
+    const struct sched *s = m->x->sched;
+    struct bus_conn *conn = agents_conn(s->agents, m->swap->fills[1]->node);
+    const struct spec_service *def = NULL;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    while (!def && m->images_sent < m->swap->n_only) {
+        const struct service *svc =
+            state_service(&s->state, m->swap->app, m->swap->only[m->images_sent++]);
+        def = svc ? rule_wanted(svc) : NULL;
+    }
+    if (!def || !conn) return;
+    const Orlop__Tenant *tenant =
+        tenants_find(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
+    ref.name = def->def->image_digest;
+    ref.image_bytes = images_share_bytes(&s->state, tenant, def->def);
+    if (tenant) ref.tenant = tenant->name;
+    if (bus_request_pb(conn, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, m, &m->image) < 0)
+        m->image = NULL;
+    else
+        bus_end(m->image);
+}
+
+/* --- one capture ----------------------------------------------------------------------------- */
+
+/* The task whose files F is of, if all is still as it was planned; "" for a volume. NULL: it is not. */
+static const char *task_of_fill(const struct mover *m, const Orlop__SwapFill *f, struct err *why) {
+    const struct state *s = &m->x->sched->state;
+    const Orlop__SnapPlace *p = f->place;
+    if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
+        const struct app *other = volname_user(s, p->volume, state_app(s, m->swap->app));
+        if (!other) return "";
+        err_say(why, -ESTALE, "app %s now also uses volume %s", tenant_bare(other->name),
+                tenant_bare(p->volume));
+        return NULL;
+    }
+    const struct service *svc = state_service(s, m->swap->app, p->service);
+    const struct task *t = svc ? swaps_placed(svc, p->slot) : NULL;
+    if (t && str_eq(t->node->name, f->node)) return t->id;
+    err_say(why, -ESTALE, "a container of %s left node %s during the move", p->service, f->node);
+    return NULL;
+}
+
+static int choose_source(struct mover *m, const Orlop__SwapFill *f, struct err *why) {
+    struct choice *c = &m->choice;
+    const char *task = task_of_fill(m, f, why);
+    if (!task) return -ESTALE;
+    Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
+    if (!q) q = lists_new(&c->arena, &orlop__capture_request__descriptor);
+    Orlop__CapturePlace *p = lists_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("out of memory");
+    q->app = m->swap->app;
+    q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
+    p->place = f->place;
+    p->task = arena_strdup(&c->arena, task);
+    LISTS_ADD(&c->arena, q, places, p);
+    if (c->arena.exhausted) sched_die("out of memory");
+    return 0;
+}
+
+/* A part has the very place that was asked for. Where there is no folder there is no part, and nothing arrives. */
+static void take_trees(struct mover *m) {
+    static char none[] = "";
+    for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
+        const Orlop__SwapFill *from = m->swap->fills[i];
+        Orlop__SwapFill *to = m->swap->fills[i + 1];
+        to->tree = none;
+        to->n_from = 0;
+        for (size_t k = 0; k < m->choice.snap.n_parts; k++) {
+            const Orlop__SnapPart *p = m->choice.snap.parts[k];
+            if (p->place != from->place) continue;
+            to->place->machine = p->place->machine;
+            to->tree = p->tree;
+            to->bytes = p->bytes;
+            to->from = p->nodes;
+            to->n_from = p->n_nodes;
+        }
+    }
+    m->has_trees = true;
+}
+
+static void note_failure(struct mover *m, const struct err *err) {
+    bool passes = err->code == -EAGAIN || err->code == -EBUSY || err->code == -ESHUTDOWN;
+    m->said = *err;
+    m->tries = passes ? m->tries + 1 : MOVER_TRIES;
+    m->not_before_ms = clock_mono_ms() + MOVER_AGAIN_MS;
+}
+
+static void on_round_taken(void *ctx, const struct err *err) {
+    struct mover *m = ctx;
+    m->taking = NULL;
+    if (err->code)
+        note_failure(m, err);
+    else
+        take_trees(m);
+    wake_swapper(m);
+}
+
+static void begin_round(struct mover *m) {
+    struct err why = {0};
+    int r = 0;
+    choice_fini(&m->choice);
+    m->choice = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
+    m->choice.snap.app = m->swap->app;
+    arena_init(&m->choice.arena, LISTS_BUDGET_BYTES);
+    m->began_ms = clock_mono_ms();
+    m->said = (struct err){0};
+    for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
+        r = choose_source(m, m->swap->fills[i], &why);
+    if (!r)
+        r = taking_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_taken, m, &m->taking, &why);
+    if (r < 0) note_failure(m, &why);
+}
+
+/* --- for the swapper ------------------------------------------------------------------------- */
+
+struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING ||
+        w->n_fills < 2)
+        return NULL;
+    struct mover *m = mem_zalloc(sizeof *m);
+    if (!m) sched_die("out of memory");
+    m->x = x;
+    m->last_round_ms = INT32_MAX;
+    m->is_last = w->phase == ORLOP__SWAP__PHASE__STOPPING;
+    arena_init(&m->arena, LISTS_BUDGET_BYTES);
+    arena_init(&m->choice.arena, LISTS_BUDGET_BYTES);
+    if (!(m->swap = arena_copy(&m->arena, &w->base))) sched_die("out of memory");
+    for (size_t i = 0; i < w->n_fills; i++) {
+        if (map_get(&m->held, w->fills[i]->node)) continue;
+        if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("out of memory");
+        sweeps_hold(x, w->fills[i]->node, w->app);
+    }
+    if (!m->is_last) send_next_image(m);
+    return m;
+}
+
+static int check_nodes_are_up(const struct mover *m, struct err *why) {
+    const char *name;
+    for (size_t i = 0; map_next(&m->held, &i, &name, NULL);) {
+        const struct node *n = state_node(&m->x->sched->state, name);
+        if (!n || !n->up)
+            return err_say(why, -EHOSTDOWN, "node %s is %s", name, n ? "down" : "removed");
+    }
+    return 0;
+}
+
+const Orlop__Swap *mover_look(struct mover *m, const Orlop__Swap *w, struct err *waiting,
+                              struct err *failed) {
+    struct sched *s = m->x->sched;
+    if (failed->code || check_nodes_are_up(m, failed) < 0) return NULL;
+    if (m->has_trees && m->image)
+        err_say(waiting, -EAGAIN, "waiting for node %s to fetch the images", w->fills[1]->node);
+    if (m->has_trees) return m->swap;
+    if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
+        swaps_may_go_on(&s->state, w, sched_now_ms(s), waiting) < 0)
+        return NULL;
+    if (!m->taking && m->tries < MOVER_TRIES && clock_mono_ms() >= m->not_before_ms) begin_round(m);
+    if (m->tries >= MOVER_TRIES) *failed = m->said;
+    err_say(waiting, -EAGAIN, "waiting for node %s to read the files%s%s", w->fills[0]->node,
+            m->said.code ? ": " : "", m->said.text);
+    return NULL;
+}
+
+/* What is written during a round is left for the next, and at last for the pause. */
+bool mover_again(struct mover *m) {
+    int64_t took_ms = clock_mono_ms() - m->began_ms;
+    m->is_last = m->is_last || ++m->rounds >= MOVER_ROUNDS_MAX || took_ms < MOVER_SHORT_MS ||
+                 took_ms > m->last_round_ms * 3 / 4;
+    m->last_round_ms = took_ms;
+    m->has_trees = m->is_last;
+    return !m->is_last;
+}
+
+void mover_end(struct mover *m) {
+    const char *node;
+    if (!m) return;
+    if (m->taking) taking_cancel(steal_ptr(&m->taking));
+    for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
+        sweeps_release(m->x, node, m->swap->app, false);
+    if (m->image) bus_cancel(m->image);
+    m->x = NULL;
+    free_mover(m);
+}

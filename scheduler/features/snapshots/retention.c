@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "retention.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/schedule.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+
+/* The app no longer has OLD's schedule, and SCHEDULE has replaced it for all of OLD's services. Otherwise
+ * OLD is kept: it may be the last snapshot of a service that the new series does not cover. */
+static bool is_inherited(const Orlop__Snap *old, const Orlop__App *app, const char *schedule) {
+    const struct strv services = {.v = old->services, .n = old->n_services};
+    bool replaced = false;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        const char *present = def->snapshot ? def->snapshot->schedule : "";
+        if (str_eq(present, old->schedule)) return false;
+        if (services.n && !strv_has(&services, def->name)) continue;
+        if (!str_eq(present, schedule)) return false;
+        replaced = true;
+    }
+    return replaced;
+}
+
+static bool is_in_series(const Orlop__Snap *old, const Orlop__EntrySnapAdd *e,
+                         const char *schedule) {
+    return *old->schedule && str_eq(old->app, e->snap->app) &&
+           (str_eq(old->schedule, schedule) || is_inherited(old, e->manifest, schedule));
+}
+
+/* What the time from OLD to the next snapshot, at NEXT_MS, adds to its age. *RET_GAP: a scheduled moment in between
+ * has no snapshot. */
+static int64_t interval_ms(const Orlop__Snap *old, int64_t next_ms, const Orlop__Zone *zone,
+                           bool *ret_gap) {
+    struct schedule when;
+    int64_t from_s = old->moment_unix_ms / 1000;
+    *ret_gap = false;
+    if (next_ms <= old->moment_unix_ms || schedule_parse(old->schedule, zone, &when, NULL) < 0)
+        return 0;
+    *ret_gap = schedule_count(&when, from_s, next_ms / 1000 + 1, 2) == 2;
+    return (*ret_gap ? schedule_next(&when, from_s) * 1000 : next_ms) - old->moment_unix_ms;
+}
+
+/* SERIES: the N snapshots before that of E, in the order in which they were taken. */
+static void expire_by_age(const Orlop__Snap *const *series, size_t n,
+                          const Orlop__SnapshotPolicy *policy, int64_t elapsed_ms,
+                          Orlop__EntrySnapAdd *e) {
+    int64_t now_ms = e->snap->moment_unix_ms, next_ms = now_ms;
+    uint64_t age_ms = 0;
+    for (size_t i = n; i-- > 0; next_ms = series[i]->moment_unix_ms) {
+        bool gap;
+        int64_t ms = interval_ms(series[i], next_ms, policy->zone, &gap);
+        /* The newest gap counts only as far as it was observed. So a jump expires nothing, but a series that fails
+         * for lack of room makes room in the end. */
+        age_ms += (uint64_t) (gap && i == n - 1 ? elapsed_ms : ms);
+        int64_t by_date_ms = now_ms - series[i]->moment_unix_ms;
+        bool recent = by_date_ms >= 0 && (uint64_t) by_date_ms <= policy->keep_ms;
+        if (age_ms > policy->keep_ms && !recent) e->expired_ids[e->n_expired_ids++] = series[i]->id;
+    }
+}
+
+int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy, int64_t elapsed_ms,
+                     struct arena *a, Orlop__EntrySnapAdd *e) {
+    auto_free const Orlop__Snap **series =
+        mem_array(snaps_count(s, "").all.snaps + 1, sizeof(void *));
+    const Orlop__Snap *old;
+    size_t n = 0;
+    if (!series) return -ENOMEM;
+    for (size_t i = 0; (old = snaps_next(s, &i));)
+        if (is_in_series(old, e, policy->schedule)) series[n++] = old;
+    e->expired_ids = arena_alloc(a, (n + 1) * sizeof *e->expired_ids);
+    if (!e->expired_ids) return -ENOMEM;
+    size_t surplus = policy->keep_count && n >= policy->keep_count ? n + 1 - policy->keep_count : 0;
+    for (size_t i = 0; i < surplus; i++) e->expired_ids[i] = series[i]->id;
+    e->n_expired_ids = surplus;
+    if (policy->keep_ms) expire_by_age(series + surplus, n - surplus, policy, elapsed_ms, e);
+    return 0;
+}

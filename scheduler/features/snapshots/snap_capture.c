@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snap_capture.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/session/agents.h"
+
+enum { TAKING_NEWS_BYTES = 4 << 20 };
+
+struct taking_leg {
+    struct taking *taking;
+    struct bus_stream *stream; /* NULL: closed */
+    const char *node;
+    const Orlop__CaptureRequest *request;
+    Orlop__CaptureNews__Step step; /* that it has told of */
+};
+
+struct taking {
+    struct sched *sched;
+    struct choice *choice; /* NULL: it is over, and its streams close */
+    taking_done done;
+    void *ctx;
+    Orlop__CaptureNews__Step awaited;
+    size_t n_legs, n_open, n_heard;
+    struct taking_leg legs[];
+};
+
+void taking_cancel(struct taking *t) {
+    t->choice = NULL;
+    for (size_t i = 0; i < t->n_legs; i++)
+        if (t->legs[i].stream && t->legs[i].step != ORLOP__CAPTURE_NEWS__STEP__SEALED)
+            bus_cancel(t->legs[i].stream);
+    if (!t->n_open) mem_free(t);
+}
+
+const char *taking_awaits(const struct taking *t) {
+    for (size_t i = 0; i < t->n_legs; i++)
+        if (t->legs[i].step != t->awaited) return t->legs[i].node;
+    return "";
+}
+
+/* From a callback of one of its streams, so T outlives this. */
+static void end_taking(struct taking *t, const struct err *err) {
+    taking_cancel(t);
+    t->done(t->ctx, err);
+}
+
+static int order_all(struct taking *t, struct err *why) {
+    Orlop__CaptureOrder m = ORLOP__CAPTURE_ORDER__INIT;
+    m.step = t->awaited == ORLOP__CAPTURE_NEWS__STEP__WARM    ? ORLOP__CAPTURE_ORDER__STEP__HOOKS
+             : t->awaited == ORLOP__CAPTURE_NEWS__STEP__READY ? ORLOP__CAPTURE_ORDER__STEP__FREEZE
+                                                              : ORLOP__CAPTURE_ORDER__STEP__GO_ON;
+    int r = choice_check(t->choice, &t->sched->state, why);
+    if (m.step == ORLOP__CAPTURE_ORDER__STEP__GO_ON)
+        t->choice->snap.moment_unix_ms = sched_now_ms(t->sched);
+    for (size_t i = 0; !r && i < t->n_legs; i++)
+        if ((r = bus_send_pb(t->legs[i].stream, &m.base)) < 0)
+            err_set(why, r, "node %s", t->legs[i].node);
+    t->awaited++;
+    t->n_heard = 0;
+    return r;
+}
+
+static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
+                     const Orlop__CapturedTree *tree) {
+    struct choice *c = leg->taking->choice;
+    char name[TENANT_FULL_MAX];
+    if (tree->elsewhere)
+        choice_note(c, "volume %s, which driver options store elsewhere",
+                    tenant_bare(place->volume));
+    if (!*tree->tree && snap_is_memory(place))
+        choice_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
+    if (!*tree->tree) return 0;
+    if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
+        return -EBADMSG;
+    if (!*place->volume && tree->machine != place->machine) return -EBADMSG;
+    Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+    if (!p) return -ENOMEM;
+    p->place = place;
+    place->machine = tree->machine;
+    p->tree = arena_strdup(&c->arena, tree->tree);
+    p->bytes = tree->bytes;
+    p->listing_bytes = tree->listing_bytes;
+    p->node = arena_strdup(&c->arena, leg->node);
+    LISTS_ADD(&c->arena, p, nodes, p->node);
+    LISTS_ADD(&c->arena, &c->snap, parts, p);
+    c->snap.new_bytes += tree->new_bytes;
+    return c->arena.exhausted ? -ENOMEM : 0;
+}
+
+static int take_news(struct taking_leg *leg, const Orlop__CaptureNews *m) {
+    struct choice *c = leg->taking->choice;
+    if (!m || m->step != leg->taking->awaited || m->step == leg->step) return -EBADMSG;
+    if (m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && m->n_trees != leg->request->n_places)
+        return -EBADMSG;
+    int r = 0;
+    for (size_t i = 0; !r && m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && i < m->n_trees; i++)
+        r = take_tree(leg, leg->request->places[i]->place, m->trees[i]);
+    for (size_t i = 0; i < m->n_notes && i < CHOICE_NOTES_MAX; i++)
+        choice_note(c, "%s", m->notes[i]);
+    if (m->still_us > c->snap.still_us) c->snap.still_us = m->still_us;
+    leg->step = m->step;
+    return r;
+}
+
+static void on_leg_news(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+    struct taking_leg *leg = ctx;
+    struct taking *t = leg->taking;
+    struct err err = {0};
+    struct arena a;
+    (void) stream;
+    if (!t->choice) return;
+    arena_init(&a, TAKING_NEWS_BYTES);
+    int r = take_news(leg, arena_unpack(&a, &orlop__capture_news__descriptor, body, len));
+    arena_fini(&a);
+    if (r < 0) err_set(&err, r, "invalid response from node %s", leg->node);
+    if (!r && ++t->n_heard < t->n_legs) return;
+    if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || order_all(t, &err) < 0)
+        end_taking(t, &err);
+}
+
+static void on_leg_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct taking_leg *leg = ctx;
+    struct taking *t = leg->taking;
+    struct err why = *err;
+    (void) stream;
+    leg->stream = NULL;
+    if (t->choice && leg->step != ORLOP__CAPTURE_NEWS__STEP__SEALED) {
+        if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "its release does not support snapshots");
+        if (!why.code || why.code == -ECONNRESET)
+            err_say(&why, -EHOSTDOWN, "connection lost; nothing was saved");
+        if (map_len(&t->sched->state.nodes) > 1 || why.code == -EHOSTDOWN)
+            err_wrap(&why, why.code, "node %s", leg->node);
+        end_taking(t, &why);
+    }
+    if (--t->n_open == 0 && !t->choice) mem_free(t);
+}
+
+/* Another node checks and limits a container's files by their kind: so that is ours to say. A volume has the kind that it
+ * was made with, and a wrong one only keeps its container from starting. */
+static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q) {
+    for (size_t i = 0; i < q->n_places; i++) {
+        const struct task *t = state_task(s, q->places[i]->task);
+        if (t) q->places[i]->place->machine = microvm_wanted(t->def->def);
+    }
+}
+
+static int open_leg(struct taking *t, const char *node, Orlop__CaptureRequest *q, struct err *why) {
+    static const struct bus_stream_ops ops = {.data = on_leg_news, .closed = on_leg_closed};
+    struct bus_conn *conn = agents_conn(t->sched->agents, node);
+    struct taking_leg *leg = &t->legs[t->n_legs++];
+    *leg = (struct taking_leg){.taking = t, .node = node, .request = q};
+    if (!conn) return err_say(why, -EAGAIN, "node %s is not connected", node);
+    int r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops, leg,
+                           &leg->stream);
+    if (r < 0) return err_set(why, r, "send a request to node %s", node);
+    bus_stream_urgent(leg->stream);
+    t->n_open++;
+    return 0;
+}
+
+int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_done done,
+                 void *ctx, struct taking **ret, struct err *why) {
+    struct taking *t = mem_zalloc(sizeof *t + map_len(&c->nodes) * sizeof *t->legs);
+    const char *node;
+    void *value;
+    int r = 0;
+    if (!t) return err_set(why, -ENOMEM, "snapshot");
+    *t = (struct taking){.sched = s,
+                         .choice = c,
+                         .done = done,
+                         .ctx = ctx,
+                         .awaited = ORLOP__CAPTURE_NEWS__STEP__WARM};
+    for (size_t i = 0; !r && map_next(&c->nodes, &i, &node, &value);) {
+        Orlop__CaptureRequest *q = value;
+        q->limited = room_bytes != UINT64_MAX;
+        q->room_bytes = room_bytes;
+        mark_machines(&s->state, q);
+        r = open_leg(t, node, q, why);
+    }
+    if (r < 0)
+        taking_cancel(t);
+    else
+        *ret = t;
+    return r;
+}

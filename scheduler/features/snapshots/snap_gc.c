@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snap_gc.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/session/agents.h"
+#include "snapshot_api.pb-c.h"
+
+enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
+
+/* A request has stores up to so much, or one alone: a tenant's share of the rows (state/snaps.h) fits a message. */
+enum { SWEEP_REQUEST_BYTES = BUS_FRAME_MAX / 2, SWEEP_ANSWER_BYTES = 1 << 20 };
+
+/* Each tenant has a store of its own on a node: what one does there keeps nobody else's from being swept. */
+struct store_sweep {
+    size_t holds;
+    bool left_out;  /* of the last sweep, as it was held */
+    bool asked;     /* the last request is for it */
+    bool had_turn;  /* a request of this sweep was */
+    unsigned begun; /* since a sweep is due */
+};
+
+struct node_sweep {
+    size_t holds; /* of all stores */
+    bool due, asked;
+    bool goes_on; /* the sweep needs another request */
+    int64_t not_before_ms;
+    struct map stores; /* tenant -> struct store_sweep */
+    char node[];
+};
+
+static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
+    size_t len = strlen(node) + 1;
+    struct node_sweep *w = map_get(&x->sweeps, node);
+    if (w) return w;
+    w = mem_zalloc(sizeof *w + len);
+    if (!w || map_set(&x->sweeps, node, w) < 0) sched_die("out of memory");
+    memcpy(w->node, node, len);
+    return w;
+}
+
+static const char *tenant_of_app(const char *app, char buf[static TENANT_FULL_MAX]) {
+    snprintf(buf, TENANT_FULL_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    return buf;
+}
+
+static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *tenant) {
+    struct store_sweep *t = map_get(&w->stores, tenant);
+    if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
+        sched_die("out of memory");
+    return t;
+}
+
+static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
+    char tenant[TENANT_FULL_MAX];
+    return store_sweep_named(w, tenant_of_app(app, tenant));
+}
+
+static void free_node_sweep(struct node_sweep *w) {
+    void *t;
+    for (size_t i = 0; map_next(&w->stores, &i, NULL, &t);) mem_free(t);
+    map_fini(&w->stores);
+    mem_free(w);
+}
+
+int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
+    char tenant[TENANT_FULL_MAX];
+    struct node_sweep *w = map_get(&x->sweeps, node);
+    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant_of_app(app, tenant));
+    if (!w || !owner || !owner->disk_bytes) return 0;
+    struct store_sweep *t = store_sweep_of(w, app);
+    if (!w->due && !w->asked && !w->goes_on && !t->left_out) return 0;
+    if (t->begun == SWEEPS_BEGUN_MAX)
+        return err_say(why, -EBUSY, "a node is still cleaning up after earlier snapshots; retry");
+    t->begun++;
+    return 0;
+}
+
+void sweeps_hold(struct snapshots *x, const char *node, const char *app) {
+    struct node_sweep *w = sweep_of(x, node);
+    w->holds++;
+    store_sweep_of(w, app)->holds++;
+}
+
+void sweeps_release(struct snapshots *x, const char *node, const char *app, bool litter) {
+    struct node_sweep *w = sweep_of(x, node);
+    struct store_sweep *t = store_sweep_of(w, app);
+    w->holds--;
+    t->holds--;
+    w->due |= litter || (t->left_out && !t->holds);
+}
+
+/* --- what the state names -------------------------------------------------------------------- */
+
+struct roots {
+    struct arena arena;
+    Orlop__NodeSweepRequest request;
+    struct map tenants; /* -> their part of it */
+    struct map seen;    /* "<tenant>@<tree>" */
+};
+
+static int add_root(struct roots *o, const char *app, char *tree) {
+    char key[TENANT_FULL_MAX];
+    if (map_get(&o->seen, tenant_beside(app, tree, key))) return 0;
+    if (map_set(&o->seen, key, o) < 0) return -ENOMEM;
+    key[tenant_len(app) ? tenant_len(app) - 1 : 0] = 0;
+    Orlop__NodeSweepRequest__Of *of = map_get(&o->tenants, key);
+    if (!of) {
+        of = lists_new(&o->arena, &orlop__node_sweep_request__of__descriptor);
+        if (!of || map_set(&o->tenants, key, of) < 0) return -ENOMEM;
+        of->tenant = arena_strdup(&o->arena, key);
+        LISTS_ADD(&o->arena, &o->request, stores, of);
+    }
+    LISTS_ADD(&o->arena, of, trees, tree);
+    return 0;
+}
+
+static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *node) {
+    int r = 0;
+    if (!snaps_swap_is_over(w)) o->request.swaps[o->request.n_swaps++] = w->id;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (*f->tree && (str_eq(f->node, node) || lists_has(f->from, f->n_from, node)))
+            r = add_root(o, w->app, f->tree);
+    }
+    return r;
+}
+
+/* Also on a former disk: the agent's store may be all that is new, and the trees still there. */
+static bool may_lie_on(const Orlop__SnapPart *p, const char *node) {
+    size_t len = strlen(node);
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (strncmp(p->nodes[i], node, len) == 0 && (!p->nodes[i][len] || p->nodes[i][len] == '/'))
+            return true;
+    return false;
+}
+
+static int find_roots(struct roots *o, const struct state *s, const char *node) {
+    const Orlop__Snap *m;
+    const Orlop__Swap *w;
+    o->request.swaps =
+        arena_alloc(&o->arena, (snaps_count(s, "").all.swaps + 1) * sizeof *o->request.swaps);
+    int r = o->request.swaps ? 0 : -ENOMEM;
+    for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) r = add_roots_of_swap(o, w, node);
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));)
+        for (size_t k = 0; !r && k < m->n_parts; k++)
+            if (may_lie_on(m->parts[k], node)) r = add_root(o, m->app, m->parts[k]->tree);
+    return o->arena.exhausted ? -ENOMEM : r;
+}
+
+/* --- asking ---------------------------------------------------------------------------------- */
+
+static void sweep_again(struct node_sweep *w, int code) {
+    bool passes = code == -EBUSY || code == -EAGAIN || code == -ECONNRESET || code == -ESHUTDOWN;
+    if (!passes) log_warn("snapshot.sweep", "node=%s error=%d", w->node, code);
+    w->due = true;
+    w->not_before_ms = clock_mono_ms() + (passes ? SWEEP_BUSY_MS : SWEEP_FAILED_MS);
+}
+
+static void on_sweep_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+    struct node_sweep *w = ctx;
+    struct arena a;
+    const char *tenant;
+    void *value;
+    (void) stream;
+    arena_init(&a, SWEEP_ANSWER_BYTES);
+    const Orlop__NodeSweepAnswer *m =
+        arena_unpack(&a, &orlop__node_sweep_answer__descriptor, body, len);
+    for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
+        struct store_sweep *t = value;
+        if (t->asked && !lists_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
+    }
+    arena_fini(&a);
+}
+
+static void on_swept(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct node_sweep *w = ctx;
+    (void) stream;
+    w->asked = false;
+    if (err->code && err->code != -ENOSYS) sweep_again(w, err->code);
+}
+
+static void leave_out_held(struct roots *o, struct node_sweep *w) {
+    const char *tenant;
+    void *value;
+    for (size_t i = 0; map_next(&w->stores, &i, &tenant, &value);) {
+        struct store_sweep *t = value;
+        t->left_out = t->holds > 0;
+        t->asked = !t->left_out;
+        t->had_turn &= w->goes_on;
+        if (t->left_out) LISTS_ADD_WORD(&o->arena, &o->request, busy, tenant);
+    }
+}
+
+/* The stores of all tenants may not fit one message: those that are not in this one are left alone. */
+static int choose_stores(struct roots *o, struct node_sweep *w) {
+    Orlop__NodeSweepRequest *q = &o->request;
+    size_t had = q->n_stores, bytes = 0;
+    q->n_stores = 0;
+    w->goes_on = false;
+    for (size_t i = 0; i < had; i++) {
+        struct store_sweep *t = store_sweep_named(w, q->stores[i]->tenant);
+        size_t more = protobuf_c_message_get_packed_size(&q->stores[i]->base);
+        bool wants = !t->left_out && !t->had_turn;
+        t->asked = wants && (!bytes || bytes + more <= SWEEP_REQUEST_BYTES);
+        t->had_turn |= t->asked;
+        w->goes_on |= wants && !t->asked;
+        if (t->asked) {
+            q->stores[q->n_stores++] = q->stores[i];
+            bytes += more;
+        } else {
+            LISTS_ADD_WORD(&o->arena, q, busy, q->stores[i]->tenant);
+        }
+    }
+    return o->arena.exhausted ? -ENOMEM : 0;
+}
+
+static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_conn *conn) {
+    static const struct bus_stream_ops ops = {.data = on_sweep_answer, .closed = on_swept};
+    struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
+    struct bus_stream *stream;
+    arena_init(&o.arena, LISTS_BUDGET_BYTES);
+    if (!w->goes_on) w->due = false;
+    leave_out_held(&o, w);
+    int r = find_roots(&o, &x->sched->state, w->node);
+    if (!r) r = choose_stores(&o, w);
+    if (!r)
+        r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base, &ops, w,
+                           &stream);
+    w->asked = r == 0;
+    if (r < 0) sweep_again(w, r);
+    map_fini(&o.tenants);
+    map_fini(&o.seen);
+    arena_fini(&o.arena);
+}
+
+static void mark_due(struct snapshots *x) {
+    struct state *s = &x->sched->state;
+    char node[TENANT_FULL_MAX];
+    const char *name;
+    uint64_t lead = x->sched->started_idx + x->sched->restores;
+    while (snaps_take_stale(s, node)) sweep_of(x, node)->due = true;
+    if (!s->snaps || x->swept_for == lead) return;
+    x->swept_for = lead;
+    for (size_t i = 0; map_next(&s->nodes, &i, &name, NULL);) sweep_of(x, name)->due = true;
+}
+
+void sweeps_tick(struct snapshots *x) {
+    size_t begun = 0;
+    void *value;
+    mark_due(x);
+    for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &value);) {
+        struct node_sweep *w = value;
+        struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
+        bool is_due = (w->due || w->goes_on) && state_node(&x->sched->state, w->node);
+        if (w->asked || (w->holds && !is_due)) continue;
+        if (!is_due)
+            free_node_sweep(map_del(&x->sweeps, w->node));
+        else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SWEEPS_A_SECOND)
+            ask_to_sweep(x, w, conn);
+    }
+}
+
+void sweeps_fini(struct snapshots *x) {
+    void *w;
+    for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &w);) free_node_sweep(w);
+    map_fini(&x->sweeps);
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snap_schedule.h"
+
+#include <stdio.h>
+
+#include "create.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/schedule.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/features/jobs/state/cron.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+
+struct series {
+    int64_t moment_s;     /* that is, or was last, tried */
+    int64_t next_s;       /* nothing is to be done before */
+    uint64_t revision;    /* that this is of */
+    int64_t checked_s;    /* when next_s was computed */
+    uint64_t last_id;     /* of the snapshot that was taken last */
+    int64_t last_seen_ms; /* when this leader first saw that one; monotonic */
+    unsigned tries;
+    bool seen; /* by this tick */
+};
+
+static const char *schedule_of(const Orlop__Service *def) {
+    return def->snapshot ? def->snapshot->schedule : "";
+}
+
+/* By the order in which they were taken: their dates may be from a wrong clock. NULL: there is none. */
+static const Orlop__Snap *last_of_series(const struct state *s, const char *app,
+                                         const char *schedule) {
+    const Orlop__Snap *m, *last = NULL;
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (str_eq(m->schedule, schedule) && str_eq(m->app, app)) last = m;
+    return last;
+}
+
+/* Moments after this one are due. As for jobs, a clock that was set back a little repeats nothing; after a larger
+ * correction the series starts again with its latest moment. */
+static int64_t covered_until_s(const struct app *a, const Orlop__Snap *last, int64_t now_s) {
+    if (!last) return a->updated_ms / 1000;
+    int64_t last_s = last->moment_unix_ms / 1000;
+    return last_s > now_s + DUE_CORRECTION_S ? 0 : last_s;
+}
+
+static void take_series(struct snapshots *x, const struct app *a,
+                        const Orlop__SnapshotPolicy *policy, const struct series *e,
+                        const char *key) {
+    /* After a correction of the clock a moment comes twice, but not after the same snapshot. */
+    const uint64_t id_parts[] = {str_hash(key, strlen(key)), (uint64_t) e->moment_s, e->last_id};
+    auto_free char **services = mem_array(a->spec->app->n_services, sizeof *services);
+    struct create_order o = {.app = a,
+                             .services = services,
+                             .name = "",
+                             .id = str_hash((const char *) id_parts, sizeof id_parts),
+                             .policy = policy,
+                             .elapsed_ms = clock_mono_ms() - e->last_seen_ms};
+    for (size_t i = 0; services && i < a->spec->app->n_services; i++)
+        if (str_eq(schedule_of(a->spec->app->services[i]), policy->schedule))
+            services[o.n_services++] = a->spec->app->services[i]->name;
+    if (services) create_snapshot(x, &o);
+}
+
+static void look_at_series(struct snapshots *x, const struct app *a,
+                           const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+    int64_t now_s = sched_now_ms(x->sched) / 1000;
+    struct schedule when;
+    if (schedule_parse(policy->schedule, policy->zone, &when, NULL) < 0) return;
+    const Orlop__Snap *last = last_of_series(&x->sched->state, a->name, policy->schedule);
+    uint64_t last_id = last ? last->id : 0;
+    if (!e->last_seen_ms || e->last_id != last_id) e->last_seen_ms = clock_mono_ms();
+    e->last_id = last_id;
+    int64_t moment_s = schedule_last(&when, covered_until_s(a, last, now_s), now_s);
+    e->checked_s = now_s;
+    e->revision = a->spec->revision;
+    e->next_s = schedule_next(&when, now_s);
+    if (moment_s != e->moment_s) e->tries = 0;
+    e->moment_s = moment_s;
+    if (!moment_s || e->tries++ >= TIMETABLE_TRIES) return;
+    if (e->next_s > now_s + TIMETABLE_AGAIN_S) e->next_s = now_s + TIMETABLE_AGAIN_S;
+    take_series(x, a, policy, e, key);
+}
+
+/* Nobody has asked, so a tenant's wait as its requests do. */
+static void look_if_due(struct snapshots *x, const struct app *a,
+                        const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+    struct times_work work;
+    int64_t now_s = sched_now_ms(x->sched) / 1000;
+    bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == a->spec->revision;
+    if (rests || map_get(&x->creations, a->name) ||
+        times_wait_ms(x->sched, a->name, TIMES_REQUESTS))
+        return;
+    times_begin(&work, a->name);
+    look_at_series(x, a, policy, e, key);
+    times_end(x->sched, &work, TIMES_REQUESTS);
+}
+
+static void look_at_schedules(struct snapshots *x, const struct app *a) {
+    char key[TENANT_FULL_MAX + SCHEDULE_TEXT_MAX + 2];
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        if (!*schedule_of(def)) continue;
+        snprintf(key, sizeof key, "%s %s", a->name, schedule_of(def));
+        struct series *e = map_get(&x->tried, key);
+        if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
+            sched_die("out of memory");
+        if (!e->seen) look_if_due(x, a, def->snapshot, e, key);
+        e->seen = true;
+    }
+}
+
+void timetable_tick(struct snapshots *x) {
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(&x->sched->state.apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->spec->takes_snapshots && !a->removing) look_at_schedules(x, a);
+    }
+    for (size_t i = 0; map_next(&x->tried, &i, &key, &value);) {
+        struct series *e = value;
+        if (e->seen)
+            e->seen = false;
+        else
+            mem_free(map_del(&x->tried, key));
+    }
+}
+
+void timetable_fini(struct snapshots *x) {
+    void *e;
+    for (size_t i = 0; map_next(&x->tried, &i, NULL, &e);) mem_free(e);
+    map_fini(&x->tried);
+}

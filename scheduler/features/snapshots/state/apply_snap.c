@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Snapshots of apps: added, copied, removed. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+#include "scheduler/state/apply_internal.h"
+#include "snaps_quota.h"
+
+void apply__tell_of_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
+    char tenant[TENANT_NAME_MAX];
+    snprintf(tenant, sizeof tenant, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    const struct change c = {.kind = kind,
+                             .idx = s->applied_idx,
+                             .time_ms = s->now_ms,
+                             .app = state_app(s, app),
+                             .tenant = tenant,
+                             .text = text};
+    if (s->observer) s->observer(s->observer_ctx, &c);
+}
+
+int apply__check_manifest(const Orlop__App *manifest, const char *app, struct err *why) {
+    char full[TENANT_FULL_MAX];
+    if (manifest && str_eq(tenant_full(manifest->tenant, manifest->name, full), app))
+        return check_app_stored(manifest, why);
+    return err_say(why, -EINVAL, "the manifest is not that of app %s", tenant_bare(app));
+}
+
+static int remove_snap(struct state *s, const Orlop__Snap *m) {
+    char key[TENANT_FULL_MAX];
+    apply__tell_of_app(s, CHANGE_SNAP_REMOVED, m->app, m->name);
+    return snaps__delete(s, tenant_beside(m->app, m->name, key));
+}
+
+/* A rollback trusts a memory until the removal of its node is noted in the row: that must come after it. */
+static int check_takers(const struct state *s, const Orlop__Snap *m, struct err *why) {
+    for (size_t i = 0; i < m->n_parts; i++) {
+        const Orlop__SnapPart *p = m->parts[i];
+        if (p->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY && !state_node(s, p->node))
+            return err_say(why, -ENOENT, "there is no node %.64s", p->node);
+    }
+    return 0;
+}
+
+int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why) {
+    char key[TENANT_FULL_MAX], digest[SNAPS_DIGEST_MAX];
+    const Orlop__Snap *old;
+    int r = snaps_check(e->snap, why);
+    if (!r) r = check_takers(s, e->snap, why);
+    if (!r) r = apply__check_manifest(e->manifest, e->snap->app, why);
+    if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
+        r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
+    if (!r) r = snaps_room_check(s, e, NULL, why);
+    for (size_t i = 0; !r && (old = snaps_next(s, &i));)
+        if (snaps_room_outdated(s, e, old)) r = remove_snap(s, old);
+    if (!r) r = snaps__keep_manifest(s, e->manifest, digest);
+    if (r < 0) return r;
+    Orlop__Snap m = *e->snap;
+    m.manifest = digest;
+    r = snaps__set(s, &m);
+    if (!r) apply__tell_of_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
+    return r;
+}
+
+int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest *r,
+                           struct err *why) {
+    char key[TENANT_FULL_MAX];
+    if (check_is_name(r->name, SNAPS_NAME_MAX) &&
+        snaps_find(s, tenant_full(r->tenant, r->name, key)))
+        return 0;
+    return err_say(why, -ENOENT, "there is no snapshot %.160s", r->name);
+}
+
+int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why) {
+    char key[TENANT_FULL_MAX];
+    int e = apply__may_remove_snap(s, r, why);
+    return e < 0 ? e : remove_snap(s, snaps_find(s, tenant_full(r->tenant, r->name, key)));
+}
+
+/* WORD is in the list *V afterwards, or with GONE not. */
+static int set_word(struct arena *a, char ***v, size_t *n, char *word, bool gone) {
+    char **words = arena_alloc(a, (*n + 1) * sizeof *words);
+    size_t kept = 0;
+    if (!words) return -ENOMEM;
+    for (size_t i = 0; i < *n; i++)
+        if (!str_eq((*v)[i], word)) words[kept++] = (*v)[i];
+    if (!gone) words[kept++] = word;
+    *v = words;
+    *n = kept;
+    return 0;
+}
+
+static bool is_copied(const Orlop__EntrySnapCopy *e, const char *tree) {
+    for (size_t i = 0; i < e->n_trees; i++)
+        if (str_eq(e->trees[i], tree)) return true;
+    return !e->n_trees;
+}
+
+int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err *why) {
+    const Orlop__Snap *old = snaps_find(s, e->name);
+    struct arena a;
+    if (!old || old->id != e->id)
+        return err_say(why, -ENOENT, "there is no snapshot %.160s", tenant_bare(e->name));
+    if (!*e->store && !e->gone && !state_node(s, e->node))
+        return err_say(why, -ENOENT, "there is no node %.64s", e->node);
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    Orlop__Snap *m = arena_copy(&a, &old->base);
+    int r = m ? 0 : -ENOMEM;
+    if (!r && *e->store) r = set_word(&a, &m->copies, &m->n_copies, e->store, e->gone);
+    for (size_t i = 0; !r && !*e->store && i < m->n_parts; i++)
+        if (is_copied(e, m->parts[i]->tree))
+            r = set_word(&a, &m->parts[i]->nodes, &m->parts[i]->n_nodes, e->node, e->gone);
+    if (!r && e->gone) r = snaps__stale(s, e->node);
+    if (!r) r = snaps__set(s, m);
+    arena_fini(&a);
+    return r;
+}
+
+/* --- disks that go, and come back ------------------------------------------------------------ */
+
+enum { FORMER_DISK_MAX = STATE_NAME_MAX + 34 };
+
+static char *former_disk(const struct node *n, char buf[static FORMER_DISK_MAX]) {
+    char hex[2 * sizeof n->store + 1];
+    for (size_t i = 0; i < sizeof n->store; i++) snprintf(hex + 2 * i, 3, "%02x", n->store[i]);
+    snprintf(buf, FORMER_DISK_MAX, "%s/%s", n->name, hex);
+    return buf;
+}
+
+static bool is_held_by(const Orlop__Snap *m, const char *holder) {
+    for (size_t i = 0; i < m->n_parts; i++)
+        for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
+            if (str_eq(m->parts[i]->nodes[k], holder)) return true;
+    return false;
+}
+
+/* A node may say that it has another disk as often as it likes, and is given its copies anew each time. */
+static void forget_oldest_disks(Orlop__SnapPart *p, const char *node) {
+    size_t disks = 0, kept = 0;
+    for (size_t i = 0; i < p->n_nodes; i++) disks += snaps_is_former_disk_of(p->nodes[i], node);
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        if (disks > SNAPS_FORMER_DISKS_MAX && snaps_is_former_disk_of(p->nodes[i], node))
+            disks--;
+        else
+            p->nodes[kept++] = p->nodes[i];
+    }
+    p->n_nodes = kept;
+}
+
+static int rename_holder_of(struct state *s, const Orlop__Snap *old, const char *from, char *to) {
+    struct arena a;
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    Orlop__Snap *m = arena_copy(&a, &old->base);
+    for (size_t i = 0; m && i < m->n_parts; i++) {
+        for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
+            if (str_eq(m->parts[i]->nodes[k], from)) m->parts[i]->nodes[k] = to;
+        forget_oldest_disks(m->parts[i], from);
+    }
+    int r = m ? snaps__set(s, m) : -ENOMEM;
+    arena_fini(&a);
+    return r;
+}
+
+static int rename_holder(struct state *s, const char *from, char *to) {
+    const Orlop__Snap *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));)
+        if (is_held_by(m, from)) r = rename_holder_of(s, m, from, to);
+    return r;
+}
+
+int apply__snaps_lose_disk(struct state *s, const struct node *n) {
+    char disk[FORMER_DISK_MAX];
+    return rename_holder(s, n->name, former_disk(n, disk));
+}
+
+int apply__snaps_find_disk(struct state *s, const struct node *n) {
+    char disk[FORMER_DISK_MAX];
+    return rename_holder(s, former_disk(n, disk), n->name);
+}

@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The phases of a swap.
+ *
+ *   STAGING ──► STOPPING ──► SWAPPING ──► STARTING ──► DONE
+ *      │           │            │ fails      │ undo
+ *      │           │            ▼            ▼
+ *      │           │         SWAPPING ◄── STOPPING        with `back`
+ *      ▼           ▼            ▼
+ *      FAILED ◄─────────── STARTING
+ */
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/state/apply_internal.h"
+#include "scheduler/state/changes.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/tables.h"
+#include "scheduler/state/update.h"
+#include "snaps_quota.h"
+#include "swaps.h"
+
+enum { SWAP_REMEMBERED_MS = 600000, SWAP_ANSWER_BYTES = 4096 };
+
+static const char *phase_text(const Orlop__Swap *w) {
+    static const char *const texts[] = {"",
+                                        "preparing files",
+                                        "stopping containers",
+                                        "swapping files",
+                                        "starting containers",
+                                        "done",
+                                        "the app is unchanged"};
+    return texts[w->phase];
+}
+
+/* Held or let go, its services are planned anew. */
+static void wake_services(struct state *s, const Orlop__Swap *w) {
+    const struct app *a = state_app(s, w->app);
+    for (size_t i = 0; a && i < w->n_services; i++) {
+        struct service *svc = map_get(&a->services, w->services[i]);
+        if (!svc) continue;
+        state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+        state__touch_service(s, svc);
+    }
+}
+
+/* NEXT is a shallow copy of the row, and of no use afterwards. */
+static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
+    static char none[] = "";
+    char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX], said[ERR_TEXT_MAX];
+    snprintf(said, sizeof said, "%s", next.text);
+    str_make_printable(said,
+                       ""); /* no row can be made of a sentence that was cut within a character */
+    next.text = said;
+    next.phase = phase;
+    next.since_unix_ms = s->now_ms;
+    snprintf(app, sizeof app, "%s", next.app);
+    snprintf(text, sizeof text, "%s%s: %s%s%s", snaps_swap_word(&next),
+             next.back ? " is undone" : "", phase_text(&next), *next.text ? ": " : "", next.text);
+    if (phase != ORLOP__SWAP__PHASE__STAGING) wake_services(s, &next);
+    if (snaps_swap_is_over(&next)) {
+        for (size_t i = 0; i < next.n_fills; i++)
+            if (snaps__stale(s, next.fills[i]->node) < 0) return -ENOMEM;
+        next.n_fills = next.n_services = next.n_only = next.n_notes = 0;
+        next.manifest = next.before = none;
+    }
+    int r = snaps__set_swap(s, &next);
+    if (!r) apply__tell_of_app(s, CHANGE_SWAP, app, text);
+    return r;
+}
+
+/* From wherever it is. */
+static int turn_back(struct state *s, Orlop__Swap next, const char *why) {
+    next.text = (char *) (uintptr_t) why;
+    if (next.phase < ORLOP__SWAP__PHASE__SWAPPING)
+        return enter(s, next, ORLOP__SWAP__PHASE__FAILED);
+    next.back = true;
+    return enter(s, next,
+                 next.phase == ORLOP__SWAP__PHASE__SWAPPING ? next.phase
+                                                            : ORLOP__SWAP__PHASE__STOPPING);
+}
+
+/* --- the files are in place ------------------------------------------------------------------ */
+
+/* An undo has left the volume of F as it was: nobody starts on an empty one in its place. */
+static int await_again(struct state *s, const Orlop__SwapFill *f) {
+    stay_forget(s, f->place->volume);
+    if (!state_node(s, f->awaited)) return 0;
+    int r = stay_remember(s, f->place->volume, f->awaited, f->limit_bytes);
+    if (!r) stay_set_lost(s, f->place->volume, f->was_lost);
+    return r;
+}
+
+/* The home of a volume is the one node that has it now; each node has its own of a global service's. */
+static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
+    const Orlop__SwapFill *at = NULL;
+    const char *home = stay_node(s, volume);
+    bool is_touched = false;
+    size_t n = 0;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (!str_eq(f->place->volume, volume)) continue;
+        is_touched |= home && str_eq(home, f->node);
+        if (!(w->back ? f->was_here : *f->tree != 0)) continue;
+        at = f;
+        n++;
+    }
+    if (!w->back && n) stay_set_lost(s, volume, false);
+    if (n > 1 || (at ? home && str_eq(home, at->node) : !is_touched)) return 0;
+    stay_forget(s, volume);
+    return at ? stay_remember(s, volume, at->node, at->limit_bytes) : 0;
+}
+
+/* A tenant's quota counts each node's copy, also where no container ever comes. */
+static int remember_copies(struct state *s, const Orlop__Swap *w) {
+    char key[STAY_COPY_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && tenant_len(w->app) && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        const char *volume = f->place->volume;
+        if (w->kind == ORLOP__SWAP__KIND__MOVE || !*volume) continue;
+        const char *home = stay_node(s, volume), *copy = stay_copy(volume, f->node, key);
+        uint64_t had = stay_size_on(s, volume, f->node);
+        if (!w->back)
+            r = stay_remember(s, home && str_eq(home, f->node) ? volume : copy, f->node,
+                              had > f->limit_bytes ? had : f->limit_bytes);
+        else if (w->kind == ORLOP__SWAP__KIND__CLONE)
+            stay_forget(s, copy);
+    }
+    return r;
+}
+
+static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__App *manifest,
+                          struct err *why) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct buf answer;
+    r.app = (Orlop__App *) (uintptr_t) manifest;
+    r.tenant = manifest->tenant;
+    r.only = w->only;
+    r.n_only = w->back ? 0 : w->n_only;
+    r.remove_orphans = !r.n_only;
+    buf_init(&answer, SWAP_ANSWER_BYTES);
+    int e = apply__take_app(s, &r, &answer, why);
+    buf_fini(&answer);
+    return e;
+}
+
+static int write_forward(struct state *s, Orlop__Swap *next, char before[static SNAPS_DIGEST_MAX],
+                         struct err *why) {
+    const struct app *a = state_app(s, next->app);
+    struct spec *was = a && !a->removing ? spec_ref(a->spec) : NULL;
+    int r = write_revision(s, next, snaps_manifest(s, next->manifest), why);
+    if (!r && was) r = snaps__keep_manifest(s, was->app, before);
+    if (!r && was) next->before = before;
+    if (!r) next->revision = state_app(s, next->app)->spec->revision;
+    spec_unref(was);
+    return r;
+}
+
+/* What refuses the revision of before leaves the app as it is: its files are back all the same. */
+static int write_back(struct state *s, Orlop__Swap *next, struct err *why) {
+    Orlop__AppRemoveRequest remove = ORLOP__APP_REMOVE_REQUEST__INIT;
+    struct app *a = state_app(s, next->app);
+    remove.leave_networks = true;
+    if (*next->before) return write_revision(s, next, snaps_manifest(s, next->before), why);
+    return a ? apply__remove_app(s, a, &remove) : 0;
+}
+
+/* As `up` does; of a move those in `only`, as others that share their volumes may have ended for good. No update goes back to what ran on other files. */
+static void start_services(struct state *s, const Orlop__Swap *w) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct app *a = state_app(s, w->app);
+    if (!a || a->removing || !w->n_services) return;
+    r.only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->only : w->services;
+    r.n_only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->n_only : w->n_services;
+    for (size_t i = 0; *w->manifest && i < w->n_services; i++) {
+        struct service *svc = map_get(&a->services, w->services[i]);
+        if (svc && update_is_advancing(svc)) update_end(svc);
+    }
+    (void) apply__start_again(s, a, &r);
+}
+
+static int swapped(struct state *s, Orlop__Swap next) {
+    char before[SNAPS_DIGEST_MAX];
+    struct err why = {0};
+    int r = 0;
+    if (!next.back && *next.manifest) r = write_forward(s, &next, before, &why);
+    if (next.back && next.revision) r = write_back(s, &next, &why);
+    if (r == -ENOMEM) return r;
+    if (r < 0 && !next.back) return turn_back(s, next, why.text);
+    if (r < 0) {
+        err_wrap(&why, r, "the files were restored, but the revision could not be");
+        next.text = why.text;
+    }
+    for (size_t i = 0; i < next.n_fills; i++) {
+        const Orlop__SwapFill *f = next.fills[i];
+        if (!*f->place->volume) continue;
+        r = next.back && *f->awaited ? await_again(s, f) : move_home(s, &next, f->place->volume);
+        if (r < 0) return r;
+    }
+    if (remember_copies(s, &next) < 0) return -ENOMEM;
+    start_services(s, &next);
+    return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
+}
+
+/* --- entries --------------------------------------------------------------------------------- */
+
+int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, e->app);
+    if (!w || w->id != e->id || w->phase != e->from || w->back != e->back ||
+        snaps_swap_is_over(w) || (*e->failed && w->back))
+        return err_say(why, -ESTALE, "the swap has changed phase meanwhile");
+    Orlop__Swap next = *w;
+    if (*e->failed) return turn_back(s, next, e->failed);
+    if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return swapped(s, next);
+    if (e->n_fills && w->phase <= ORLOP__SWAP__PHASE__STOPPING && !w->back) {
+        next.fills = e->fills;
+        next.n_fills = e->n_fills;
+    }
+    int r = snaps_check_swap(&next, why);
+    if (!r) r = swaps_may_go_on(s, w, s->now_ms, why);
+    if (r < 0) return r;
+    bool is_back = w->back && w->phase == ORLOP__SWAP__PHASE__STARTING;
+    return enter(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
+}
+
+static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struct err *why) {
+    const char *app = tenant_bare(r->swap->app);
+    if (!w || snaps_swap_is_over(w))
+        return err_say(why, -ENOENT,
+                       "app %s has no rollback or move to %s: the previous data is kept only until "
+                       "the app has run for %d s",
+                       app, r->undo ? "undo" : "accept", SWAPS_PROVEN_MS / 1000);
+    if (r->undo && w->back)
+        return err_say(why, -EALREADY, "the %s of app %s is being undone already",
+                       snaps_swap_word(w), app);
+    if (r->undo || w->phase == ORLOP__SWAP__PHASE__STARTING) return 0;
+    return err_say(why, -EBUSY, "the %s of app %s is still under way", snaps_swap_word(w), app);
+}
+
+static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    int r = swaps_check_none(s, w->app, why);
+    if (r < 0 || snaps_swap_is_over(w) || swaps_may_go_on(s, w, INT64_MAX, NULL) == 0) return r;
+    return err_say(
+        why, -EBUSY,
+        "the last %s of app %s did not start successfully, and the previous data is still kept: "
+        "`orlop app rollback` restores it with --undo, or deletes it with --accept",
+        snaps_swap_word(w), tenant_bare(w->app));
+}
+
+/* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */
+static int check_volumes(const struct state *s, const Orlop__Swap *next, struct err *why) {
+    for (size_t i = 0; tenant_len(next->app) && i < next->n_fills; i++) {
+        const Orlop__SwapFill *f = next->fills[i];
+        const char *volume = f->place->volume;
+        const Orlop__Swap *other = snaps_swap_of_volume(s, volume);
+        bool is_new = next->kind != ORLOP__SWAP__KIND__MOVE && !f->was_here && !*f->awaited;
+        if (other && !str_eq(other->app, next->app)) return swaps_check_volume(s, volume, why);
+        if (is_new && stay_node(s, volume))
+            return err_say(why, -EBUSY, "volume %s was created in the meantime; retry",
+                           tenant_bare(volume));
+    }
+    return 0;
+}
+
+int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
+    if (!r->swap) return err_say(why, -EINVAL, "the request has no swap");
+    const Orlop__Swap *w = snaps_swap(s, r->swap->app);
+    const struct app *a = leftovers_visible_app(s, r->swap->app);
+    if (r->undo || r->accept) return may_end(w, r, why);
+    int e = snaps_check_swap(r->swap, why);
+    if (!e && (r->manifest || !a)) e = apply__check_manifest(r->manifest, r->swap->app, why);
+    if (!e && a && a->removing)
+        e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
+    if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
+        e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
+    if (!e && w) e = may_follow(s, w, why);
+    if (!e) e = check_volumes(s, r->swap, why);
+    if (!e) e = quota_check_swap(s, r->swap, why);
+    return e < 0 ? e : snaps_room_check_swap(s, r, why);
+}
+
+static int end_as_it_is(struct state *s, const Orlop__Swap *w) {
+    return enter(s, *w, w->back ? ORLOP__SWAP__PHASE__FAILED : ORLOP__SWAP__PHASE__DONE);
+}
+
+/* Those that are over stay a while for who waits, but not more of them than may be under way. */
+static void forget_swaps(struct state *s) {
+    char app[TENANT_FULL_MAX];
+    const Orlop__Swap *w;
+    size_t n = 0;
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) n += snaps_swap_is_over(w);
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (!snaps_swap_is_over(w) ||
+            (n <= SWAPS_MAX && s->now_ms - w->since_unix_ms < SWAP_REMEMBERED_MS))
+            continue;
+        snprintf(app, sizeof app, "%s", w->app);
+        snaps__delete_swap(s, app);
+        n--;
+    }
+}
+
+int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
+    char digest[SNAPS_DIGEST_MAX] = "", none[] = "";
+    int e = apply__may_swap(s, r, why);
+    if (e < 0) return e;
+    const Orlop__Swap *w = snaps_swap(s, r->swap->app);
+    if (r->undo) return turn_back(s, *w, "by `orlop app rollback --undo`");
+    if (w && !snaps_swap_is_over(w)) e = end_as_it_is(s, w);
+    if (e < 0 || r->accept) return e;
+    forget_swaps(s);
+    if (r->manifest && (e = snaps__keep_manifest(s, r->manifest, digest)) < 0) return e;
+    Orlop__Swap next = *r->swap;
+    next.manifest = digest;
+    next.before = next.text = none;
+    next.back = false;
+    next.revision = 0;
+    next.aside_bytes = snaps_room_aside(s, &next);
+    return enter(s, next, ORLOP__SWAP__PHASE__STAGING);
+}
+
+/* --- what others do meanwhile ---------------------------------------------------------------- */
+
+int apply__swap_without_app(struct state *s, const char *app, bool volumes) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!w || snaps_swap_is_over(w)) return 0;
+    if (w->phase < ORLOP__SWAP__PHASE__SWAPPING)
+        return turn_back(s, *w, "the app is being removed");
+    return volumes ? end_as_it_is(s, w) : 0;
+}
+
+void apply__swaps_forget(struct state *s) {
+    char app[TENANT_FULL_MAX];
+    const Orlop__Swap *w;
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        snprintf(app, sizeof app, "%s", w->app);
+        snaps__delete_swap(s, app);
+    }
+}

@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clone.h"
+
+#include <errno.h>
+
+#include "clone_app.h"
+#include "info.h"
+#include "pb_list.h"
+#include "proto/model/microvm.h"
+#include "scheduler/features/tenants/state/quota_disk.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/volname.h"
+#include "selection.h"
+#include "target_fit.h"
+
+struct cloning {
+    struct arena *arena;
+    const struct state *s;
+    const Orlop__Snap *snap;
+    const Orlop__AppCloneRequest *asked;
+    struct spec *original, *spec;
+    struct map taken;   /* target_fit.h */
+    struct map volumes; /* names of those that were looked at */
+    Orlop__Swap *swap;
+    const char *substitute;
+};
+
+/* The node for what the original has on node WAS. All that is on cordoned or drained nodes goes to one substitute, so that
+ * containers stay with their volumes. */
+static const char *target_node(struct cloning *c, const struct spec_service *def, const char *was) {
+    if (spec_is_global(def)) return was;
+    if (*c->asked->node) return c->asked->node;
+    const struct node *n = state_node(c->s, was);
+    if (!n || n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return was;
+    void *value;
+    for (size_t i = 0; !c->substitute && map_next(&c->s->nodes, &i, NULL, &value);) {
+        n = value;
+        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && rule_allows(n, def, NULL) == 0 &&
+            rule_fits(n, def, NULL) == 0)
+            c->substitute = n->name;
+    }
+    return c->substitute ? c->substitute : was;
+}
+
+/* P of the snapshot, for DEF. */
+static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
+                          const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
+    char name[TENANT_FULL_MAX];
+    const struct node *n;
+    if (!snap_holder(c->s, p, NULL))
+        return snap_refuse_unreachable(c->s, snap_place_name(c->snap->app, p->place, name),
+                                       p->nodes, p->n_nodes, why);
+    int r = landing_node(c->s, target_node(c, def, p->node), &n, why);
+    if (r < 0)
+        return err_wrap(why, r, "cannot place %s (--node selects another node)", def->def->name);
+    Orlop__SwapFill *f = *ret = lists_new(c->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = arena_copy(c->arena, &p->place->base))) return -ENOMEM;
+    f->node = n->name;
+    f->tree = p->tree;
+    f->bytes = p->bytes;
+    f->from = p->nodes;
+    f->n_from = p->n_nodes;
+    LISTS_ADD(c->arena, c->swap, fills, f);
+    return 0;
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static int check_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
+    if (!stay_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
+    return err_say(why, -EEXIST, "volume %s already exists, and the clone would overwrite it",
+                   tenant_bare(volume));
+}
+
+/* The one of KEY that DEF has in SLOT. A global service has one of that name on each node. */
+static int clone_volume(struct cloning *c, const struct spec_service *def, const char *key,
+                        uint32_t slot, struct err *why) {
+    char was[TEMPLATE_VOLUME_MAX], name[TEMPLATE_VOLUME_MAX];
+    const Orlop__Volume *v = spec_volume(c->spec, key), *old = spec_volume(c->original, key);
+    if (!v || !old || map_get(&c->volumes, volname_of(v, def->def, slot, name))) return 0;
+    if (map_set(&c->volumes, name, c) < 0) return -ENOMEM;
+    const size_t had = c->swap->n_fills;
+    volname_of(old, def->def, slot, was);
+    int r = check_name_is_free(c, name, why);
+    for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
+        Orlop__SwapFill *f = NULL;
+        if (!str_eq(c->snap->parts[i]->place->volume, was)) continue;
+        r = add_clone_fill(c, c->snap->parts[i], def, &f, why);
+        if (r < 0 || !f) return r;
+        f->limit_bytes = v->size_bytes;
+        if (!(f->place->volume = arena_strdup(c->arena, name))) return -ENOMEM;
+    }
+    if (r < 0 || v->n_options || c->swap->n_fills > had) return r;
+    if (!old->external && !volname_user(c->s, was, state_app(c->s, c->snap->app))) return 0;
+    return err_say(why, -EINVAL,
+                   "cannot clone volume %s: snapshots exclude volumes that are shared with another "
+                   "app or have driver options",
+                   tenant_bare(was));
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+static int check_node_takes(const struct node *n, const struct spec_service *def, struct err *why) {
+    if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return rule_allows(n, def, why);
+    return err_say(why, -ENOSPC, "node %s is cordoned or draining; run `orlop node activate %s`",
+                   n->name, n->name);
+}
+
+/* MORE: replicas of DEF that N gets before this one. WAS: where the original is. */
+static int check_clone_lands(struct cloning *c, const struct spec_service *def,
+                             const struct node *n, const char *was, uint32_t more,
+                             struct err *why) {
+    char what[STAY_TEXT_MAX];
+    const char *name = def->def->name;
+    uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
+    if (was && !str_eq(was, n->name) && stay_is_bound(def->def, what))
+        return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
+    int r = check_node_takes(n, def, why);
+    if (r < 0) return r;
+    if (rule_has_host_port(def)) most = 1;
+    if (most && more >= most)
+        return err_say(why, -ENOSPC, "a node can run at most %u of the replicas of %s", most, name);
+    return landing_take(c->arena, &c->taken, n, def, why);
+}
+
+static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
+                       struct err *why) {
+    static const char anew[] = "a clone starts from the snapshot's files; memory is not restored";
+    Orlop__SwapFill *f = NULL;
+    if (snap_is_memory(p->place)) { /* two would have the same keys and random numbers */
+        LISTS_ADD_WORD(c->arena, c->swap, notes, anew);
+        return 0;
+    }
+    if (p->place->machine != microvm_wanted(def->def))
+        return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
+                       def->def->name);
+    int r = add_clone_fill(c, p, def, &f, why);
+    if (f && def->def->resources &&
+        (p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT || tenant_len(c->swap->app)))
+        f->limit_bytes = def->def->resources->root_bytes;
+    return r;
+}
+
+/* One that has no files is still told its node. */
+static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
+    Orlop__SwapFill *f = lists_new(c->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = lists_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
+    f->node = c->asked->node;
+    f->place->kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    f->place->slot = slot;
+    f->place->service = arena_strdup(c->arena, def->def->name);
+    LISTS_ADD(c->arena, c->swap, fills, f);
+    return 0;
+}
+
+static int clone_container(struct cloning *c, const struct spec_service *def, uint32_t slot,
+                           struct err *why) {
+    const char *was = NULL;
+    bool is_asked = *c->asked->node && !spec_is_global(def);
+    int r = 0;
+    for (size_t i = 0; !r && i < def->def->n_mounts; i++)
+        if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            r = clone_volume(c, def, def->def->mounts[i]->source, slot, why);
+    for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = c->snap->parts[i];
+        if (p->place->slot != slot || !str_eq(p->place->service, def->def->name)) continue;
+        if (snap_part_is_omitted(c->s, p)) {
+            LISTS_ADD_WORD(c->arena, c->swap, notes,
+                           "containers whose files the snapshot has lost start from their image");
+            continue;
+        }
+        r = clone_files(c, def, p, why);
+        was = p->node;
+    }
+    if (!r && !was && is_asked) r = pin_container(c, def, slot);
+    const struct node *n = is_asked || was ? state_node(c->s, target_node(c, def, was)) : NULL;
+    return r < 0 || !n ? r : check_clone_lands(c, def, n, was, is_asked ? slot - 1 : 0, why);
+}
+
+/* The last slot of DEF at the clone's start. RET: of a global one, those that the snapshot has files of. */
+static uint32_t first_replicas(const struct cloning *c, const struct spec_service *def,
+                               struct slots *ret) {
+    uint32_t last = 0;
+    if (!spec_is_global(def))
+        return def->def->autoscale ? def->def->autoscale->min : def->def->replicas;
+    for (size_t i = 0; i < c->snap->n_parts; i++) {
+        const Orlop__SnapPlace *p = c->snap->parts[i]->place;
+        if (str_eq(p->service, def->def->name) && slots_add(ret, p->slot) && p->slot > last)
+            last = p->slot;
+    }
+    return last;
+}
+
+/* Else, of the thousands of slots that a global service has, those without files are all as the first one. */
+static bool needs_each_slot(const struct cloning *c, const struct spec_service *def) {
+    for (size_t i = 0; i < def->def->n_mounts; i++) {
+        const Orlop__Volume *v = volname_mounted(c->spec, def->def->mounts[i]);
+        if (v && template_has(v->name, TEMPLATE_TASK_SLOT)) return true;
+    }
+    return !spec_is_global(def);
+}
+
+static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
+    struct slots taken = {0};
+    uint32_t replicas = first_replicas(c, def, &taken);
+    bool each = needs_each_slot(c, def);
+    size_t had = c->swap->n_fills;
+    int r = 0;
+    LISTS_ADD_WORD(c->arena, c->swap, services, def->def->name);
+    for (uint32_t slot = 1; !r && slot <= replicas; slot++)
+        if (each || slot == 1 || slots_has(&taken, slot)) r = clone_container(c, def, slot, why);
+    for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
+        if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);
+    for (size_t i = had; !r && !replicas && i < c->swap->n_fills; i++)
+        r = check_node_takes(state_node(c->s, c->swap->fills[i]->node), def, why);
+    return r;
+}
+
+/* --- the whole ------------------------------------------------------------------------------- */
+
+static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    const struct node *n;
+    q.app = manifest;
+    q.tenant = manifest->tenant;
+    if (leftovers_visible_app(c->s, c->swap->app))
+        return err_say(why, -EEXIST, "app %s already exists", manifest->name);
+    int r = *c->asked->node ? landing_node(c->s, c->asked->node, &n, why) : 0;
+    if (!r) r = tenants_isolate(c->s, manifest, why);
+    if (!r) r = apply_admits_app(c->s, &q, why);
+    if (!r) r = spec_copy(manifest, 1, &c->spec);
+    if (!r) r = tenants_name_volumes(c->s, c->spec);
+    if (!r) r = quota_disk_limit(c->s, c->spec);
+    return r < 0 ? r : spec_seal(c->spec);
+}
+
+static int plan_clone_of(struct cloning *c, const Orlop__App *original,
+                         Orlop__SwapBeginRequest *ret, struct err *why) {
+    char key[TENANT_FULL_MAX];
+    c->swap = ret->swap = lists_new(c->arena, &orlop__swap__descriptor);
+    ret->manifest = arena_copy(c->arena, &original->base);
+    if (!c->swap || !ret->manifest) return err_set(why, -ENOMEM, "clone");
+    c->swap->kind = ORLOP__SWAP__KIND__CLONE;
+    c->swap->snapshot = c->snap->name;
+    c->swap->app = arena_strdup(c->arena, tenant_beside(c->snap->app, c->asked->name, key));
+    int r = clone_app(c->arena, ret->manifest, c->asked->name, c->swap, why);
+    if (!r) r = admit_clone(c, ret->manifest, why);
+    if (!r) r = spec_copy(original, c->snap->revision, &c->original);
+    if (!r) r = spec_seal(c->original);
+    for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
+        r = clone_service(c, &c->spec->services[i], why);
+    spec_unref(c->spec);
+    spec_unref(c->original);
+    map_fini(&c->taken);
+    map_fini(&c->volumes);
+    return r == -ENOMEM || c->arena->exhausted ? err_set(why, -ENOMEM, "clone") : r;
+}
+
+int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
+               const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct cloning c = {.arena = a, .s = s, .snap = m, .asked = q};
+    if (m->n_services)
+        return err_say(why, -EINVAL,
+                       "snapshot %s covers only part of app %s; a clone needs the whole app",
+                       m->name, tenant_bare(m->app));
+    return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
+}
+
+/* The parts that C will have, without their trees. */
+static void foresee_parts(struct choice *c) {
+    const char *node;
+    void *value;
+    for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
+        const Orlop__CaptureRequest *q = value;
+        for (size_t k = 0; k < q->n_places; k++) {
+            Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+            if (!p) return;
+            p->place = q->places[k]->place;
+            const struct spec_service *def = spec_find(c->spec, p->place->service);
+            p->place->machine = def && microvm_wanted(def->def);
+            p->node = arena_strdup(&c->arena, node);
+            LISTS_ADD(&c->arena, p, nodes, p->node);
+            LISTS_ADD(&c->arena, &c->snap, parts, p);
+        }
+    }
+}
+
+int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                  struct err *why) {
+    Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    const struct app *app = state_app(s, q->app);
+    struct choice choice;
+    struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
+    if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
+    int r = choice_make(&choice, app, NULL, 0, 0, why);
+    if (!r) foresee_parts(&choice);
+    if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
+    if (!r) r = plan_clone_of(&c, app->spec->app, &unused, why);
+    choice_fini(&choice);
+    return r;
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Plans the swap (swapper.h) that creates a new app from a snapshot. Each part goes to the requested node or, by
+ * default and for global services, to its original node. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_CLONE_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_CLONE_H
+
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "snapshot_api.pb-c.h"
+
+/* Fills RET's `swap` (except its ID) and `manifest`, in A and borrowing from S and Q. Applies the admission checks
+ * of `up`. */
+must_use int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                        const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret,
+                        struct err *why);
+/* Runs the same checks before the snapshot is taken. */
+must_use int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                           struct err *why);
+
+#endif

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clone_app.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "pb_list.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/shared_ns.h"
+#include "scheduler/state/locality.h"
+
+enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
+
+struct renaming {
+    struct arena *arena;
+    Orlop__App *app; /* has its new name */
+    Orlop__Swap *swap;
+};
+
+static char dropped[] = "";
+
+static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, ...) {
+    char text[ERR_TEXT_MAX] = "and more";
+    va_list args;
+    va_start(args, fmt);
+    if (c->swap->n_notes < CLONE_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    LISTS_ADD_WORD(c->arena, c->swap, notes, text);
+}
+
+static char *behind_app_name(struct renaming *c, char between, const char *rest) {
+    size_t size = strlen(c->app->name) + strlen(rest) + 2;
+    char *name = arena_alloc(c->arena, size);
+    if (name) snprintf(name, size, "%s%c%s", c->app->name, between, rest);
+    return name ? name : dropped;
+}
+
+/* --- what is refused ------------------------------------------------------------------------- */
+
+/* Its files are not Orlop's, so the clone gets the same ones. */
+static bool has_files_elsewhere(const Orlop__Volume *v) {
+    for (size_t i = 0; i < v->n_options; i++)
+        if (str_eq(v->options[i]->key, "type") && str_eq(v->options[i]->value, "tmpfs"))
+            return false;
+    return v->n_options > 0;
+}
+
+/* What of the original's M leads to; NULL: nothing. */
+static const char *common_files(const struct renaming *c, const Orlop__Service *d,
+                                const Orlop__Mount *m) {
+    if (m->kind == ORLOP__MOUNT__KIND__BIND)
+        return m->is_socket || docker_socket_is(d, m) ? NULL : m->source;
+    for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < c->app->n_volumes; i++)
+        if (str_eq(c->app->volumes[i]->key, m->source) && has_files_elsewhere(c->app->volumes[i]))
+            return m->source;
+    return NULL;
+}
+
+static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err *why) {
+    for (size_t i = 0; i < d->n_mounts; i++) {
+        const Orlop__Mount *m = d->mounts[i];
+        const char *common = common_files(c, d, m);
+        bool is_bind = m->kind == ORLOP__MOUNT__KIND__BIND;
+        if (!common) continue;
+        if (!m->read_only)
+            return err_say(why, -EINVAL,
+                           "%s may write to %s %.100s, and its clone would write to the same "
+                           "files: mount it read-only, or use a plain volume",
+                           d->name, is_bind ? "host path" : "volume", common);
+        note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
+    }
+    return 0;
+}
+
+static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct err *why) {
+    if (str_eq(d->network_mode, "host"))
+        return err_say(why, -EINVAL,
+                       "%s uses the host network, so its clone's ports would conflict", d->name);
+    if (join_any_container(d))
+        return err_say(why, -EINVAL, "%s shares a namespace with another app's container", d->name);
+    for (size_t i = 0; i < d->n_devices; i++)
+        if (!stay_is_common_device(d->devices[i]->source))
+            return err_say(why, -EINVAL, "%s uses device %.100s, which cannot be cloned", d->name,
+                           d->devices[i]->source);
+    return check_mounts(c, d, why);
+}
+
+/* --- services -------------------------------------------------------------------------------- */
+
+static void free_ports(struct renaming *c, Orlop__Service *d) {
+    if (d->n_ports)
+        note_change(c, "%s is published on other ports: `orlop ps` shows them", d->name);
+    for (size_t i = 0; i < d->n_ports; i++) {
+        Orlop__Port *p = d->ports[i];
+        p->published = 0;
+        if (p->slot) p->first = CLONE_PORT_FIRST;
+        if (p->slot) p->last = CLONE_PORT_LAST;
+    }
+}
+
+/* A Traefik would send the original's requests to it, by the labels alone. */
+static bool drop_traefik(Orlop__KeyValue **labels, size_t *n) {
+    size_t had = *n;
+    *n = 0;
+    for (size_t i = 0; i < had; i++)
+        if (!str_starts(labels[i]->key, "traefik.")) labels[(*n)++] = labels[i];
+    return *n < had;
+}
+
+static void drop_routes(struct renaming *c, Orlop__Service *d) {
+    bool had = drop_traefik(d->labels, &d->n_labels);
+    had |= drop_traefik(d->service_labels, &d->n_service_labels);
+    if (had || d->n_routes) note_change(c, "%s has no routes: the original keeps them", d->name);
+    d->n_routes = 0;
+    d->unread_labels = dropped;
+}
+
+static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, char *alias) {
+    if (lists_has(n->aliases, n->n_aliases, alias)) return;
+    char **all = arena_alloc(c->arena, (n->n_aliases + 1) * sizeof *all);
+    if (!all) return;
+    for (size_t i = 0; i < n->n_aliases; i++) all[i] = n->aliases[i];
+    all[n->n_aliases++] = alias;
+    n->aliases = all;
+}
+
+/* Its neighbours go on calling it as they did. */
+static void rename_container(struct renaming *c, Orlop__Service *d) {
+    for (size_t i = 0; i < d->n_networks; i++) add_alias(c, d->networks[i], d->container_name);
+    d->container_name = behind_app_name(c, '-', d->container_name);
+    note_change(c, "the container of %s is called %s", d->name, d->container_name);
+}
+
+static void rename_service(struct renaming *c, Orlop__Service *d) {
+    free_ports(c, d);
+    drop_routes(c, d);
+    if (*d->container_name) rename_container(c, d);
+    for (size_t i = 0; i < d->n_networks; i++) {
+        Orlop__ServiceNetwork *n = d->networks[i];
+        if (*n->ipv4_address || *n->mac_address) note_change(c, "%s gets new addresses", d->name);
+        n->ipv4_address = n->mac_address = dropped;
+    }
+    if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies)) {
+        const Orlop__SnapshotPolicy was = *d->snapshot;
+        orlop__snapshot_policy__init(d->snapshot);
+        d->snapshot->before = was.before;
+        d->snapshot->after = was.after;
+        note_change(c, "%s does not inherit scheduled snapshots or their copies", d->name);
+    }
+}
+
+/* A job would do once more what the original's does: send the bills, overwrite the backup. */
+static int rename_services(struct renaming *c, struct err *why) {
+    Orlop__App *app = c->app;
+    size_t had = app->n_services;
+    app->n_services = 0;
+    for (size_t i = 0; i < had; i++) {
+        Orlop__Service *d = app->services[i];
+        if (d->schedule) {
+            note_change(c, "%s is left out: it is a scheduled job", d->name);
+            continue;
+        }
+        int r = check_is_apart(c, d, why);
+        if (r < 0) return r;
+        rename_service(c, d);
+        app->services[app->n_services++] = d;
+    }
+    return app->n_services ? 0 : err_say(why, -EINVAL, "the app has only scheduled jobs");
+}
+
+/* --- networks and volumes -------------------------------------------------------------------- */
+
+/* In a network that others have, too, it would answer to the original's names, and use the original's neighbours. */
+static void rename_network(struct renaming *c, Orlop__Network *n) {
+    if (n->external)
+        note_change(c, "the clone uses a private network instead of external network %s", n->name);
+    if (*n->subnet) note_change(c, "network %s gets a new subnet instead of %s", n->key, n->subnet);
+    n->name = behind_app_name(c, '_', n->key);
+    n->external = false;
+    n->subnet = n->gateway = n->ip_range = dropped;
+    n->n_aux_addresses = 0;
+}
+
+/* As Compose names it, but for the placeholders, which have to stay. */
+static void rename_volume(struct renaming *c, Orlop__Volume *v, const char *original) {
+    const char *was = tenant_bare(v->name);
+    size_t len = strlen(original);
+    bool was_own = str_starts(was, original) && was[len] == '_';
+    v->name = behind_app_name(c, '_', !strstr(was, "{{") ? v->key : was_own ? was + len + 1 : was);
+    if (!was_own) note_change(c, "the clone uses volume %s instead of %s", v->name, was);
+    v->external = false;
+}
+
+int clone_app(struct arena *a, Orlop__App *app, char *name, Orlop__Swap *swap, struct err *why) {
+    struct renaming c = {a, app, swap};
+    const char *original = app->name;
+    if (!check_is_app_name(name))
+        return err_say(why, -EINVAL,
+                       "invalid app name \"%.80s\": use at most %d lower-case letters, digits, - "
+                       "and _, starting with a letter or digit",
+                       name, CHECK_NAME_MAX);
+    app->name = name;
+    int r = rename_services(&c, why);
+    for (size_t i = 0; i < app->n_networks; i++) rename_network(&c, app->networks[i]);
+    for (size_t i = 0; i < app->n_volumes; i++) rename_volume(&c, app->volumes[i], original);
+    return a->exhausted ? -ENOMEM : r;
+}

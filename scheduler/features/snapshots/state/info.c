@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "info.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "pb_list.h"
+
+static char *as_field(const char *text) {
+    return (char *) (uintptr_t) text;
+}
+
+const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
+                               const struct node *preferred) {
+    const struct node *first = NULL;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        const struct node *n = state_node(s, p->nodes[i]);
+        if (n && n->up && (!first || n == preferred)) first = n;
+    }
+    return first;
+}
+
+static const char *kind_of_place(const Orlop__SnapPlace *p) {
+    static const char *const kinds[] = {"", "volume", "files", "anonymous volumes", "memory"};
+    return kinds[p->kind];
+}
+
+static const char *owner_of_place(const char *app, const Orlop__SnapPlace *p,
+                                  char buf[static STATE_NAME_MAX]) {
+    if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) return tenant_bare(p->volume);
+    snprintf(buf, STATE_NAME_MAX, "%s-%s-%u", tenant_bare(app), p->service, p->slot);
+    return buf;
+}
+
+static bool part_is_lost(const struct state *s, const Orlop__SnapPart *p) {
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (state_node(s, p->nodes[i])) return false;
+    return true;
+}
+
+bool snap_part_is_omitted(const struct state *s, const Orlop__SnapPart *p) {
+    return !snaps_is_volume_data(p->place) && part_is_lost(s, p);
+}
+
+bool snap_is_lost(const struct state *s, const Orlop__Snap *m) {
+    size_t lost = 0;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (!part_is_lost(s, m->parts[i])) continue;
+        if (snaps_is_volume_data(m->parts[i]->place)) return true;
+        lost++;
+    }
+    return lost && lost == m->n_parts;
+}
+
+bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node) {
+    bool any = !m->n_parts;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (lists_has(m->parts[i]->nodes, m->parts[i]->n_nodes, node))
+            any = true;
+        else if (!snap_part_is_omitted(s, m->parts[i]))
+            return false;
+    }
+    return any;
+}
+
+const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m) {
+    size_t first = 0;
+    while (first < m->n_parts && snap_part_is_omitted(s, m->parts[first])) first++;
+    for (size_t i = 0; first < m->n_parts && i < m->parts[first]->n_nodes; i++) {
+        const struct node *n = state_node(s, m->parts[first]->nodes[i]);
+        if (n && n->up && snap_is_on(s, m, n->name)) return n;
+    }
+    return NULL;
+}
+
+const struct node *snap_trusted_node(const struct state *s) {
+    const struct node *cordoned = NULL;
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct node *n = state_node(s, s->members[i].node);
+        if (n && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return n;
+        if (n && n->up && !cordoned) cordoned = n;
+    }
+    return cordoned;
+}
+
+const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
+                            char buf[static TENANT_FULL_MAX]) {
+    char owner[STATE_NAME_MAX];
+    bool is_volume = p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
+    snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", is_volume ? "" : "the ", kind_of_place(p),
+             is_volume ? "" : "of ", owner_of_place(app, p, owner));
+    return buf;
+}
+
+int snap_refuse_unreachable(const struct state *s, const char *what, char *const *holders, size_t n,
+                            struct err *why) {
+    for (size_t i = 0; i < n; i++) {
+        const struct node *node = state_node(s, holders[i]);
+        if (!node) continue;
+        return err_say(why, -EHOSTDOWN,
+                       "the snapshot has %.80s on node %s, which is %s: start that node, or choose "
+                       "another snapshot from `orlop snapshot ls`",
+                       what, node->name, node->up ? "not connected" : "down");
+    }
+    return err_say(why, -EHOSTDOWN,
+                   "the snapshot has lost %.80s with a removed node or a replaced disk: choose "
+                   "another snapshot from `orlop snapshot ls`",
+                   what);
+}
+
+static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,
+                          const Orlop__SnapPart *p) {
+    char owner[STATE_NAME_MAX];
+    Orlop__SnapPartInfo *one = lists_new(a, &orlop__snap_part_info__descriptor);
+    if (!one) return;
+    one->kind = as_field(kind_of_place(p->place));
+    one->of = arena_strdup(a, owner_of_place(m->app, p->place, owner));
+    one->tree = p->tree;
+    one->bytes = p->bytes;
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (!snaps_is_former_disk(p->nodes[i])) LISTS_ADD(a, one, nodes, p->nodes[i]);
+    LISTS_ADD(a, to, parts, one);
+}
+
+static void add_image_infos(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,
+                            const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        if (m->n_services && !lists_has(m->services, m->n_services, def->name)) continue;
+        Orlop__KeyValue *one = lists_new(a, &orlop__key_value__descriptor);
+        if (!one) return;
+        one->key = def->name;
+        one->value = def->image_digest;
+        LISTS_ADD(a, to, images, one);
+    }
+}
+
+Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                           bool whole) {
+    Orlop__SnapInfo *out = lists_new(a, &orlop__snap_info__descriptor);
+    bool away = false, partial = false;
+    if (!out) return NULL;
+    out->name = m->name;
+    out->app = as_field(tenant_bare(m->app));
+    out->services = m->services;
+    out->n_services = m->n_services;
+    out->moment_unix_ms = m->moment_unix_ms;
+    out->revision = m->revision;
+    out->new_bytes = m->new_bytes;
+    out->still_us = m->still_us;
+    out->schedule = m->schedule;
+    out->left_out = m->left_out;
+    out->n_left_out = whole ? m->n_left_out : 0;
+    out->copies = m->copies;
+    out->n_copies = m->n_copies;
+    out->imported = m->imported;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        const Orlop__SnapPart *p = m->parts[i];
+        bool anywhere = false;
+        out->bytes += p->bytes;
+        out->memory |= snap_is_memory(p->place);
+        for (size_t k = 0; k < p->n_nodes; k++) {
+            if (!state_node(s, p->nodes[k])) continue;
+            LISTS_ADD_WORD(a, out, nodes, p->nodes[k]);
+            anywhere = true;
+        }
+        partial |= !anywhere;
+        away |= anywhere && !snap_holder(s, p, NULL);
+        if (whole) add_part_info(a, out, m, p);
+    }
+    out->state = as_field(snap_is_lost(s, m) ? "lost"
+                          : away             ? "away"
+                          : partial          ? "partial"
+                                             : "whole");
+    if (whole) add_image_infos(a, out, m, snaps_manifest(s, m->manifest));
+    return a->exhausted ? NULL : out;
+}

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "move.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "pb_list.h"
+#include "proto/model/shared_ns.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/volname.h"
+#include "target_fit.h"
+
+enum { MOVE_NOTES_MAX = 16 };
+
+struct moving {
+    struct arena *arena;
+    const struct state *s;
+    const struct app *app;
+    const struct node *to;
+    struct map volumes; /* full names of those that move */
+    struct map taken;   /* target_fit.h */
+    struct map mounted; /* volume -> struct tie: who has it */
+    struct map leaned;  /* service -> struct tie: who goes along with it */
+    struct map going;   /* the `services` of the swap */
+    Orlop__Swap *swap;  /* its `services` grow while they are gone through */
+};
+
+struct tie {
+    const struct service *svc;
+    const struct tie *next;
+};
+
+/* NULL: no memory. Else the second of the two. */
+static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place,
+                                 const struct node *from) {
+    Orlop__SwapFill *f = NULL;
+    for (int i = 0; i < 2; i++) {
+        f = lists_new(m->arena, &orlop__swap_fill__descriptor);
+        if (!f || !(f->place = arena_copy(m->arena, &place->base))) return NULL;
+        f->was_here = i == 0;
+        f->node = f->was_here ? from->name : m->to->name;
+        LISTS_ADD(m->arena, m->swap, fills, f);
+    }
+    return f;
+}
+
+/* So many replicas of SVC have a V of their own. A job has no replicas, and the volumes of a first one. */
+static uint32_t slots_with(const struct service *svc, const Orlop__Volume *v) {
+    return rule_replicas(svc) && template_has(v->name, TEMPLATE_TASK_SLOT) ? rule_replicas(svc) : 1;
+}
+
+/* --- who goes along -------------------------------------------------------------------------- */
+
+static int tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
+    const struct tie *last = map_get(ties, to);
+    if (last && last->svc == svc) return 0;
+    struct tie *t = arena_alloc(m->arena, sizeof *t);
+    if (!t) return -ENOMEM;
+    *t = (struct tie){svc, last};
+    return map_set(ties, to, t);
+}
+
+/* SVC runs in the namespaces of the service NAME, or on its anonymous volumes. */
+static int tie_services(struct moving *m, const struct service *svc, const char *name) {
+    const struct service *other = map_get(&m->app->services, name);
+    if (!other || other->oneoff || !rule_wanted(other)) return 0;
+    int r = tie(m, &m->leaned, other->name, svc);
+    return r < 0 ? r : tie(m, &m->leaned, svc->name, other);
+}
+
+static int note_ties_of(struct moving *m, const struct service *svc, const Orlop__Service *def) {
+    char name[TEMPLATE_VOLUME_MAX];
+    const char *joined[JOIN_MAX];
+    int r = 0;
+    for (size_t n = join_services(def, joined); !r && n > 0; n--)
+        r = tie_services(m, svc, joined[n - 1]);
+    for (size_t i = 0; !r && i < def->n_mounts; i++) {
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
+        r = tie_services(m, svc, def->mounts[i]->of_service);
+        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
+            if (stay_node(m->s, volname_of(v, def, slot, name))) r = tie(m, &m->mounted, name, svc);
+    }
+    return r;
+}
+
+/* Once for all: a thousand services may go along. The last one first, so that ties are in the app's order. */
+static int note_ties(struct moving *m) {
+    int r = 0;
+    for (size_t i = m->app->spec->app->n_services; !r && i--;) {
+        const struct service *svc =
+            map_get(&m->app->services, m->app->spec->app->services[i]->name);
+        r = note_ties_of(m, svc, rule_wanted(svc)->def);
+    }
+    return r;
+}
+
+static int take_along(struct moving *m, const struct tie *t) {
+    for (; t; t = t->next) {
+        if (map_get(&m->going, t->svc->name)) continue;
+        if (map_set(&m->going, t->svc->name, m) < 0) return -ENOMEM;
+        LISTS_ADD(m->arena, m->swap, services, t->svc->name);
+    }
+    return 0;
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static int move_volume(struct moving *m, const Orlop__Volume *v, const char *name,
+                       struct err *why) {
+    const struct home *home = map_get(&m->s->homes, name);
+    const struct node *from = home ? state_node(m->s, home->node) : NULL;
+    if (home && home->lost) return stay_check_volume(m->s, name, why);
+    if (!from || from == m->to || stay_is_remote(v) || map_get(&m->volumes, name)) return 0;
+    const struct app *other = volname_user(m->s, name, m->app);
+    if (v->n_options)
+        return err_say(why, -EINVAL, "volume %s cannot move: driver_opts stores it elsewhere",
+                       tenant_bare(name));
+    if (other)
+        return err_say(why, -EBUSY, "volume %s cannot move: app %s also uses it", tenant_bare(name),
+                       tenant_bare(other->name));
+    if (!from->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s", from->name,
+                       tenant_bare(name));
+    if (m->to->mode != ORLOP__NODE_MODE__NODE_ACTIVE) /* also where no container goes along */
+        return err_say(why, -ENOSPC,
+                       "node %s is cordoned or draining; run `orlop node activate %s`", m->to->name,
+                       m->to->name);
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = (char *) (uintptr_t) name;
+    Orlop__SwapFill *f = add_pair(m, &place, from);
+    if (!f) return -ENOMEM;
+    f->limit_bytes = home->size_bytes > v->size_bytes ? home->size_bytes : v->size_bytes;
+    m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for the way back */
+    return map_set(&m->volumes, name, m) < 0 ? -ENOMEM : take_along(m, map_get(&m->mounted, name));
+}
+
+static int move_volumes(struct moving *m, const struct service *svc, const Orlop__Service *def,
+                        struct err *why) {
+    char name[TEMPLATE_VOLUME_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && i < def->n_mounts; i++) {
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
+        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
+            r = move_volume(m, v, volname_of(v, def, slot, name), why);
+    }
+    return r;
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+/* One that an update is about to replace loses its own files anyway. */
+static int move_files(struct moving *m, const struct task *t, const struct spec_service *def,
+                      struct err *why) {
+    char name[STATE_NAME_MAX];
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    uint64_t root_bytes = def->def->resources ? def->def->resources->root_bytes : 0;
+    if (!t->node->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has %s", t->node->name,
+                       state_task_name(t, name));
+    place.service = t->service->name;
+    place.slot = t->slot;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    Orlop__SwapFill *f = add_pair(m, &place, t->node);
+    if (f && tenant_len(m->app->name)) f->limit_bytes = root_bytes;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (f && str_eq(t->def->hash, def->hash) && (f = add_pair(m, &place, t->node)) != NULL)
+        f->limit_bytes = root_bytes;
+    return f ? 0 : -ENOMEM;
+}
+
+static int move_containers(struct moving *m, const struct service *svc,
+                           const struct spec_service *def, struct err *why) {
+    uint32_t coming = 0;
+    int r = 0;
+    LISTS_ADD(m->arena, m->swap, only, svc->name);
+    for (uint32_t slot = 1; !r && slot <= rule_replicas(svc); slot++) {
+        const struct task *t = swaps_placed(svc, slot);
+        if (t && t->node == m->to) continue;
+        r = rule_belongs(m->to, svc, def, coming++, why);
+        if (!r) r = landing_take(m->arena, &m->taken, m->to, def, why);
+        if (!r && t) r = move_files(m, t, def, why);
+    }
+    return r;
+}
+
+/* --- services -------------------------------------------------------------------------------- */
+
+/* What was stopped, or has done its work, is not run again for another's sake. Anonymous volumes move with a start alone. */
+static bool has_ended(const struct service *svc) {
+    for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
+        const struct task *t = rule_container(svc->app->state, svc, slot);
+        if (rule_wants(svc, slot) && !(t && rule_over(t))) return false;
+        if (t && swaps_has_anonymous(t)) return false;
+    }
+    return true;
+}
+
+static int check_may_leave(const struct moving *m, const struct spec_service *def,
+                           struct err *why) {
+    char what[STAY_TEXT_MAX];
+    if (spec_is_global(def))
+        return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
+    if (stay_is_bound(def->def, what))
+        return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
+    if (join_any_container(def->def))
+        return err_say(why, -EINVAL,
+                       "%s cannot move: it shares a namespace with another app's container",
+                       def->def->name);
+    return rule_allows(m->to, def, why);
+}
+
+static int move_service(struct moving *m, const struct service *svc, struct err *why) {
+    char note[ERR_TEXT_MAX];
+    const struct spec_service *def = rule_wanted(svc);
+    const char *asked = m->swap->services[0];
+    bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
+    int r = check_may_leave(m, def, why);
+    if (!r) r = move_volumes(m, svc, def->def, why);
+    if (!r && starts) r = move_containers(m, svc, def, why);
+    if (r < 0 && r != -ENOMEM && !is_asked)
+        return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
+    if (!r) r = take_along(m, map_get(&m->leaned, svc->name));
+    snprintf(note, sizeof note,
+             starts ? "%s also moves: it shares a volume or a namespace"
+                    : "%s is not running, and will follow its volumes",
+             svc->name);
+    if (!is_asked && m->swap->n_notes < MOVE_NOTES_MAX)
+        LISTS_ADD_WORD(m->arena, m->swap, notes, note);
+    return r;
+}
+
+static int plan_move(struct moving *m, const struct service *svc, struct err *why) {
+    m->swap->kind = ORLOP__SWAP__KIND__MOVE;
+    m->swap->app = m->app->name;
+    int r = note_ties(m);
+    if (!r) r = take_along(m, &(struct tie){.svc = svc});
+    for (size_t i = 0; !r && i < m->swap->n_services; i++)
+        r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
+    if (!r && !m->swap->n_fills)
+        return err_say(why, -EALREADY, "%s is on %s already, or has nothing to move", svc->name,
+                       m->to->name);
+    if (!r && m->swap->n_fills > 2 * SNAPS_PARTS_MAX)
+        return err_say(
+            why, -E2BIG,
+            "a move has at most %d parts, two for each container and one for each volume",
+            SNAPS_PARTS_MAX);
+    return r;
+}
+
+int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,
+              Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct moving m = {.arena = a, .s = s, .app = state_app(s, q->app)};
+    const struct service *svc = state_service(s, q->app, q->service);
+    if (!m.app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
+    if (!svc || svc->oneoff || !rule_wanted(svc))
+        return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
+                       q->service);
+    int r = swaps_check_none(s, q->app, why);
+    if (!r) r = landing_node(s, q->node, &m.to, why);
+    if (r < 0) return r;
+    m.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
+    map_fini(&m.volumes);
+    map_fini(&m.taken);
+    map_fini(&m.mounted);
+    map_fini(&m.leaned);
+    map_fini(&m.going);
+    return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "move") : r;
+}
+
+const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
+    char what[STAY_TEXT_MAX];
+    if (t->service->oneoff || stay_is_bound(t->def->def, what)) return "";
+    const char *app = t->service->app->name;
+    size_t n =
+        tenant_len(app); /* without --tenant, an app of that name would be the reader's own */
+    snprintf(buf, MOVE_HINT_MAX,
+             "; `orlop %s%.*s%smove -p %.64s %.64s NODE` moves it with its data",
+             n ? "--tenant " : "", n ? (int) n - 1 : 0, app, n ? " " : "", tenant_bare(app),
+             t->service->name);
+    return buf;
+}

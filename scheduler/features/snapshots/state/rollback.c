@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rollback.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "info.h"
+#include "pb_list.h"
+#include "proto/model/microvm.h"
+#include "proto/model/shared_ns.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/features/tenants/state/quota_disk.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/volname.h"
+
+enum { ROLLBACK_NOTES_MAX = 16 };
+
+struct rollback {
+    struct arena *arena;
+    const struct state *s;
+    const Orlop__Snap *snap;
+    const struct app *app; /* NULL: it is not there */
+    struct spec *spec;     /* the snapshot's */
+    struct map volumes;    /* name -> a fill of it */
+    uint32_t last_node;    /* the position of next_accepting_node() */
+    Orlop__Swap *swap;
+};
+
+/* P NULL: it is only put aside. NULL: no memory. */
+static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *place,
+                                 const struct node *n, const Orlop__SnapPart *p) {
+    Orlop__SwapFill *f = lists_new(b->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
+    f->node = n->name;
+    if (p) {
+        f->tree = p->tree;
+        f->bytes = p->bytes;
+        f->from = p->nodes;
+        f->n_from = p->n_nodes;
+    }
+    LISTS_ADD(b->arena, b->swap, fills, f);
+    return f;
+}
+
+static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    char name[TENANT_FULL_MAX];
+    bool is_lost = true;
+    for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
+    if (is_lost)
+        return err_say(
+            why, -EHOSTDOWN,
+            "the snapshot has lost %.120s: node %s was removed, or its disk was replaced",
+            snap_place_name(b->snap->app, p->place, name), p->node);
+    snap_place_name(b->snap->app, p->place, name);
+    if (snap_holder(b->s, p, NULL)) /* a global service's part can only return to its own node */
+        return err_say(why, -EHOSTDOWN, "cannot restore %.120s while node %s is not up", name,
+                       p->node);
+    return snap_refuse_unreachable(b->s, name, p->nodes, p->n_nodes, why);
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static bool is_on_each_node(const struct rollback *b, const Orlop__SnapPart *p) {
+    for (size_t i = 0; i < b->snap->n_parts; i++)
+        if (b->snap->parts[i] != p && str_eq(b->snap->parts[i]->place->volume, p->place->volume))
+            return true;
+    return false;
+}
+
+static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    const char *name = p->place->volume,
+               *at = is_on_each_node(b, p) ? p->node : stay_node(b->s, name);
+    const struct node *home = at ? state_node(b->s, at) : NULL,
+                      *holder = snap_holder(b->s, p, state_node(b->s, p->node));
+    const struct app *other = volname_user(b->s, name, b->app);
+    if (other)
+        return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
+                       tenant_bare(name));
+    if (!holder || (is_on_each_node(b, p) && !(home && home->up))) return refuse_away(b, p, why);
+    Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
+    if (!f) return -ENOMEM;
+    f->was_here = home && home->up;
+    f->was_lost = !is_on_each_node(b, p) && stay_is_lost(b->s, name);
+    if (home && (!home->up || f->was_lost)) f->awaited = home->name;
+    for (size_t i = 0; i < b->spec->app->n_volumes; i++)
+        if (volname_is(b->spec, b->spec->app->volumes[i], name))
+            f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
+    /* A smaller `size` removes no data. One that is `external`, or of before the quota, says none. */
+    uint64_t had = stay_size_on(b->s, name, f->node),
+             usual = quota_disk_usual(b->s, b->spec->app->tenant);
+    if ((f->limit_bytes || usual) && had > f->limit_bytes) f->limit_bytes = had;
+    if (!f->limit_bytes) f->limit_bytes = usual;
+    return map_set(&b->volumes, name, f);
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+static bool is_of_container(const Orlop__SnapPlace *a, const Orlop__SnapPlace *b) {
+    return a->slot == b->slot && str_eq(a->service, b->service);
+}
+
+static const struct task *present_container(const struct rollback *b, const Orlop__SnapPlace *p) {
+    const struct service *svc = b->app ? map_get(&b->app->services, p->service) : NULL;
+    return svc ? swaps_placed(svc, p->slot) : NULL;
+}
+
+static bool accepts(const struct node *n, const struct spec_service *def) {
+    return n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && rule_allows(n, def, NULL) == 0;
+}
+
+/* Host paths, devices and shared namespaces decide the node of a container. */
+static bool may_relocate(const struct spec_service *def) {
+    char what[STAY_TEXT_MAX];
+    const char *joined[JOIN_MAX];
+    return !stay_is_bound(def->def, what) && !def->sharers && !join_services(def->def, joined);
+}
+
+/* The next node that can run DEF, in round-robin order so that replicas spread. NULL: none can. */
+static const struct node *next_accepting_node(struct rollback *b, const struct spec_service *def) {
+    for (uint32_t i = 0; i < b->s->last_number; i++) {
+        b->last_node = b->last_node % b->s->last_number + 1;
+        const struct node *n = state_node_numbered(b->s, b->last_node);
+        if (n && accepts(n, def) && rule_fits(n, def, NULL) == 0) return n;
+    }
+    return NULL;
+}
+
+/* NULL: there is none for it. */
+static const struct node *node_for_container(struct rollback *b, const Orlop__SnapPart *p,
+                                             const struct spec_service *def) {
+    const struct task *now = present_container(b, p->place);
+    const struct node *holder = snap_holder(b->s, p, now ? now->node : NULL);
+    const Orlop__SwapFill *volume = swaps_mounts(b->spec, def->def, p->place->slot, &b->volumes);
+    if (!holder) return NULL;
+    if (spec_is_global(def)) {
+        const struct node *own = state_node_numbered(b->s, p->place->slot);
+        return own && own->up ? own : NULL;
+    }
+    for (size_t i = 0; i < b->swap->n_fills; i++)
+        if (is_of_container(b->swap->fills[i]->place, p->place))
+            return state_node(b->s, b->swap->fills[i]->node);
+    if (volume) return state_node(b->s, volume->node);
+    if (accepts(holder, def)) return holder;
+    if (now && accepts(now->node, def)) return now->node;
+    const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
+    if (other) return other;
+    return now && now->node->up ? now->node : holder;
+}
+
+/* A container begins anew on another node anyway: the loss of its own files alone is said, and refuses nothing. */
+static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    const struct spec_service *def = spec_find(b->spec, p->place->service);
+    char name[TENANT_FULL_MAX], note[TENANT_FULL_MAX + 64];
+    bool is_root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (!def) return err_say(why, -EINVAL, "the snapshot is damaged");
+    const struct node *n = node_for_container(b, p, def);
+    if (!n && !is_root) return refuse_away(b, p, why);
+    if (!n) {
+        snprintf(note, sizeof note, "%s cannot be restored: no available node has them",
+                 snap_place_name(b->snap->app, p->place, name));
+        if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+        return 0;
+    }
+    Orlop__SwapFill *f = add_fill(b, p->place, n, p);
+    if (!f) return -ENOMEM;
+    if (f->place->machine != microvm_wanted(def->def))
+        return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
+                       def->def->name);
+    if (def->def->resources && (is_root || tenant_len(b->snap->app)))
+        f->limit_bytes = def->def->resources->root_bytes;
+    return 0;
+}
+
+/* The node that took P has been removed, or has lost its disk: one of its name is another machine. */
+static bool taker_has_gone(const Orlop__SnapPart *p) {
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (snaps_is_former_disk_of(p->nodes[i], p->node)) return true;
+    return false;
+}
+
+/* It fits the container's own files, and no others. What loads that of a container is root there, and believes it. */
+static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
+    char name[TENANT_FULL_MAX], note[2 * TENANT_FULL_MAX];
+    const struct node *n = NULL;
+    for (size_t i = 0; i < b->swap->n_fills; i++) {
+        const Orlop__SwapFill *f = b->swap->fills[i];
+        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT && is_of_container(f->place, p->place))
+            n = state_node(b->s, f->node);
+    }
+    bool is_there = n && snap_holder(b->s, p, NULL);
+    bool gone = taker_has_gone(p);
+    if (is_there && (p->place->machine || (str_eq(n->name, p->node) && !gone)))
+        return add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
+    snprintf(note, sizeof note, "%s is not restored: %s%s",
+             snap_place_name(b->snap->app, p->place, name),
+             !is_there ? "no available node has it, or its files"
+             : gone    ? "it needs the former disk of node "
+                       : "it is valid only on node ",
+             is_there ? p->node : "");
+    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+    return 0;
+}
+
+static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace__Kind kind) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill *f = NULL;
+    place.kind = kind;
+    place.service = t->service->name;
+    place.slot = t->slot;
+    for (size_t i = 0; i < b->swap->n_fills; i++) {
+        Orlop__SwapFill *other = b->swap->fills[i];
+        if (other->place->kind == kind && is_of_container(other->place, &place) &&
+            str_eq(other->node, t->node->name))
+            f = other;
+    }
+    if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && !swaps_has_anonymous(t)) return 0;
+    if (!f && !(f = add_fill(b, &place, t->node, NULL))) return -ENOMEM;
+    f->was_here = true;
+    return 0;
+}
+
+/* --- services -------------------------------------------------------------------------------- */
+
+static bool is_of_snapshot(const struct rollback *b, const char *service) {
+    return !b->snap->n_services || lists_has(b->snap->services, b->snap->n_services, service);
+}
+
+static bool shares_files(const struct rollback *b, const struct service *svc) {
+    const struct spec_service *def = rule_wanted(svc);
+    char name[TEMPLATE_VOLUME_MAX];
+    for (size_t i = 0; def && i < def->def->n_mounts; i++) {
+        const Orlop__Mount *m = def->def->mounts[i];
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), m);
+        uint32_t last = v ? volname_slots(v, rule_replicas(svc)) : 0;
+        if (*m->of_service && is_of_snapshot(b, m->of_service)) return true;
+        for (uint32_t slot = 1; slot <= last; slot++)
+            if (map_get(&b->volumes, volname_of(v, def->def, slot, name))) return true;
+    }
+    return false;
+}
+
+static int hold_service(struct rollback *b, const struct service *svc, struct err *why) {
+    int r = 0;
+    if (svc->oneoff) return 0;
+    if (is_of_snapshot(b, svc->name) || shares_files(b, svc))
+        LISTS_ADD_WORD(b->arena, b->swap, services, svc->name);
+    for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
+         slot++) {
+        const struct task *t = swaps_placed(svc, slot);
+        if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
+        r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ROOT);
+        if (!r) r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+        if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* at once: each is held against all before */
+            r = err_say(why, -E2BIG,
+                        "a rollback replaces at most %d parts: scale the app down first",
+                        SNAPS_FILLS_MAX);
+    }
+    return r;
+}
+
+/* --- the whole ------------------------------------------------------------------------------- */
+
+static int admit_revision(const struct rollback *b, struct err *why) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    r.app = b->spec->app;
+    r.tenant = r.app->tenant;
+    r.only = b->swap->only;
+    r.n_only = b->swap->n_only;
+    r.remove_orphans = !r.n_only;
+    return apply_admits_app(b->s, &r, why);
+}
+
+static int plan_fills(struct rollback *b, struct err *why) {
+    const Orlop__Snap *m = b->snap;
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+            r = fill_volume(b, m->parts[i], why);
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (m->parts[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME &&
+            !snap_is_memory(m->parts[i]->place))
+            r = fill_container(b, m->parts[i], why);
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (snap_is_memory(m->parts[i]->place)) r = fill_memory(b, m->parts[i]);
+    for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
+        r = hold_service(b, svc, why);
+    for (size_t i = 0; i < b->spec->app->n_services; i++)
+        if (is_of_snapshot(b, b->spec->app->services[i]->name))
+            LISTS_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);
+    return r;
+}
+
+int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                  Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct rollback b = {.arena = a, .s = s, .snap = m, .app = leftovers_visible_app(s, m->app)};
+    b.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
+    if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
+    b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;
+    b.swap->app = m->app;
+    b.swap->snapshot = m->name;
+    b.swap->only = m->services;
+    b.swap->n_only = m->n_services;
+    int r = tenants_isolate(s, ret->manifest, why);
+    if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
+    if (!r) r = spec_seal(b.spec);
+    if (!r) r = admit_revision(&b, why);
+    if (!r) r = plan_fills(&b, why);
+    spec_unref(b.spec);
+    map_fini(&b.volumes);
+    return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
+}
+
+/* --- what has become of memories ------------------------------------------------------------- */
+
+/* Fills are known until the swap is over. */
+static bool is_brought_memory(const Orlop__Swap *w, const struct task *t) {
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (snap_is_memory(p) && p->slot == t->slot && str_eq(p->service, t->service->name))
+            return true;
+    }
+    return false;
+}
+
+static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task *t,
+                        Orlop__SwapStatusAnswer *ret) {
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 2 * ERR_TEXT_MAX];
+    if (!t || t->more->orders.swap != w->id || t->more->orders.swap_back) return;
+    state_task_name(t, name);
+    const struct node *files = snaps_swap_node(t->node->state, t->service, t->slot);
+    if (files && files != t->node)
+        snprintf(text, sizeof text,
+                 "%s starts from its image on node %s: node %s has its restored files, but cannot "
+                 "run it",
+                 name, t->node->name, files->name);
+    else if (t->more->resumed)
+        snprintf(text, sizeof text, "%s resumed from saved memory", name);
+    else if (*t->more->not_resumed)
+        snprintf(text, sizeof text, "%s restarted from its files: %s", name, t->more->not_resumed);
+    else if (rule_started(t) && is_brought_memory(w, t))
+        snprintf(text, sizeof text, "it is not known whether %s resumed from saved memory", name);
+    else
+        return;
+    LISTS_ADD_WORD(a, ret, memories, text);
+}
+
+void rollback_tell_memories(struct arena *a, const struct state *s, const Orlop__Swap *w,
+                            Orlop__SwapStatusAnswer *ret) {
+    const struct app *app = w->kind == ORLOP__SWAP__KIND__ROLLBACK ? state_app(s, w->app) : NULL;
+    void *svc;
+    for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)
+        for (uint32_t slot = 1, n = rule_replicas(svc); slot <= n; slot++)
+            tell_memory(a, w, swaps_placed(svc, slot), ret);
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "selection.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "pb_list.h"
+#include "proto/model/docker_socket.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/names.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/volname.h"
+
+void choice_note(struct choice *c, const char *fmt, ...) {
+    char text[ERR_TEXT_MAX] = "and more";
+    va_list args;
+    va_start(args, fmt);
+    if (c->snap.n_left_out < CHOICE_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    str_make_printable(text, "");
+    LISTS_ADD_WORD(&c->arena, &c->snap, left_out, text);
+}
+
+static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
+    return !c->snap.n_services ||
+           (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
+}
+
+/* NULL: no memory. */
+static Orlop__CaptureRequest *request_to(struct choice *c, const struct node *n) {
+    Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
+    if (q || !(q = lists_new(&c->arena, &orlop__capture_request__descriptor))) return q;
+    q->app = c->snap.app;
+    return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
+}
+
+/* WHAT is copied, and its texts are the choice's. */
+static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
+                     const char *task) {
+    Orlop__CaptureRequest *q = request_to(c, n);
+    Orlop__CapturePlace *p = lists_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
+        !(p->task = arena_strdup(&c->arena, task)))
+        return -ENOMEM;
+    LISTS_ADD(&c->arena, q, places, p);
+    c->n_places++;
+    return 0;
+}
+
+static int refuse_down(const struct node *n, const char *what, const char *name, struct err *why) {
+    return err_say(why, -EHOSTDOWN, "node %s is down, and has %s %s", n->name, what, name);
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static int add_volume(struct choice *c, const struct service *svc, const struct spec_service *def,
+                      const Orlop__Volume *v, uint32_t slot, struct err *why) {
+    const struct state *s = svc->app->state;
+    char buf[TEMPLATE_VOLUME_MAX], key[STAY_COPY_MAX];
+    const char *name = volname_of(v, def->def, slot, buf),
+               *home = spec_is_global(def) ? NULL : stay_node(s, name);
+    const struct task *t = swaps_placed(svc, slot);
+    const struct node *n = home ? state_node(s, home) : t ? t->node : NULL;
+    if (v->n_options)
+        choice_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(name));
+    if (v->n_options || !n || map_get(&c->volumes, stay_copy(name, n->name, key))) return 0;
+    if (map_set(&c->volumes, key, c) < 0) return -ENOMEM;
+    const struct app *other = volname_user(s, name, svc->app);
+    if (other)
+        choice_note(c, "volume %s, which app %s also uses", tenant_bare(name),
+                    tenant_bare(other->name));
+    if (other) return 0;
+    if (!n->up) return refuse_down(n, "volume", tenant_bare(name), why);
+    if (home && stay_is_lost(s, name)) return stay_check_volume(s, name, why);
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = (char *) (uintptr_t) name;
+    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
+}
+
+static int add_mounts(struct choice *c, const struct service *svc, const struct spec_service *def,
+                      uint32_t slot, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
+        const Orlop__Mount *m = def->def->mounts[i];
+        const Orlop__Volume *v =
+            m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(c->spec, m->source) : NULL;
+        if (v)
+            r = add_volume(c, svc, def, v, slot, why);
+        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !c->memory)
+            choice_note(c, "%s: the tmpfs at %s", svc->name, m->target);
+        else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
+                 !docker_socket_is(def->def, m))
+            choice_note(c, "%s: the bind mount at %s", svc->name, m->target);
+        else if (*m->of_service && !is_chosen(c, m->of_service, 1))
+            choice_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
+    }
+    return r;
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+static int add_files(struct choice *c, const struct task *t, const struct spec_service *def,
+                     struct err *why) {
+    char name[STATE_NAME_MAX];
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    const char *what = c->memory ? "the memory and the writable layer" : "the writable layer";
+    state_task_name(t, name);
+    if (!t->node->up && swaps_has_anonymous(t))
+        return refuse_down(t->node, "anonymous volumes of", name, why);
+    if (!t->node->up) choice_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
+    if (!t->node->up) return 0;
+    place.service = t->service->name;
+    place.slot = t->slot;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    int r = add_place(c, t->node, place, t->id);
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (!str_eq(t->def->hash, def->hash)) {
+        choice_note(c, "%s of %s, which is still at revision %llu", what, name,
+                    (unsigned long long) t->spec->revision);
+        return r;
+    }
+    if (r == 0) r = add_place(c, t->node, place, t->id);
+    place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
+    return r < 0 || !c->memory ? r : add_place(c, t->node, place, t->id);
+}
+
+static int check_size(const struct choice *c, struct err *why) {
+    if (c->n_places <= SNAPS_PARTS_MAX) return 0;
+    return err_say(why, -E2BIG,
+                   "a snapshot has at most %d parts, %s for each container and one for each "
+                   "volume; snapshot the services separately",
+                   SNAPS_PARTS_MAX, c->memory ? "three" : "two");
+}
+
+/* A job has no replicas, and the volumes of a first one. A global service has a slot for each of thousands of nodes, and
+ * files only where it has a container. */
+static int add_service(struct choice *c, const struct service *svc, const struct spec_service *def,
+                       struct err *why) {
+    uint32_t replicas = rule_replicas(svc);
+    int r = 0;
+    for (uint32_t slot = 1; !r && (slot <= replicas || slot == 1); slot++) {
+        const struct task *t = slot <= replicas ? swaps_placed(svc, slot) : NULL;
+        if ((!t && slot > 1 && spec_is_global(def)) || !is_chosen(c, svc->name, slot)) continue;
+        r = add_mounts(c, svc, def, slot, why);
+        if (!r && t) r = add_files(c, t, def, why);
+        if (!r) r = check_size(c, why);
+    }
+    return r;
+}
+
+static bool must_stand_still(const struct choice *c, const struct task *t) {
+    const Orlop__Service *def = t->def->def;
+    if (c->unfrozen || !t->node || !t->node->up || !t->holds) return false;
+    if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (*def->mounts[i]->of_service && is_chosen(c, def->mounts[i]->of_service, 1)) return true;
+    return swaps_mounts(t->spec, def, t->slot, &c->volumes);
+}
+
+/* Hooks are the newest revision's, as they are nothing of a task. */
+static int add_still(struct choice *c, const struct task *t) {
+    const struct spec_service *def =
+        t->service->oneoff ? NULL : spec_find(c->spec, t->service->name);
+    Orlop__CaptureRequest *q = request_to(c, t->node);
+    Orlop__CaptureTask *m = lists_new(&c->arena, &orlop__capture_task__descriptor);
+    if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
+    if (def && def->def->snapshot) {
+        m->before = def->def->snapshot->before;
+        m->after = def->def->snapshot->after;
+    }
+    LISTS_ADD(&c->arena, q, tasks, m);
+    return map_set(&c->tasks, t->id, c);
+}
+
+static int add_stills(struct choice *c, const struct service *svc) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (must_stand_still(c, t) && add_still(c, t) < 0) return -ENOMEM;
+    }
+    return 0;
+}
+
+static int check_app_is_quiet(const struct state *s, const char *app, struct err *why) {
+    const struct app *a = state_app(s, app);
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!a || a->removing) return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(app));
+    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
+}
+
+static int choose(struct choice *c, const struct app *a, char *const *services, size_t n,
+                  uint32_t slot, struct err *why) {
+    void *svc;
+    c->spec = spec_pin(a->spec);
+    arena_init(&c->arena, LISTS_BUDGET_BYTES);
+    c->snap.app = arena_strdup(&c->arena, a->name);
+    c->snap.revision = a->spec->revision;
+    c->snap.slot = slot;
+    for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
+        LISTS_ADD_WORD(&c->arena, &c->snap, services, services[i]);
+    int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
+    for (size_t i = 0; !r && i < c->snap.n_services; i++)
+        r = map_set(&c->services, c->snap.services[i], c);
+    for (size_t i = 0; !r && i < a->spec->app->n_services; i++)
+        r = add_service(c, map_get(&a->services, a->spec->services[i].def->name),
+                        &a->spec->services[i], why);
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
+    if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
+    return r;
+}
+
+int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+                uint32_t slot, struct err *why) {
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT};
+    return choose(c, a, services, n, slot, why);
+}
+
+int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services, size_t n,
+                            uint32_t slot, struct err *why) {
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .memory = true};
+    return choose(c, a, services, n, slot, why);
+}
+
+void choice_fini(struct choice *c) {
+    map_fini(&c->services);
+    map_fini(&c->nodes);
+    map_fini(&c->volumes);
+    map_fini(&c->tasks);
+    spec_unpin(c->spec);
+    arena_fini(&c->arena);
+}
+
+int choice_check(const struct choice *c, const struct state *s, struct err *why) {
+    char name[STATE_NAME_MAX];
+    void *svc;
+    int r = check_app_is_quiet(s, c->snap.app, why);
+    for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
+        list_each (it, &((const struct service *) svc)->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (!map_get(&c->tasks, t->id) && must_stand_still(c, t))
+                return err_say(why, -EBUSY, "%s started during the snapshot; retry",
+                               state_task_name(t, name));
+        }
+    return r;
+}
+
+int choice_subject(const struct state *s, const char *app, const char *subject,
+                   const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                   struct err *why) {
+    char full[TENANT_FULL_MAX];
+    const struct app *here = state_app(s, app);
+    const struct spec_service *def = here ? spec_find(here->spec, subject) : NULL;
+    *ret_service = def ? def->def->name : NULL;
+    *ret_slot = 0;
+    *ret = def || !*subject       ? here
+           : strchr(subject, '@') ? NULL
+                                  : state_app(s, tenant_beside(app, subject, full));
+    if (*ret) return 0;
+    if (!*subject) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(app));
+    const struct task *t = names_task(s, app, subject);
+    if (!t) return err_say(why, -ENOENT, "no such app, service or container: %.100s", subject);
+    if (t->service->oneoff || !spec_find(t->service->app->spec, t->service->name) ||
+        t->slot > rule_replicas(t->service))
+        return err_say(why, -EINVAL,
+                       "%s is not a replica of a service, so it could not be restored", subject);
+    *ret = t->service->app;
+    *ret_service = t->service->name;
+    *ret_slot = rule_replicas(t->service) > 1 ? t->slot : 0;
+    return 0;
+}

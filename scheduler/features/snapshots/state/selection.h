@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Selects a snapshot's contents: the services' containers and volumes, their nodes, and the tasks to freeze,
+ * including others of the app that write to those volumes. No I/O; loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
+
+#include "scheduler/state/state.h"
+#include "snapshot_api.pb-c.h"
+
+enum { CHOICE_NOTES_MAX = 32 };
+
+struct choice {
+    struct arena arena;
+    struct spec *spec;   /* pinned */
+    Orlop__Snap snap;    /* without its name and its parts */
+    struct map services; /* those of `snap` */
+    struct map nodes;    /* name -> Orlop__CaptureRequest */
+    size_t n_places;     /* total in those requests */
+    struct map volumes;  /* full names */
+    struct map tasks;    /* IDs of the tasks to freeze */
+    bool unfrozen;       /* capture without freezing */
+    bool memory;         /* also capture each container's memory */
+};
+
+/* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call choice_fini even after a failure. */
+must_use int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+                         uint32_t slot, struct err *why);
+must_use int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services,
+                                     size_t n, uint32_t slot, struct err *why);
+void choice_fini(struct choice *c);
+/* Adds a note about something that the snapshot excludes. */
+void choice_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);
+/* -EBUSY: a task that would need freezing has started since the selection. */
+must_use int choice_check(const struct choice *c, const struct state *s, struct err *why);
+
+/* Resolves SUBJECT to a service, app or container, relative to APP, which carries the tenant. Either may be "".
+ * *RET_SERVICE NULL: the whole app. */
+must_use int choice_subject(const struct state *s, const char *app, const char *subject,
+                            const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                            struct err *why);
+
+#endif

@@ -1,0 +1,418 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snaps.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+
+struct snaps {
+    struct map manifests, snaps, swaps; /* struct snaps_row */
+    struct map filled;                  /* tenants' volumes -> the message of their swap */
+    struct map stale;                   /* names of nodes */
+};
+
+struct snaps_row {
+    struct arena arena;
+    void *m;
+    size_t bytes; /* packed; of a manifest with snaps_bytes_of_items() */
+    size_t users; /* of a manifest */
+};
+
+static const struct snaps no_snaps;
+
+static const struct snaps *tables_of(const struct state *s) {
+    return s->snaps ? s->snaps : &no_snaps;
+}
+
+/* --- looking up ------------------------------------------------------------------------------ */
+
+static void *message_at(const struct map *table, const char *key) {
+    const struct snaps_row *row = map_get(table, key);
+    return row ? row->m : NULL;
+}
+
+static void *next_message(const struct map *table, size_t *pos) {
+    void *row;
+    return map_next(table, pos, NULL, &row) ? ((struct snaps_row *) row)->m : NULL;
+}
+
+const Orlop__Snap *snaps_find(const struct state *s, const char *name) {
+    return message_at(&tables_of(s)->snaps, name);
+}
+
+const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
+    return s->snaps ? message_at(&s->snaps->swaps, app) : NULL;
+}
+
+const Orlop__App *snaps_manifest(const struct state *s, const char *digest) {
+    return message_at(&tables_of(s)->manifests, digest);
+}
+
+const Orlop__Snap *snaps_next(const struct state *s, size_t *pos) {
+    return next_message(&tables_of(s)->snaps, pos);
+}
+
+const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos) {
+    return next_message(&tables_of(s)->swaps, pos);
+}
+
+const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
+    return next_message(&tables_of(s)->manifests, pos);
+}
+
+static void count_use(struct snaps_uses *u, const char *of, const char *app,
+                      struct snaps_use more) {
+    struct snaps_use *const sums[] = {&u->all, tenant_len(app) ? &u->tenants : NULL,
+                                      tenant_same(of, app) ? &u->own : NULL};
+    for (size_t i = 0; i < array_len(sums); i++) {
+        if (!sums[i]) continue;
+        sums[i]->snaps += more.snaps;
+        sums[i]->swaps += more.swaps;
+        sums[i]->state_bytes += more.state_bytes;
+        sums[i]->file_bytes += more.file_bytes;
+    }
+}
+
+uint64_t snaps_file_bytes(const Orlop__Snap *m) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < m->n_parts; i++)
+        bytes += m->parts[i]->bytes + m->parts[i]->listing_bytes;
+    return bytes;
+}
+
+size_t snaps_bytes_of_items(const Orlop__App *manifest) {
+    enum { ITEM_BYTES = 32 };
+    return manifest && *manifest->tenant ? ITEM_BYTES * pb_count_items(&manifest->base) : 0;
+}
+
+size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w) {
+    const struct app *a = state_app(s, w->app);
+    bool comes = w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back &&
+                 w->phase <= ORLOP__SWAP__PHASE__SWAPPING;
+    return a && comes ? a->spec->sealed_bytes + snaps_bytes_of_items(a->spec->app) : 0;
+}
+
+struct snaps_uses snaps_count(const struct state *s, const char *of) {
+    const struct snaps *t = tables_of(s);
+    struct snaps_uses u = {0};
+    char app[TENANT_FULL_MAX];
+    void *value;
+    for (size_t i = 0; map_next(&t->snaps, &i, NULL, &value);) {
+        const struct snaps_row *row = value;
+        const Orlop__Snap *m = row->m;
+        struct snaps_use use = {
+            .snaps = 1, .state_bytes = row->bytes, .file_bytes = snaps_file_bytes(m)};
+        count_use(&u, of, m->app, use);
+    }
+    for (size_t i = 0; map_next(&t->swaps, &i, NULL, &value);) {
+        const struct snaps_row *row = value;
+        const Orlop__Swap *m = row->m;
+        count_use(&u, of, m->app,
+                  (struct snaps_use){.swaps = !snaps_swap_is_over(m),
+                                     .state_bytes = row->bytes + snaps_bytes_to_keep(s, m)});
+    }
+    for (size_t i = 0; map_next(&t->manifests, &i, NULL, &value);) {
+        const struct snaps_row *row = value;
+        count_use(&u, of, tenant_full(((const Orlop__App *) row->m)->tenant, "", app),
+                  (struct snaps_use){.state_bytes = row->bytes});
+    }
+    return u;
+}
+
+const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume) {
+    return s->snaps ? map_get(&s->snaps->filled, volume) : NULL;
+}
+
+bool snaps_swap_is_of(const Orlop__Swap *w, const char *service) {
+    for (size_t i = 0; i < w->n_services; i++)
+        if (str_eq(w->services[i], service)) return true;
+    return false;
+}
+
+const char *snaps_swap_word(const Orlop__Swap *w) {
+    return w->kind == ORLOP__SWAP__KIND__CLONE  ? "clone"
+           : w->kind == ORLOP__SWAP__KIND__MOVE ? "move"
+                                                : "rollback";
+}
+
+const struct node *snaps_swap_node(const struct state *s, const struct service *svc,
+                                   uint32_t slot) {
+    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    for (size_t i = 0; w && w->phase == ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (f->place->slot == slot && (w->back ? f->was_here : *f->tree || !f->was_here) &&
+            str_eq(f->place->service, svc->name))
+            return state_node(s, f->node);
+    }
+    return NULL;
+}
+
+bool snaps_is_former_disk_of(const char *holder, const char *node) {
+    return str_starts(holder, node) && holder[strlen(node)] == '/';
+}
+
+bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]) {
+    const char *node;
+    size_t first = 0;
+    if (!s->snaps || !map_next(&s->snaps->stale, &first, &node, NULL)) return false;
+    snprintf(ret, TENANT_FULL_MAX, "%s", node);
+    map_del(&s->snaps->stale, ret);
+    return true;
+}
+
+/* --- checks ---------------------------------------------------------------------------------- */
+
+bool snaps_is_tree(const char *hex) {
+    return strspn(hex, "0123456789abcdef") == SNAPS_DIGEST_MAX - 1 && !hex[SNAPS_DIGEST_MAX - 1];
+}
+
+static bool is_app_name(const char *app) {
+    return tenant_len(app) <= TENANT_NAME_MAX && check_is_name(tenant_bare(app), CHECK_NAME_MAX);
+}
+
+/* Of APP's tenant, too. */
+static bool is_place(const Orlop__SnapPlace *p, const char *app) {
+    if (p && p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        return *p->volume && !*p->service && tenant_same(p->volume, app);
+    return p && p->kind > ORLOP__SNAP_PLACE__KIND__VOLUME &&
+           p->kind <= ORLOP__SNAP_PLACE__KIND__MEMORY && !*p->volume &&
+           check_is_name(p->service, CHECK_NAME_MAX) && p->slot && p->slot <= SLOTS_MAX;
+}
+
+int snaps_check(const Orlop__Snap *m, struct err *why) {
+    if (m && !check_is_name(m->name, SNAPS_NAME_MAX))
+        return err_say(why, -EINVAL,
+                       "invalid snapshot name '%.60s': use at most %d letters, digits and _.-",
+                       m->name, SNAPS_NAME_MAX);
+    bool ok = m && is_app_name(m->app) && m->n_parts <= SNAPS_PARTS_MAX;
+    for (size_t i = 0; ok && i < m->n_parts; i++)
+        ok = is_place(m->parts[i]->place, m->app) && snaps_is_tree(m->parts[i]->tree);
+    return ok ? 0 : err_say(why, -EINVAL, "the snapshot is damaged");
+}
+
+int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
+    bool ok = m && m->id && is_app_name(m->app) && m->n_fills <= SNAPS_FILLS_MAX &&
+              (unsigned) m->phase <= ORLOP__SWAP__PHASE__FAILED;
+    for (size_t i = 0; ok && i < m->n_fills; i++) {
+        const Orlop__SwapFill *f = m->fills[i];
+        ok = is_place(f->place, m->app) && (!*f->tree || snaps_is_tree(f->tree)) &&
+             check_is_name(f->node, CHECK_NAME_MAX);
+    }
+    return ok ? 0 : err_say(why, -EINVAL, "invalid rollback, clone or move record");
+}
+
+/* --- changes --------------------------------------------------------------------------------- */
+
+static int make_tables(struct state *s) {
+    if (!s->snaps) s->snaps = mem_zalloc(sizeof *s->snaps);
+    return s->snaps ? 0 : -ENOMEM;
+}
+
+static void free_row(struct snaps_row *row) {
+    if (!row) return;
+    arena_fini(&row->arena);
+    mem_free(row);
+}
+
+/* *RET_OLD: whose place it has taken, or NULL. */
+static int put_row(struct map *table, const char *key, const ProtobufCMessage *m, size_t more_bytes,
+                   struct snaps_row **ret_old) {
+    struct snaps_row *row = mem_zalloc(sizeof *row);
+    if (!row) return -ENOMEM;
+    arena_init(&row->arena, SPEC_BUDGET_BYTES);
+    row->m = arena_copy(&row->arena, m);
+    row->bytes = protobuf_c_message_get_packed_size(m) + more_bytes;
+    *ret_old = map_get(table, key);
+    if (row->m && map_set(table, key, row) == 0) return 0;
+    free_row(row);
+    return -ENOMEM;
+}
+
+static void use_manifest(struct snaps *t, const char *digest) {
+    struct snaps_row *row = map_get(&t->manifests, digest);
+    if (row) row->users++;
+}
+
+static void leave_manifest(struct snaps *t, const char *digest) {
+    struct snaps_row *row = map_get(&t->manifests, digest);
+    if (row && --row->users == 0) free_row(map_del(&t->manifests, digest));
+}
+
+static int put_manifest(struct state *s, const char *digest, const Orlop__App *app) {
+    struct snaps_row *none;
+    int r = make_tables(s);
+    return r < 0 || snaps_manifest(s, digest) ? r
+                                              : put_row(&s->snaps->manifests, digest, &app->base,
+                                                        snaps_bytes_of_items(app), &none);
+}
+
+static void without_external_data(Orlop__Content **v, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (*v[i]->external) v[i]->data.len = 0;
+}
+
+int snaps__keep_manifest(struct state *s, const Orlop__App *app,
+                         char ret[static SNAPS_DIGEST_MAX]) {
+    unsigned char digest[SNAPS_DIGEST_MAX / 2];
+    struct arena a;
+    size_t len;
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    Orlop__App *bare = arena_copy(&a, &app->base);
+    if (bare) without_external_data(bare->secrets, bare->n_secrets);
+    if (bare) without_external_data(bare->configs, bare->n_configs);
+    auto_free uint8_t *data = bare ? pb_pack(&bare->base, &len) : NULL;
+    int r = data && EVP_Digest(data, len, digest, NULL, EVP_sha256(), NULL) ? 0 : -ENOMEM;
+    for (size_t i = 0; !r && i < sizeof digest; i++) snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+    if (!r) r = put_manifest(s, ret, bare);
+    arena_fini(&a);
+    return r;
+}
+
+int snaps__stale(struct state *s, const char *node) {
+    return state_node(s, node) ? map_set(&s->snaps->stale, node, s) : 0;
+}
+
+static void drop_snap(struct snaps *t, struct snaps_row *row) {
+    if (row) leave_manifest(t, ((const Orlop__Snap *) row->m)->manifest);
+    free_row(row);
+}
+
+int snaps__set(struct state *s, const Orlop__Snap *m) {
+    char key[TENANT_FULL_MAX];
+    struct snaps_row *old;
+    int r = make_tables(s);
+    if (!r) r = put_row(&s->snaps->snaps, tenant_beside(m->app, m->name, key), &m->base, 0, &old);
+    if (r < 0) return r;
+    use_manifest(s->snaps, m->manifest);
+    drop_snap(s->snaps, old);
+    return 0;
+}
+
+int snaps__delete(struct state *s, const char *name) {
+    const Orlop__Snap *m = snaps_find(s, name);
+    ensure(m);
+    for (size_t i = 0; i < m->n_parts; i++)
+        for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
+            if (snaps__stale(s, m->parts[i]->nodes[k]) < 0) return -ENOMEM;
+    drop_snap(s->snaps, map_del(&s->snaps->snaps, name));
+    return 0;
+}
+
+static int note_filled(struct snaps *t, Orlop__Swap *w) {
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++)
+        if (tenant_len(w->fills[i]->place->volume))
+            r = map_set(&t->filled, w->fills[i]->place->volume, w);
+    return r;
+}
+
+static void drop_swap(struct snaps *t, struct snaps_row *row) {
+    if (!row) return;
+    const Orlop__Swap *w = row->m;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (map_get(&t->filled, w->fills[i]->place->volume) == w)
+            map_del(&t->filled, w->fills[i]->place->volume);
+    leave_manifest(t, w->manifest);
+    leave_manifest(t, w->before);
+    free_row(row);
+}
+
+static void mark_held(struct state *s, const char *app, const Orlop__Swap *w) {
+    const struct app *a = state_app(s, app);
+    void *value;
+    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        svc->held = !svc->oneoff && snaps_swap_holds(w) && snaps_swap_is_of(w, svc->name);
+    }
+}
+
+int snaps__set_swap(struct state *s, const Orlop__Swap *m) {
+    struct snaps_row *old;
+    int r = make_tables(s);
+    if (!r) r = put_row(&s->snaps->swaps, m->app, &m->base, 0, &old);
+    if (r < 0) return r;
+    use_manifest(s->snaps, m->manifest);
+    use_manifest(s->snaps, m->before);
+    mark_held(s, m->app, m);
+    r = note_filled(s->snaps, message_at(&s->snaps->swaps, m->app));
+    drop_swap(s->snaps, old);
+    return r;
+}
+
+void snaps__delete_swap(struct state *s, const char *app) {
+    mark_held(s, app, NULL);
+    drop_swap(s->snaps, map_del(&s->snaps->swaps, app));
+}
+
+/* --- the whole state ------------------------------------------------------------------------- */
+
+static void *list_rows(struct arena *a, const struct map *table, size_t *ret_n) {
+    void **v = arena_alloc(a, (map_len(table) + 1) * sizeof *v);
+    for (size_t i = 0; v && (v[*ret_n] = next_message(table, &i));) ++*ret_n;
+    return v;
+}
+
+int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    const char *digest;
+    void *row;
+    if (!s->snaps) return 0;
+    Orlop__SnapState *m = out->snaps = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__snap_state__init(m);
+    m->snaps = list_rows(a, &s->snaps->snaps, &m->n_snaps);
+    m->swaps = list_rows(a, &s->snaps->swaps, &m->n_swaps);
+    m->manifests = arena_alloc(a, (map_len(&s->snaps->manifests) + 1) * sizeof *m->manifests);
+    if (!m->snaps || !m->swaps || !m->manifests) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
+        Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = arena_alloc(a, sizeof *one);
+        if (!one) return -ENOMEM;
+        orlop__snap_manifest__init(one);
+        one->digest = (char *) (uintptr_t) digest;
+        one->app = ((struct snaps_row *) row)->m;
+    }
+    return 0;
+}
+
+static int check_named(const struct state *s, const char *digest, bool needed, struct err *why) {
+    if (snaps_manifest(s, digest) || (!needed && !*digest)) return 0;
+    return err_say(why, -EINVAL, "a manifest is missing");
+}
+
+int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
+    int r = make_tables(s);
+    for (size_t i = 0; !r && i < m->n_manifests; i++) {
+        const Orlop__SnapManifest *one = m->manifests[i];
+        r = one->app && snaps_is_tree(one->digest) ? check_app_stored(one->app, why) : -EINVAL;
+        if (!r) r = put_manifest(s, one->digest, one->app);
+    }
+    for (size_t i = 0; !r && i < m->n_snaps; i++) {
+        r = snaps_check(m->snaps[i], why);
+        if (!r) r = check_named(s, m->snaps[i]->manifest, true, why);
+        if (!r) r = snaps__set(s, m->snaps[i]);
+    }
+    for (size_t i = 0; !r && i < m->n_swaps; i++) {
+        r = snaps_check_swap(m->swaps[i], why);
+        if (!r) r = check_named(s, m->swaps[i]->manifest, false, why);
+        if (!r) r = check_named(s, m->swaps[i]->before, false, why);
+        if (!r) r = snaps__set_swap(s, m->swaps[i]);
+    }
+    return r;
+}
+
+void snaps_fini(struct state *s) {
+    struct snaps *t = steal_ptr(&s->snaps);
+    if (!t) return;
+    struct map *const tables[] = {&t->manifests, &t->snaps, &t->swaps};
+    void *row;
+    for (size_t i = 0; i < array_len(tables); i++) {
+        for (size_t k = 0; map_next(tables[i], &k, NULL, &row);) free_row(row);
+        map_fini(tables[i]);
+    }
+    map_fini(&t->filled);
+    map_fini(&t->stale);
+    mem_free(t);
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Tables of app snapshots, swaps (rollbacks, clones and moves) and their manifests. See agent/snapshot/README.md.
+ * Rows are messages of proto/schema/snapshot.proto. A manifest is stored once, by digest, while a row refers to it. Tenants
+ * get shares (shares.h) of SNAPS_MAX, SWAPS_MAX and SNAPS_BYTES. Event loop only; -ENOMEM is fatal. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_H
+
+#include <string.h>
+
+#include "scheduler/state/state.h"
+
+enum {
+    SNAPS_MAX = 4096,
+    SNAPS_TENANT_MAX = 64,
+    SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_bytes_of_items() */
+    SNAPS_PARTS_MAX = 2048, /* per snapshot */
+    SNAPS_FILLS_MAX = 3 * SNAPS_PARTS_MAX, /* per swap */
+    SNAPS_FORMER_DISKS_MAX = 4,            /* per node and part */
+    SNAPS_NAME_MAX = 160,
+    SNAPS_DIGEST_MAX = 65,
+    SWAPS_MAX = 256,
+};
+
+/* NAME: "<tenant>@<name>", as APP is "<tenant>@<app>". NULL: there is none. */
+const Orlop__Snap *snaps_find(const struct state *s, const char *name);
+const Orlop__Swap *snaps_swap(const struct state *s, const char *app);
+const Orlop__App *snaps_manifest(const struct state *s, const char *digest);
+/* As map_next; the oldest first. */
+const Orlop__Snap *snaps_next(const struct state *s, size_t *pos);
+const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos);
+const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
+
+/* Usage by the tenant of OF, by all tenants, and in total. */
+struct snaps_use {
+    size_t snaps, swaps, state_bytes;
+    uint64_t file_bytes;
+};
+struct snaps_uses {
+    struct snaps_use own, tenants, all;
+};
+struct snaps_uses snaps_count(const struct state *s, const char *of);
+/* The memory charged for a tenant's decoded MANIFEST (may be NULL), beyond its packed size. */
+size_t snaps_bytes_of_items(const Orlop__App *manifest);
+/* The size of the tenant's revision that W will keep for an undo. It is charged from the start. */
+size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
+uint64_t snaps_file_bytes(const Orlop__Snap *m); /* includes directory listings */
+
+/* P is a named or anonymous volume. A container can start without its own files or its memory. */
+static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
+    return p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME ||
+           p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+}
+
+bool snaps_is_tree(const char *hex);
+must_use int snaps_check(const Orlop__Snap *m, struct err *why);
+must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);
+
+static inline bool snaps_swap_is_over(const Orlop__Swap *w) {
+    return w->phase >= ORLOP__SWAP__PHASE__DONE;
+}
+/* Whether W keeps its services stopped. */
+static inline bool snaps_swap_holds(const Orlop__Swap *w) {
+    return w &&
+           (w->phase == ORLOP__SWAP__PHASE__STOPPING || w->phase == ORLOP__SWAP__PHASE__SWAPPING);
+}
+/* The unfinished swap that locks a tenant's VOLUME, or NULL. The quota counts restorable data by the volume's
+ * location record, so the record must stay, and the volume must not be recreated meanwhile. */
+const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume);
+bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
+const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
+/* The node where a swap has left the files for the next task of SLOT; NULL: none has. */
+const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
+
+/* In a part's node list, "NODE/STORE" denotes a former disk of NODE. It matches no node, so it gets no requests. The
+ * last few are kept, since an unmounted disk can return. */
+static inline bool snaps_is_former_disk(const char *holder) {
+    return strchr(holder, '/') != NULL;
+}
+bool snaps_is_former_disk_of(const char *holder, const char *node);
+
+/* Pops a node that may hold unreferenced snapshot data; false if none. This queue is not replicated. */
+bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]);
+
+/* For apply*.c. M is copied, and may borrow from the row that it replaces. */
+must_use int snaps__set(struct state *s, const Orlop__Snap *m);
+must_use int snaps__delete(struct state *s, const char *name);
+must_use int snaps__set_swap(struct state *s, const Orlop__Swap *m); /* and the services' `held` */
+void snaps__delete_swap(struct state *s, const char *app);
+must_use int snaps__stale(struct state *s, const char *node);
+/* Stores APP without `external` data. A row must refer to it before any other row is set or deleted. */
+must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
+                                  char ret[static SNAPS_DIGEST_MAX]);
+
+/* For state_codec.c, state_decode.c and tables.c. */
+must_use int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why);
+void snaps_fini(struct state *s);
+
+#endif

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snaps_quota.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/tenants/state/quota_disk.h"
+#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "swaps.h"
+
+static bool is_of_series(const Orlop__Snap *a, const Orlop__Snap *b) {
+    return *a->schedule && str_eq(a->schedule, b->schedule) && str_eq(a->app, b->app);
+}
+
+bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
+                         const Orlop__Snap *old) {
+    const Orlop__Snap *m;
+    uint32_t newer = 1;
+    for (size_t i = 0; i < e->n_expired_ids; i++)
+        if (e->expired_ids[i] == old->id) return *old->schedule && str_eq(old->app, e->snap->app);
+    /* The rest is for entries from before RULES_CLOCK_HEALS. */
+    if (!is_of_series(e->snap, old)) return false;
+    if (e->keep_ms && old->moment_unix_ms < e->snap->moment_unix_ms &&
+        (uint64_t) e->snap->moment_unix_ms - (uint64_t) old->moment_unix_ms > e->keep_ms)
+        return true;
+    bool behind = false;
+    for (size_t i = 0; e->keep_count && newer < e->keep_count && (m = snaps_next(s, &i));) {
+        newer += behind && is_of_series(m, old);
+        behind |= m == old;
+    }
+    return e->keep_count && newer >= e->keep_count;
+}
+
+static bool fits_share(const char *app, size_t more, size_t own, size_t tenants, size_t all,
+                       size_t max) {
+    return all + more <= max && (!tenant_len(app) || (own + more <= shares_one(max) &&
+                                                      tenants + more <= shares_all(max)));
+}
+
+static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t more,
+                             struct err *why) {
+    if (fits_share(app, more, u->own.state_bytes, u->tenants.state_bytes, u->all.state_bytes,
+                   SNAPS_BYTES))
+        return 0;
+    return err_say(
+        why, -ENOSPC,
+        "the limit for snapshot metadata is reached: delete snapshots with `orlop snapshot rm`");
+}
+
+static int check_owner(const struct state *s, const char *app, const Orlop__Tenant **ret,
+                       struct err *why) {
+    char name[TENANT_NAME_MAX];
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(app, "@"), app);
+    *ret = tenant_len(app) ? tenants_find(s, name) : NULL;
+    if (s->rules < RULES_SNAPSHOTS)
+        return err_say(why, -ENOTSUP, "snapshots require all schedulers to be upgraded");
+    return *ret || !tenant_len(app) ? 0 : err_say(why, -ENOENT, "there is no tenant %s", name);
+}
+
+int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
+                     struct err *why) {
+    const char *app = e->snap->app;
+    const Orlop__Tenant *tenant;
+    const Orlop__Snap *old;
+    int r = check_owner(s, app, &tenant, why);
+    if (r < 0) return r;
+    /* Nodes may take hours to seal it, and the name may be another tenant's by then. */
+    if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
+        return err_say(why, -ENOENT, "its tenant has been removed meanwhile");
+    struct snaps_uses u = snaps_count(s, app);
+    size_t going = 0;
+    for (size_t i = 0; (old = snaps_next(s, &i));) {
+        if (!snaps_room_outdated(s, e, old)) continue;
+        going++;
+        u.own.file_bytes -= snaps_file_bytes(old);
+    }
+    if (tenant && u.own.snaps - going >= SNAPS_TENANT_MAX)
+        return err_say(
+            why, -EDQUOT,
+            "tenant %s has %d snapshots, which is the limit: remove some with `orlop snapshot rm`",
+            tenant->name, SNAPS_TENANT_MAX);
+    if (!going && !fits_share(app, 1, u.own.snaps, u.tenants.snaps, u.all.snaps, SNAPS_MAX))
+        return err_say(
+            why, -ENOSPC,
+            "the cluster has reached its snapshot limit: remove some with `orlop snapshot rm`");
+    uint64_t most = tenant ? tenant->disk_bytes : 0,
+             wanted = u.own.file_bytes + snaps_file_bytes(e->snap);
+    if (most && wanted > most)
+        return err_say(why, -EDQUOT,
+                       "the snapshots of tenant %s would hold %llu MiB, above its quota of %llu "
+                       "MiB: remove some with `orlop snapshot rm`",
+                       tenant->name, (unsigned long long) (wanted >> 20),
+                       (unsigned long long) (most >> 20));
+    if (ret_bytes) *ret_bytes = most ? most - wanted : UINT64_MAX;
+    size_t more = orlop__entry_snap_add__get_packed_size(e) + snaps_bytes_of_items(e->manifest);
+    return check_state_bytes(&u, app, more, why);
+}
+
+/* What F brings, or what it puts aside, if that may be more. */
+static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f) {
+    bool is_root = f->was_here && f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
+    const struct service *svc = is_root ? state_service(s, w->app, f->place->service) : NULL;
+    const struct task *t = svc ? swaps_placed(svc, f->place->slot) : NULL;
+    uint64_t goes = t ? quota_disk_of_task(s, t->def->def) : 0;
+    uint64_t comes = f->limit_bytes > f->bytes ? f->limit_bytes : f->bytes;
+    return goes > comes ? goes : comes;
+}
+
+/* A move has each place twice. */
+uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; tenant_len(w->app) && i < w->n_fills; i++) {
+        if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
+        if (__builtin_add_overflow(bytes, aside_of(s, w, w->fills[i]), &bytes)) return UINT64_MAX;
+    }
+    return bytes;
+}
+
+/* One that never comes to run keeps its files, also when its app is gone. One alone may always begin. */
+static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
+                       struct err *why) {
+    const Orlop__Swap *w;
+    uint64_t bytes = snaps_room_aside(s, next);
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (snaps_swap_is_over(w) || !tenant_same(w->app, next->app) || str_eq(w->app, next->app))
+            continue;
+        if (__builtin_add_overflow(bytes, w->aside_bytes, &bytes) || bytes > t->disk_bytes)
+            return err_say(why, -EDQUOT,
+                           "the data kept for undo would exceed the disk quota of tenant %s: wait "
+                           "for the %s of app %s, or run `orlop app rollback %s --accept`",
+                           t->name, snaps_swap_word(w), tenant_bare(w->app), tenant_bare(w->app));
+    }
+    return 0;
+}
+
+/* The snapshot has the manifest already, and who has no room left can still go back. */
+int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
+                          struct err *why) {
+    const Orlop__Tenant *tenant;
+    int e = check_owner(s, r->swap->app, &tenant, why);
+    if (!e && tenant && tenant->disk_bytes) e = check_aside(s, tenant, r->swap, why);
+    if (e < 0) return e;
+    struct snaps_uses u = snaps_count(s, r->swap->app);
+    if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))
+        return err_say(
+            why, -ENOSPC,
+            "too many rollbacks, clones and moves are in progress or have failed to start");
+    size_t more = orlop__swap_begin_request__get_packed_size(r) +
+                  snaps_bytes_of_items(r->manifest) + snaps_bytes_to_keep(s, r->swap);
+    return u.own.swaps ? check_state_bytes(&u, r->swap->app, more, why) : 0;
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Capacity checks for snapshots and swaps, run before nodes start work and again at apply. A tenant's snapshots may
+ * total its disk quota, each counted in full despite deduplication. Pure; event loop only.
+ * Errors: -EDQUOT, -ENOSPC, -ENOTSUP, -ENOENT. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_QUOTA_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_QUOTA_H
+
+#include "snaps.h"
+
+/* Whether adding E's snapshot prunes OLD. */
+bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
+                         const Orlop__Snap *old);
+/* RET_BYTES (may be NULL) gets the remaining allowance; UINT64_MAX: unlimited. */
+must_use int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e,
+                              uint64_t *ret_bytes, struct err *why);
+must_use int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
+                                   struct err *why);
+
+/* Computes Swap.aside_bytes for the new swap W. */
+uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w);
+
+#endif

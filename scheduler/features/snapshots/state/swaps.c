@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "swaps.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/volname.h"
+
+static const char *mounted_name(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                                size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
+    const Orlop__Mount *m = def->mounts[i];
+    const Orlop__Volume *v =
+        m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
+    return v ? volname_of(v, def, slot, buf) : "";
+}
+
+void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                   const struct map *volumes) {
+    char buf[TEMPLATE_VOLUME_MAX];
+    void *found = NULL;
+    for (size_t i = 0; !found && i < def->n_mounts; i++)
+        found = map_get(volumes, mounted_name(p, def, slot, i, buf));
+    return found;
+}
+
+const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
+    const struct task *t = rule_container(svc->app->state, svc, slot);
+    while (t && !t->node) t = t->older;
+    return t && !t->forget ? t : NULL;
+}
+
+bool swaps_has_anonymous(const struct task *t) {
+    while (t && !t->status.anonymous) t = t->older;
+    return t != NULL;
+}
+
+static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
+            p->slot == slot && str_eq(p->service, svc->name))
+            return true;
+    }
+    return false;
+}
+
+/* A move has not succeeded until the replica has started on the requested node. */
+static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back) return false;
+    while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
+    return !t;
+}
+
+bool swaps_needs_node(const struct service *svc, uint32_t slot) {
+    const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
+    return w && (restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)));
+}
+
+/* A one-off cannot be stopped and started again: it is waited for while the others still run. */
+static int check_ended(const struct service *svc, const struct map *filled, struct err *why) {
+    char name[STATE_NAME_MAX];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->node && !t->node->up) continue; /* one that has files to swap is waited for itself */
+        if (svc->held
+                ? t->holds || !rule_final(t)
+                : svc->oneoff && t->holds && swaps_mounts(t->spec, t->def->def, t->slot, filled))
+            return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
+    }
+    return 0;
+}
+
+static int check_left_on(const struct node *n, const Orlop__Swap *w, const struct map *filled,
+                         struct err *why) {
+    char name[STATE_NAME_MAX];
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const char *app = t->service->app->name;
+        if (!t->holds || !tenant_same(app, w->app)) continue;
+        if (str_eq(app, w->app) && snaps_swap_is_of(w, t->service->name)) continue;
+        if (swaps_mounts(t->spec, t->def->def, t->slot, filled))
+            return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
+    }
+    return 0;
+}
+
+/* Whoever else has a tenant's volume, of another app or an older revision. A node waits only for those that run: one that is between
+ * two attempts would make the volume anew where the swap has forgotten it, and no quota would count that. */
+static int check_volumes_are_left(const struct state *s, const Orlop__Swap *w,
+                                  const struct map *filled, struct err *why) {
+    struct slots seen = {0};
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        const struct node *n = tenant_len(f->place->volume) ? state_node(s, f->node) : NULL;
+        if (n && slots_add(&seen, n->number)) r = check_left_on(n, w, filled, why);
+    }
+    return r;
+}
+
+/* The way back is over once each container has its files again, whatever it makes of them. */
+static bool has_arrived(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
+    if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
+    if (w->back) return rule_started(t) || (rule_final(t) && t->status.attempt);
+    if (rule_serving(t)) return now_ms - t->ready_ms >= SWAPS_PROVEN_MS;
+    return rule_ready(t) || rule_ended_well(t);
+}
+
+static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_t now_ms,
+                         struct err *why) {
+    const struct wish wish = rule_wish(svc);
+    uint32_t replicas = rule_replicas(svc);
+    for (uint32_t slot = 1; slot <= replicas; slot++) {
+        const struct task *t = rule_container(svc->app->state, svc, slot);
+        if (!rule_wishes(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
+        if (!t || !has_arrived(w, t, now_ms))
+            return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
+    }
+    return 0;
+}
+
+static bool is_started_by(const Orlop__Swap *w, const char *service) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE) return snaps_swap_is_of(w, service);
+    for (size_t i = 0; i < w->n_only; i++)
+        if (str_eq(w->only[i], service)) return true;
+    return false;
+}
+
+int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms, struct err *why) {
+    const struct app *a = state_app(s, w->app);
+    bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
+    struct map filled = {0}; /* volumes */
+    void *value;
+    int r = 0;
+    if (starts && (!a || a->removing))
+        return w->back ? 0 : err_say(why, -EAGAIN, "the app was removed before it ran");
+    for (size_t i = 0; !starts && !r && i < w->n_fills; i++)
+        if (*w->fills[i]->place->volume)
+            r = map_set(&filled, w->fills[i]->place->volume, w->fills[i]);
+    for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!starts)
+            r = check_ended(svc, &filled, why);
+        else if (is_started_by(w, svc->name))
+            r = check_arrived(w, svc, now_ms, why);
+    }
+    if (!r && !starts) r = check_volumes_are_left(s, w, &filled, why);
+    map_fini(&filled);
+    return r;
+}
+
+bool swaps_undo_stops(const Orlop__Swap *w) {
+    return w && w->back && w->phase == ORLOP__SWAP__PHASE__STOPPING;
+}
+
+static int refuse_in_undo(const Orlop__Swap *w, struct err *why) {
+    return err_say(why, -EBUSY,
+                   "the %s of app %s is being undone: wait for its containers to end, or "
+                   "`orlop kill` them",
+                   snaps_swap_word(w), tenant_bare(w->app));
+}
+
+int swaps_check_none(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+    if (swaps_undo_stops(w)) return refuse_in_undo(w, why);
+    return err_say(why, -EBUSY,
+                   "a %s of app %s is under way: wait for it, or `orlop app rollback %s --undo`",
+                   snaps_swap_word(w), tenant_bare(app), tenant_bare(app));
+}
+
+int swaps_check_removal(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (swaps_undo_stops(w)) return refuse_in_undo(w, why);
+    if (!w || w->phase != ORLOP__SWAP__PHASE__SWAPPING) return 0;
+    return err_say(why, -EBUSY,
+                   "the files of app %s are being swapped: `orlop why` says what that waits for",
+                   tenant_bare(app));
+}
+
+int swaps_check_volume(const struct state *s, const char *volume, struct err *why) {
+    const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
+    if (!w) return 0;
+    return err_say(why, -EBUSY,
+                   "volume %s is kept for the %s of app %s until the app runs, or until `orlop app "
+                   "rollback --accept` or `--undo`",
+                   tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app));
+}
+
+int swaps__order(const struct state *s, struct task *t) {
+    const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
+    if (!w || w->phase != ORLOP__SWAP__PHASE__STARTING || !snaps_swap_is_of(w, t->service->name))
+        return 0;
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->swap = w->id;
+    orders->swap_back = w->back;
+    return 0;
+}

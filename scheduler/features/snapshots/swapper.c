@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "swapper.h"
+
+#include <errno.h>
+
+#include "precopy.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "scheduler/core/cpu_budget.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/session/agents.h"
+#include "snapshot_api.pb-c.h"
+#include "tree_transfer.h"
+
+enum { SWAPPER_AGAIN_MS = 500 };
+
+/* One phase of one swap. */
+struct swap_phase {
+    struct snapshots *x;
+    uint64_t id;
+    Orlop__Swap__Phase phase;
+    bool back;
+    bool left; /* the swap has gone on, and this goes with its last user */
+    bool proposing;
+    bool put_off;          /* its tenant has had its share of time */
+    size_t users;          /* streams and proposals */
+    int64_t not_before_ms; /* of the next proposal */
+    struct map nodes;      /* struct swap_node */
+    struct mover *mover;   /* NULL: the row has the trees */
+    struct err failed, waiting;
+};
+
+struct swap_node {
+    struct swap_phase *phase;
+    struct bus_stream *stream; /* NULL: it is not being asked */
+    struct bringing *bringing; /* NULL: no trees are on their way to it */
+    bool has_trees, done;
+    int64_t not_before_ms;
+    struct err said;
+};
+
+static void free_phase(struct swap_phase *p) {
+    void *n;
+    if (!p->left || p->users) return;
+    for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);) mem_free(n);
+    map_fini(&p->nodes);
+    mem_free(p);
+}
+
+static void leave_phase(struct swap_phase *p) {
+    void *value;
+    for (size_t i = 0; map_next(&p->nodes, &i, NULL, &value);) {
+        struct swap_node *n = value;
+        bring_cancel(steal_ptr(&n->bringing));
+        if (n->stream) bus_cancel(n->stream);
+    }
+    mover_end(steal_ptr(&p->mover));
+    p->left = true;
+    free_phase(p);
+}
+
+static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swap *w) {
+    struct swap_phase *p = mem_zalloc(sizeof *p);
+    if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("out of memory");
+    *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
+    p->mover = mover_begin(x, w);
+    for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
+        if (map_get(&p->nodes, w->fills[i]->node)) continue;
+        struct swap_node *n = mem_zalloc(sizeof *n);
+        if (!n || map_set(&p->nodes, w->fills[i]->node, n) < 0) sched_die("out of memory");
+        *n = (struct swap_node){.phase = p,
+                                .done = w->phase == ORLOP__SWAP__PHASE__STOPPING && !p->mover};
+    }
+    return p;
+}
+
+/* --- nodes ----------------------------------------------------------------------------------- */
+
+static bool passes_by_itself(int code) {
+    return code == -EBUSY || code == -EAGAIN || code == -ECONNRESET || code == -ESHUTDOWN ||
+           code == -ECANCELED || code == -ENOTCONN || code == -ENOBUFS;
+}
+
+static void on_node_swapped(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct swap_node *n = ctx;
+    struct swap_phase *p = n->phase;
+    (void) stream;
+    n->stream = NULL;
+    n->done = !err->code;
+    n->said = *err;
+    n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
+    p->users--;
+    if (!p->left && p->x->sched->ready) sched__soon(p->x->sched);
+    free_phase(p);
+}
+
+static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
+                    struct bus_conn *conn) {
+    static const struct bus_stream_ops ops = {.closed = on_node_swapped};
+    Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
+    auto_free Orlop__SwapFill **fills = mem_array(w->n_fills + 1, sizeof *fills);
+    if (!fills) return -EAGAIN;
+    q.step = w->phase != ORLOP__SWAP__PHASE__SWAPPING ? ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
+             : w->back                                ? ORLOP__NODE_SWAP_REQUEST__STEP__BACK
+                                                      : ORLOP__NODE_SWAP_REQUEST__STEP__SWAP;
+    q.only_new = w->phase != ORLOP__SWAP__PHASE__SWAPPING && w->kind != ORLOP__SWAP__KIND__ROLLBACK;
+    q.of_clone = w->kind == ORLOP__SWAP__KIND__CLONE;
+    q.id = w->id;
+    q.app = w->app;
+    q.fills = fills;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (str_eq(w->fills[i]->node, node)) fills[q.n_fills++] = w->fills[i];
+    int r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &ops, n, &n->stream);
+    n->phase->users += r == 0;
+    return r;
+}
+
+static void on_trees_brought(void *ctx, const struct err *err) {
+    struct swap_node *n = ctx;
+    n->bringing = NULL;
+    n->has_trees = !err->code;
+    n->said = *err;
+    if (err->code) n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
+    if (n->phase->x->sched->ready) sched__soon(n->phase->x->sched);
+}
+
+/* True: NODE has the trees of its fills. */
+static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+    if (n->has_trees || n->bringing) return n->has_trees;
+    auto_free struct bring_tree *trees = mem_array(w->n_fills + 1, sizeof *trees);
+    struct bring_order o = {w->app, node, trees, 0, on_trees_brought, n};
+    if (!trees) sched_die("out of memory");
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (str_eq(f->node, node))
+            trees[o.n_trees++] = (struct bring_tree){f->tree, f->from, f->n_from, f->bytes};
+    }
+    n->has_trees = bring_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
+    return n->has_trees;
+}
+
+/* While nothing has changed, a node that is down ends it; after that it is waited for. The way back is tried for ever. */
+static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop__Swap *w,
+                         const char *name) {
+    struct sched *s = p->x->sched;
+    const struct node *node = state_node(&s->state, name);
+    struct bus_conn *conn = agents_conn(s->agents, name);
+    bool may_fail = !w->back && !p->failed.code;
+    if (may_fail && (!node || (!node->up && w->phase != ORLOP__SWAP__PHASE__SWAPPING)))
+        err_say(&p->failed, -EHOSTDOWN, "node %s is %s", name, node ? "down" : "removed");
+    else if (may_fail && n->said.code && !passes_by_itself(n->said.code))
+        err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
+    if (n->done || !node || p->failed.code) return;
+    if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms &&
+        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
+        int r = ask_node(n, w, name, conn);
+        if (r < 0) err_set(&n->said, r, "send the request");
+    }
+    err_say(&p->waiting, -EAGAIN, "waiting for node %s%s%s", name,
+            !conn || n->said.code ? ": " : "",
+            !conn          ? "it is not connected"
+            : n->said.code ? n->said.text
+                           : "");
+}
+
+/* --- the next phase -------------------------------------------------------------------------- */
+
+static void on_step_applied(void *ctx, int status, uint64_t idx) {
+    struct swap_phase *p = ctx;
+    (void) status; /* what is still due is found again */
+    (void) idx;
+    p->proposing = false;
+    p->users--;
+    free_phase(p);
+}
+
+static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
+    Orlop__EntrySwapStep e = ORLOP__ENTRY_SWAP_STEP__INIT;
+    if (clock_mono_ms() < p->not_before_ms) return;
+    e.app = w->app;
+    e.id = w->id;
+    e.from = w->phase;
+    e.back = w->back;
+    e.failed = p->failed.text;
+    e.fills = w->fills;
+    e.n_fills = p->mover ? w->n_fills : 0;
+    p->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
+    p->proposing =
+        sched_propose_one(p->x->sched, ORLOP__ENTRY__WHAT_SWAP_STEP, &e, on_step_applied, p) == 0;
+    p->users += p->proposing;
+}
+
+static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
+    struct sched *s = p->x->sched;
+    const char *node;
+    void *n;
+    if (p->proposing) return;
+    p->waiting = (struct err){0};
+    const Orlop__Swap *with_trees = p->mover ? mover_look(p->mover, w, &p->waiting, &p->failed) : w;
+    if (with_trees) w = with_trees;
+    for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);)
+        look_at_node(p, n, w, node);
+    if (p->mover && !p->failed.code && !p->waiting.code && mover_again(p->mover)) {
+        for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
+            *(struct swap_node *) n = (struct swap_node){.phase = p};
+        sched__soon(s);
+        return;
+    }
+    if (p->failed.code ||
+        (!p->waiting.code && (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
+                              swaps_may_go_on(&s->state, w, sched_now_ms(s), &p->waiting) == 0)))
+        propose_step(p, w);
+}
+
+void swapper_look(struct snapshots *x) {
+    struct sched *s = x->sched;
+    struct times_work work;
+    const Orlop__Swap *w;
+    const char *app;
+    void *value;
+    for (size_t i = 0; map_next(&x->swaps, &i, &app, &value);) {
+        const struct swap_phase *p = value;
+        w = s->ready ? snaps_swap(&s->state, app) : NULL;
+        if (!w || w->id != p->id || w->phase != p->phase || w->back != p->back)
+            leave_phase(map_del(&x->swaps, app));
+    }
+    /* For all before any is looked at: else a tenant's first swap could take the time of its others for ever. */
+    for (size_t i = 0; s->ready && (w = snaps_next_swap(&s->state, &i));) {
+        struct swap_phase *p = map_get(&x->swaps, w->app);
+        if (snaps_swap_is_over(w)) continue;
+        if (!p) p = enter_swap_phase(x, w);
+        p->put_off = times_wait_ms(s, w->app, TIMES_SWAPS) > 0;
+    }
+    for (size_t i = 0; s->ready && map_next(&x->swaps, &i, &app, &value);) {
+        struct swap_phase *p = value;
+        if (p->put_off) continue;
+        times_begin(&work, app);
+        look_at_swap(p, snaps_swap(&s->state, app));
+        times_end(s, &work, TIMES_SWAPS);
+    }
+}
+
+const char *swapper_waiting(const struct snapshots *x, const char *app) {
+    const struct swap_phase *p = x ? map_get(&x->swaps, app) : NULL;
+    return p ? p->waiting.text : "";
+}

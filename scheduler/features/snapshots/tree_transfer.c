@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Each round transfers all trees that one source has: OFFER to the source returns a port, then FETCH goes to the
+ * receiver. If the source has no port or is unreachable, the leader relays between SEND and RECEIVE. Only the
+ * receiver can confirm success. */
+#include "tree_transfer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "images.pb-c.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/session/agents.h"
+#include "snapshot_pack.pb-c.h"
+
+enum { BRING_TICKET_BYTES = 16, BRING_ANSWER_BYTES = 4096 };
+
+struct bringing {
+    struct sched *sched;
+    struct arena arena;
+    struct bring_order o;     /* `done` NULL: it is over */
+    struct bring_tree *trees; /* those that it has are "" */
+    struct map tried;         /* sources */
+    struct err failure;       /* the last one */
+    size_t streams;
+
+    /* Of this turn: */
+    char *source;
+    Orlop__PackOrder order;
+    uint8_t ticket[BRING_TICKET_BYTES];
+    struct bus_stream *giving, *taking;
+    bool relayed;
+};
+
+static void free_bringing(struct bringing *b) {
+    if (b->o.done || b->streams) return;
+    map_fini(&b->tried);
+    arena_fini(&b->arena);
+    mem_free(b);
+}
+
+static void drop_streams(struct bringing *b) {
+    if (b->giving) bus_cancel(steal_ptr(&b->giving));
+    if (b->taking) bus_cancel(steal_ptr(&b->taking));
+}
+
+static int order_node(struct bringing *b, const char *node, Orlop__PackOrder *order,
+                      const struct bus_stream_ops *ops, struct bus_stream **ret) {
+    struct bus_conn *c = agents_conn(b->sched->agents, node);
+    if (!c || bus_request_pb(c, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b, ret) < 0) {
+        *ret = NULL;
+        return err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node);
+    }
+    b->streams++;
+    return 0;
+}
+
+static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err);
+static const struct bus_stream_ops bring_ops = {.closed = on_bring_closed};
+
+static int begin_relay(struct bringing *b, const char *why) {
+    Orlop__PackOrder send = b->order, receive = b->order;
+    log_info("snapshot.bring", "node=%s from=%s err=\"%s\" next=\"relay through the scheduler\"",
+             b->o.node, b->source, why);
+    drop_streams(b);
+    b->relayed = true;
+    send.kind = ORLOP__PACK_ORDER__KIND__SEND;
+    receive.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
+    int r = order_node(b, b->source, &send, &bring_ops, &b->giving);
+    if (r == 0) r = order_node(b, b->o.node, &receive, &bring_ops, &b->taking);
+    if (r < 0) return r;
+    bus_relay(b->giving, b->taking);
+    bus_overhear(b->giving, &bring_ops, b);
+    bus_overhear(b->taking, &bring_ops, b);
+    return 0;
+}
+
+static bool source_address(const struct bringing *b, uint32_t port, char ret[static HOST_MAX]) {
+    const struct node *n = state_node(&b->sched->state, b->source);
+    struct host_ip ip = {0};
+    char text[HOST_IP_MAX];
+    if (!n || !port || port > UINT16_MAX) return false;
+    ip.v4 = n->inventory->address;
+    if (n->inventory->address6.len == sizeof ip.v6)
+        memcpy(ip.v6, n->inventory->address6.data, sizeof ip.v6);
+    snprintf(ret, HOST_MAX, host_is_v6(&ip) ? "[%s]:%u" : "%s:%u", host_from_ip(&ip, text),
+             (unsigned) port);
+    return host_is_known(&ip);
+}
+
+static void go_on_bringing(struct bringing *b);
+
+static void on_offered(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct bringing *b = ctx;
+    Orlop__PackOrder fetch = b->order;
+    char address[HOST_MAX];
+    struct arena a;
+    if (s != b->giving || b->taking) return;
+    arena_init(&a, BRING_ANSWER_BYTES);
+    const Orlop__ImageOffered *m = arena_unpack(&a, &orlop__image_offered__descriptor, body, len);
+    fetch.kind = ORLOP__PACK_ORDER__KIND__FETCH;
+    fetch.node = b->source;
+    fetch.address = address;
+    int r = m && source_address(b, m->port, address)
+                ? order_node(b, b->o.node, &fetch, &bring_ops, &b->taking)
+                : begin_relay(b, "it has no address");
+    arena_fini(&a);
+    if (r < 0) go_on_bringing(b);
+}
+
+static bool is_of_turn(const struct bringing *b, const struct bring_tree *t) {
+    return *t->tree && lists_has(t->from, t->n_from, b->source);
+}
+
+static int begin_turn(struct bringing *b) {
+    static const struct bus_stream_ops ops = {.data = on_offered, .closed = on_bring_closed};
+    b->relayed = false;
+    b->order.n_trees = 0;
+    for (size_t i = 0; i < b->o.n_trees; i++) {
+        const struct bring_tree *t = &b->trees[i];
+        size_t k = 0;
+        if (!is_of_turn(b, t)) continue;
+        while (k < b->order.n_trees && !str_eq(b->order.trees[k], t->tree)) k++;
+        if (k == b->order.n_trees ||
+            t->bytes > b->order.most_bytes[k]) /* no node spoils another's */
+            b->order.most_bytes[k] = t->bytes;
+        if (k == b->order.n_trees)
+            b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
+    }
+    b->order.n_most_bytes = b->order.n_trees;
+    if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
+        return err_set(&b->failure, -errno, "generate a transfer ticket");
+    return order_node(b, b->source, &b->order, &ops, &b->giving);
+}
+
+/* 1: nothing is left. */
+static int next_turn(struct bringing *b) {
+    const struct bring_tree *t = b->trees;
+    while (t < b->trees + b->o.n_trees && !*t->tree) t++;
+    if (t == b->trees + b->o.n_trees) return 1;
+    for (size_t i = 0; i < t->n_from; i++) {
+        const struct node *n = state_node(&b->sched->state, t->from[i]);
+        if (!n || !n->up || map_get(&b->tried, n->name)) continue;
+        if (map_set(&b->tried, n->name, b) < 0) return err_set(&b->failure, -ENOMEM, "snapshot");
+        b->source = t->from[i];
+        if (begin_turn(b) == 0) return 0;
+    }
+    return b->failure.code ? b->failure.code
+                           : snap_refuse_unreachable(&b->sched->state, "files", t->from, t->n_from,
+                                                     &b->failure);
+}
+
+static void go_on_bringing(struct bringing *b) {
+    drop_streams(b);
+    int r = next_turn(b);
+    if (r == 0) return;
+    void (*done)(void *, const struct err *) = b->o.done;
+    b->o.done = NULL;
+    done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
+}
+
+static void end_turn(struct bringing *b, bool by_receiver, const struct err *err) {
+    int code = err->code || by_receiver ? err->code : -EPROTO;
+    if (!b->relayed && code == (by_receiver ? -EHOSTUNREACH : -EOPNOTSUPP)) {
+        if (begin_relay(b, err->text) == 0) return;
+    } else if (code) {
+        err_say(&b->failure, code, "from node %s to %s: %s", b->source, b->o.node, err->text);
+    } else {
+        for (size_t i = 0; i < b->o.n_trees; i++)
+            if (is_of_turn(b, &b->trees[i])) b->trees[i].tree = "";
+    }
+    go_on_bringing(b);
+}
+
+static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct bringing *b = ctx;
+    if (s == b->taking) {
+        b->taking = NULL;
+        end_turn(b, true, err);
+    } else if (s == b->giving) {
+        b->giving = NULL;
+        if (!b->taking) end_turn(b, false, err);
+    }
+    b->streams--;
+    free_bringing(b);
+}
+
+static int copy_order(struct bringing *b, const struct bring_order *o) {
+    struct arena *a = &b->arena;
+    b->o = *o;
+    b->order = (Orlop__PackOrder) ORLOP__PACK_ORDER__INIT;
+    b->order.kind = ORLOP__PACK_ORDER__KIND__OFFER;
+    b->order.dialogue = true;
+    b->order.ticket = (ProtobufCBinaryData){sizeof b->ticket, b->ticket};
+    b->o.app = b->order.app = arena_strdup(a, o->app);
+    b->o.node = b->order.node = arena_strdup(a, o->node);
+    b->order.trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.trees);
+    b->order.most_bytes = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.most_bytes);
+    b->o.trees = b->trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->trees);
+    for (size_t i = 0; b->trees && i < o->n_trees; i++) {
+        const struct bring_tree *t = &o->trees[i];
+        b->trees[i] = (struct bring_tree){
+            lists_has(t->from, t->n_from, o->node) ? "" : arena_strdup(a, t->tree),
+            arena_copy_words(a, t->from, t->n_from), t->n_from, t->bytes};
+    }
+    return a->exhausted ? err_set(&b->failure, -ENOMEM, "snapshot") : 0;
+}
+
+int bring_begin(struct sched *s, const struct bring_order *o, struct bringing **ret,
+                struct err *why) {
+    struct bringing *b = mem_zalloc(sizeof *b);
+    if (!b) return err_set(why, -ENOMEM, "snapshot");
+    b->sched = s;
+    arena_init(&b->arena, LISTS_BUDGET_BYTES);
+    int r = copy_order(b, o);
+    if (r == 0) r = next_turn(b);
+    if (r < 0) err_say(why, r, "%s", b->failure.text);
+    if (r == 0)
+        *ret = b;
+    else
+        bring_cancel(b);
+    return r;
+}
+
+void bring_cancel(struct bringing *b) {
+    if (!b) return;
+    drop_streams(b);
+    b->o.done = NULL;
+    free_bringing(b);
+}

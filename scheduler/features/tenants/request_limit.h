@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Per-tenant request rate limit (the algorithm is in shares.h). Writes and large requests count as several. Measured
+ * CPU time is also limited (core/cpu_budget.h). Administrators acting for a tenant are exempt. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_TENANTS_REQUEST_LIMIT_H
+#define ORLOP_SCHEDULER_FEATURES_TENANTS_REQUEST_LIMIT_H
+
+#include "scheduler/api/scope.h"
+#include "scheduler/core/cpu_budget.h"
+
+enum {
+    REQUESTS_OF_A_CHANGE = 10,
+    REQUESTS_BYTES = 64 << 10 /* count for one more */,
+    REQUESTS_TELL_MS = 60000
+};
+
+/* -EAGAIN: the rate limit is exceeded. Also emits an event, at most once a minute. */
+must_use int requests_admit(struct sched *s, const struct scope *q, bool changes, struct err *why);
+/* Call just before the handler, and times_end after it. -EAGAIN: the tenant's CPU budget is used up. */
+must_use int requests_begin(struct sched *s, const struct scope *q, struct times_work *w,
+                            struct err *why);
+uint32_t requests_limit(const Orlop__Tenant *t);              /* per second */
+uint32_t requests_asked(struct sched *s, const char *tenant); /* in the last whole second */
+void requests_fini(struct sched *s);
+
+#endif

@@ -1,0 +1,469 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/str.h"
+#include "proto/model/template.h"
+#include "quota_disk.h"
+#include "quota_lingering.h"
+#include "quota_volumes.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/rules.h"
+#include "shares.h"
+#include "tenants.h"
+
+static void add(uint64_t *to, uint64_t each, uint64_t times) {
+    uint64_t more;
+    if (__builtin_mul_overflow(each, times, &more) || __builtin_add_overflow(*to, more, to))
+        *to = UINT64_MAX;
+}
+
+static bool is_global(const Orlop__Service *d) {
+    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
+static void add_service(const struct state *s, struct quota_use *u, const Orlop__Service *d,
+                        size_t nodes) {
+    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
+    const Orlop__Resources *r = d->resources ? d->resources : &none;
+    uint64_t replicas = is_global(d) && d->replicas ? nodes : d->replicas;
+    add(&u->tasks, 1, replicas);
+    add(&u->cpu_millis, r->cpu_limit_millis, replicas);
+    add(&u->memory_bytes, r->memory_limit_bytes, replicas);
+    add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
+    add(&u->ports, d->n_ports, 1);
+    if (s->rules >= RULES_ROUTES) add(&u->routed, d->n_routes, replicas);
+    for (size_t i = 0; i < d->n_mounts; i++)
+        if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source)
+            add(&u->volumes, 1, replicas);
+}
+
+/* One for each replica counts as so many. */
+static uint64_t count(const Orlop__App *a, const Orlop__Volume *v, size_t nodes) {
+    uint64_t n = 0;
+    if (v->external || !template_has(v->name, TEMPLATE_TASK_SLOT)) return !v->external;
+    for (size_t i = 0; i < a->n_services; i++) {
+        const Orlop__Service *d = a->services[i];
+        for (size_t k = 0; k < d->n_mounts; k++)
+            if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME &&
+                str_eq(d->mounts[k]->source, v->key)) {
+                n += is_global(d) && d->replicas ? nodes : d->replicas;
+                break;
+            }
+    }
+    return n;
+}
+
+/* By older rules named volumes count as the files say. */
+static bool counts_files(const struct state *s) {
+    return s->rules < RULES_VOLUMES_ON_NODES;
+}
+
+static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a) {
+    size_t nodes = map_len(&s->nodes);
+    u->apps++;
+    for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes);
+    for (size_t i = 0; counts_files(s) && i < a->n_volumes; i++) {
+        uint64_t n = count(a, a->volumes[i], nodes);
+        u->volumes += n;
+        add(&u->disk_bytes, quota_disk_of_volume(a, a->volumes[i], n, nodes), 1);
+    }
+    for (size_t i = 0; i < a->n_networks; i++) u->networks += !a->networks[i]->external;
+}
+
+static bool has_volume(const struct spec *p, const char *name) {
+    for (size_t i = 0; i < p->app->n_volumes; i++)
+        if (str_eq(p->app->volumes[i]->name, name)) return true;
+    return false;
+}
+
+/* P may not be sealed yet. */
+static const Orlop__Service *find_service(const struct spec *p, const char *name) {
+    for (size_t i = 0; i < p->app->n_services; i++)
+        if (str_eq(p->app->services[i]->name, name)) return p->app->services[i];
+    return NULL;
+}
+
+/* P: its revision, of which it uses what its app has, too. */
+static void add_oneoff(struct quota_use *u, const struct app *a, const struct spec *p,
+                       const char *service) {
+    const Orlop__Service *d = find_service(p, service);
+    if (d) add_service(a->state, u, d, 1);
+    for (size_t i = 0; counts_files(a->state) && i < p->app->n_volumes; i++) {
+        const Orlop__Volume *v = p->app->volumes[i];
+        if (v->external || has_volume(a->spec, v->name)) continue;
+        u->volumes++;
+        add(&u->disk_bytes, v->size_bytes, 1);
+    }
+}
+
+static void add_oneoffs(struct quota_use *u, const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
+            add_oneoff(u, a, svc->oneoff, svc->name);
+    }
+}
+
+void quota_sum(const struct state *s, const char *tenant, const struct app *but,
+               struct quota_use *ret) {
+    void *value;
+    *ret = (struct quota_use){0};
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
+        if (a != but) add_app(s, ret, a->spec->app);
+        add_oneoffs(ret, a);
+    }
+    list_each (it, &s->standing)
+        ret->networks += str_eq(list_entry(it, struct network, app_link)->tenant, tenant);
+}
+
+/* What has no limit has no place in a sum. */
+static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orlop__Service *d,
+                        struct err *why) {
+    const Orlop__Resources *r = d->resources;
+    if (t->disk_bytes && s->rules >= RULES_SHARES && !(r && r->root_bytes))
+        return err_say(
+            why, -EDQUOT,
+            "service %s predates the disk quota of tenant %s: run `orlop up` to give it a limit",
+            d->oneoff ? d->oneoff->service : d->name, t->name);
+    const char *what = t->cpu_millis && (!r || !r->cpu_limit_millis)       ? "cpus"
+                       : t->memory_bytes && (!r || !r->memory_limit_bytes) ? "memory"
+                                                                           : NULL;
+    if (!what) return 0;
+    return err_say(why, -EDQUOT,
+                   "service %s has no %s limit, which the quota of tenant %s requires: set "
+                   "deploy.resources.limits.%s",
+                   d->oneoff ? d->oneoff->service : d->name, what, t->name, what);
+}
+
+/* What would be wanted, and what there is already. */
+struct balance {
+    const Orlop__Tenant *t;
+    struct quota_use wants, has;
+    struct quota_left left;             /* of what it has */
+    struct quota_volumes volumes, next; /* likewise; of what would be wanted */
+    uint32_t rules;
+    uint64_t yielded_bytes; /* of the disk: they go, as far as that is needed */
+    bool adds_nothing;      /* is enough, also above a quota */
+    /* A service or the volumes do. An equal sum is no excuse then: what is given up for it stays for a while, so each such change
+     * would begin with more than the last. */
+    bool grows;
+};
+
+/* One quota. */
+struct line {
+    const char *what;
+    uint64_t wants, may, has;
+    uint64_t unit;
+    const char *unit_name;
+    bool is_held; /* also by what nothing wants any more */
+};
+
+static double shown(const struct line *l, uint64_t n) {
+    uint64_t whole = n / l->unit;
+    return l->unit == 1000 ? (double) n / 1000 : (double) whole;
+}
+
+/* What takes of it, besides what its apps want: "" or a clause. */
+static void name_left(const struct balance *b, const struct line *l, char *ret, size_t size) {
+    char name[STATE_NAME_MAX], more[32] = "";
+    const struct quota_left *left = &b->left;
+    bool disk = str_eq(l->what, "disk"), volumes = str_eq(l->what, "volumes");
+    const char *unused = disk                                        ? b->volumes.sized
+                         : volumes && b->rules >= RULES_VOLUMES_LEFT ? b->volumes.one
+                                                                     : NULL;
+    const char *key = unused ? unused : disk ? b->next.shrunk : NULL;
+    const char *volume = key ? tenant_bare(key) : "";
+    *ret = 0;
+    if (left->n > 1) snprintf(more, sizeof more, " and %zu more", left->n - 1);
+    if (key)
+        snprintf(ret, size, ", including volume %.*s, which %s", (int) strcspn(volume, "/"), volume,
+                 unused ? "no app uses" : "was larger before");
+    else if (disk && left->ended)
+        snprintf(ret, size, ", including %s, which has exited: `orlop rm` removes it",
+                 state_task_name(left->ended, name));
+    else if (disk && left->larger)
+        snprintf(ret, size, ", including older files of %s: `orlop stop` and `rm` remove them",
+                 state_task_name(left->larger, name));
+    else if (left->n && l->is_held)
+        snprintf(ret, size, ", including %s%s, still being removed",
+                 state_task_name(left->one, name), more);
+}
+
+static int too_much(const struct balance *b, const struct line *l, struct err *why) {
+    char by[STATE_NAME_MAX + 64];
+    name_left(b, l, by, sizeof by);
+    return err_say(why, -EDQUOT,
+                   "this would exceed the quota of %s of tenant %s: %.10g of %.10g%s; %.10g%s in "
+                   "use%s",
+                   l->what, b->t->name, shown(l, l->wants), shown(l, l->may), l->unit_name,
+                   shown(l, l->has), l->unit_name, by);
+}
+
+/* Volumes outlive their apps: who has too much of them can still update what needs no more. */
+static uint64_t unless_fewer(bool forgiven, uint64_t wants, uint64_t has) {
+    return forgiven && wants <= has ? 0 : wants;
+}
+
+static int check_copies(const struct balance *b, struct err *why) {
+    const struct quota_volumes *v = &b->next;
+    if (v->copies <= b->volumes.copies) return 0;
+    if (v->copies > QUOTA_COPIES_MAX)
+        return err_say(
+            why, -EDQUOT,
+            "tenant %s would have %lu volumes, with each node's copy counted; at most %d",
+            b->t->name, (unsigned long) v->copies, QUOTA_COPIES_MAX);
+    if (v->copies + v->of_others <= shares_all(STATE_HOMES_MAX)) return 0;
+    return err_say(why, -ENOSPC, "the limit of %zu volumes for all tenants together is reached",
+                   shares_all(STATE_HOMES_MAX));
+}
+
+static int compare(const struct balance *b, struct err *why) {
+    const struct quota_use *u = &b->wants, *has = &b->has;
+    const Orlop__Tenant *t = b->t;
+    bool by_nodes = b->rules >= RULES_VOLUMES_ON_NODES;
+    bool volumes_stay = by_nodes || (b->rules >= RULES_VOLUMES_LEFT && b->volumes.one);
+    bool disk_stays = by_nodes && b->volumes.bytes && !b->grows;
+    const struct line lines[] = {
+        {"cpus", u->cpu_millis, t->cpu_millis, has->cpu_millis, 1000, "", true},
+        {"memory", u->memory_bytes, t->memory_bytes, has->memory_bytes, 1 << 20, " MiB", true},
+        {"disk", unless_fewer(disk_stays, u->disk_bytes, has->disk_bytes), t->disk_bytes,
+         has->disk_bytes, 1 << 20, " MiB", true},
+        {"tasks", u->tasks, t->tasks, has->tasks, 1, "", true},
+        {"volumes", unless_fewer(volumes_stay, u->volumes, has->volumes), t->volumes, has->volumes,
+         1, "", false},
+        {"ports", u->ports, t->ports, has->ports, 1, "", false},
+        {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
+        {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
+        {"routes times replicas", unless_fewer(true, u->routed, has->routed), QUOTA_ROUTED_MAX,
+         has->routed, 1, "", false},
+    };
+    for (const struct line *l = lines; l < lines + array_len(lines); l++)
+        if (l->may && unless_fewer(b->adds_nothing && !b->grows, l->wants, l->has) > l->may)
+            return too_much(b, l, why);
+    return 0;
+}
+
+static void add_left(struct quota_use *u, const struct quota_left *l) {
+    add(&u->tasks, l->tasks, 1);
+    add(&u->cpu_millis, l->cpu_millis, 1);
+    add(&u->memory_bytes, l->memory_bytes, 1);
+    add(&u->disk_bytes, l->disk_bytes, 1);
+}
+
+static bool is_more(const struct quota_use *a, const struct quota_use *b) {
+    return a->tasks > b->tasks || a->cpu_millis > b->cpu_millis ||
+           a->memory_bytes > b->memory_bytes || a->disk_bytes > b->disk_bytes;
+}
+
+static struct quota_use of_one_replica(const struct quota_use *u) {
+    if (!u->tasks) return *u;
+    return (struct quota_use){.cpu_millis = u->cpu_millis / u->tasks,
+                              .memory_bytes = u->memory_bytes / u->tasks,
+                              .disk_bytes = u->disk_bytes / u->tasks};
+}
+
+/* A service of APP, or each of its replicas, is to have more than OLD (NULL: nothing) gives it. */
+static bool grows(const struct state *s, const struct app *old, const Orlop__App *app) {
+    size_t nodes = map_len(&s->nodes);
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct spec_service *was =
+            old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
+        struct quota_use before = {0}, after = {0};
+        if (was) add_service(s, &before, was->def, nodes);
+        add_service(s, &after, app->services[i], nodes);
+        if (is_more(&after, &before)) return true;
+        before = of_one_replica(&before);
+        after = of_one_replica(&after);
+        if (s->rules >= RULES_LARGER_IS_MORE && is_more(&after, &before)) return true;
+    }
+    return false;
+}
+
+/* The same of published ports. */
+static bool publishes_more(const struct app *old, const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct spec_service *was =
+            old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
+        if (app->services[i]->n_ports > (was ? was->def->n_ports : 0)) return true;
+    }
+    return false;
+}
+
+/* Add the named volumes that quota_sum has not. */
+static int add_volumes(const struct state *s, const char *tenant, struct quota_change next,
+                       struct quota_use *u, struct quota_volumes *ret) {
+    int r = 0;
+    if (counts_files(s))
+        *ret = quota_disk_left(s, tenant, next.oneoff ? NULL : next.app);
+    else
+        r = quota_volumes_count(s, tenant, next, ret);
+    if (r < 0) return r;
+    add(&u->disk_bytes, ret->bytes, 1);
+    if (s->rules >= RULES_VOLUMES_LEFT) add(&u->volumes, ret->n, 1);
+    return 0;
+}
+
+static int sum_all(const struct state *s, const char *tenant, struct balance *b) {
+    quota_sum(s, tenant, NULL, &b->has);
+    quota_left(s, tenant, NULL, false, &b->left);
+    add_left(&b->has, &b->left);
+    b->has.ports += quota_left_ports(s, tenant, NULL);
+    return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
+}
+
+int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) {
+    struct balance b = {0};
+    int r = sum_all(s, tenant, &b);
+    if (!r) *ret = b.has;
+    return r;
+}
+
+/* B wants what its apps do, with the change NEXT. */
+static int weigh(const struct state *s, struct balance *b, struct quota_change next, bool more,
+                 struct err *why) {
+    struct quota_left left;
+    int r = sum_all(s, b->t->name, b);
+    b->rules = s->rules;
+    if (!r && s->rules >= RULES_SHARES) {
+        r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
+        if (next.app && s->rules >= RULES_LARGER_IS_MORE)
+            b->grows |= b->next.bytes > b->volumes.bytes;
+        quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
+        left.disk_bytes -= b->yielded_bytes;
+        add_left(&b->wants, &left);
+    }
+    if (!r) r = compare(b, why);
+    return r ? r : check_copies(b, why);
+}
+
+int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
+                struct err *why) {
+    const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    struct balance b = {.t = t};
+    int r = 0;
+    if (!t) return 0;
+    for (size_t i = 0; i < app->n_services && r == 0; i++)
+        r = check_limits(s, t, app->services[i], why);
+    if (r < 0) return r;
+    quota_sum(s, t->name, old, &b.wants);
+    add_app(s, &b.wants, app);
+    const struct quota_change next = {.app = app};
+    bool more = grows(s, old, app);
+    b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
+    uint64_t kept_ports = publishes_more(old, app) ? quota_left_ports(s, t->name, app) : 0;
+    b.wants.ports += kept_ports;
+    /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */
+    if (!more && !kept_ports && s->rules >= RULES_LESS_IS_ALLOWED) {
+        struct balance less = {.t = t, .wants = b.wants, .adds_nothing = true};
+        struct quota_use before = {0};
+        quota_sum(s, t->name, NULL, &before);
+        if (b.wants.tasks < before.tasks && weigh(s, &less, next, true, NULL) == 0) return 0;
+    }
+    return weigh(s, &b, next, more, why);
+}
+
+/* What the ended runs of the job have that OF is a run of. Else its history would keep it from running, for ever. */
+static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
+    uint64_t bytes = 0;
+    void *svc;
+    for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
+        if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
+            add(&bytes, quota_left_files(svc), 1);
+    return bytes;
+}
+
+int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes) {
+    const Orlop__Tenant *t = tenants_find(s, tenant);
+    struct quota_use u = {0};
+    int r = t && t->disk_bytes ? quota_all(s, tenant, &u) : 0;
+    *ret_bytes = t && u.disk_bytes > t->disk_bytes ? u.disk_bytes - t->disk_bytes : 0;
+    return r;
+}
+
+bool quota_is_exceeded(const struct state *s, const Orlop__Tenant *t) {
+    struct quota_use u = {0};
+    if (quota_all(s, t->name, &u) < 0) return true;
+    return (t->cpu_millis && u.cpu_millis > t->cpu_millis) ||
+           (t->memory_bytes && u.memory_bytes > t->memory_bytes) ||
+           (t->disk_bytes && u.disk_bytes > t->disk_bytes) || (t->tasks && u.tasks > t->tasks);
+}
+
+int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
+                    const char *service, struct err *why) {
+    const Orlop__Tenant *t = *p->app->tenant ? tenants_find(s, p->app->tenant) : NULL;
+    const Orlop__Service *d = find_service(p, service);
+    struct balance b = {.t = t};
+    if (!t || !d) return 0;
+    int r = check_limits(s, t, d, why);
+    if (r < 0) return r;
+    quota_sum(s, t->name, NULL, &b.wants);
+    add_oneoff(&b.wants, a, p, service);
+    if (d->n_ports) b.wants.ports += quota_left_ports(s, t->name, NULL);
+    b.yielded_bytes = history_bytes(a, d->oneoff);
+    return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
+}
+
+/* Until its app is there, nothing else counts the files of a clone's containers. */
+static void add_staged(struct quota_use *u, const char *of, const Orlop__Swap *w) {
+    if (w->kind != ORLOP__SWAP__KIND__CLONE || w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
+        !tenant_same(of, w->app))
+        return;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (w->fills[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
+            add(&u->disk_bytes, w->fills[i]->limit_bytes, 1);
+}
+
+int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why) {
+    char name[TENANT_NAME_MAX];
+    const Orlop__Swap *w;
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(next->app, "@"), next->app);
+    struct balance b = {.t = tenant_len(next->app) ? tenants_find(s, name) : NULL,
+                        .adds_nothing = true};
+    if (!b.t) return 0;
+    quota_sum(s, name, NULL, &b.wants);
+    add_staged(&b.wants, next->app, next);
+    for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
+        add_staged(&b.wants, next->app, w);
+    return weigh(s, &b, (struct quota_change){.swap = next}, true, why);
+}
+
+int quota_check_place(const struct task *t, const struct node *n, struct err *why) {
+    const struct state *s = n->state;
+    struct task *placed = (struct task *) (uintptr_t) t;
+    struct balance b = {
+        .t = tenants_find(s, t->spec->app->tenant), .rules = s->rules, .adds_nothing = true};
+    if (!b.t || !b.t->disk_bytes || s->rules < RULES_ENDED_COUNT) return 0;
+    if (!n->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down", n->name); /* it would not count */
+    placed->node = (struct node *) (uintptr_t) n;
+    int r = quota_all(s, b.t->name, &b.wants);
+    placed->node = NULL;
+    if (!r) r = sum_all(s, b.t->name, &b);
+    return r ? r : compare(&b, why);
+}
+
+int quota_check_back(struct service *svc, struct err *why) {
+    const struct state *s = svc->app->state;
+    const Orlop__Tenant *t = tenants_find(s, svc->app->spec->app->tenant);
+    const Orlop__UpdatePhase phase = svc->update.phase;
+    struct balance b = {.t = t, .rules = s->rules, .adds_nothing = true};
+    if (!t || s->rules < RULES_BACK_IN_QUOTA) return 0;
+    int r = check_limits(s, t, spec_find(svc->update.good, svc->name)->def, why);
+    if (r < 0) return r;
+    struct balance then = b;
+    svc->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    r = sum_all(s, t->name, &then);
+    svc->update.phase = phase;
+    if (!r) r = sum_all(s, t->name, &b);
+    b.wants = then.has;
+    b.next = then.volumes;
+    if (!r) r = compare(&b, why);
+    return r ? r : check_copies(&b, why);
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_bytes.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+
+/* --- in the snapshot ------------------------------------------------------------------------- */
+
+static bool counts_all(const struct state *s, const struct spec *p) {
+    return *p->app->tenant && s->rules >= RULES_SHARES_HOLD;
+}
+
+static size_t packed(const struct state *s, const struct spec *p) {
+    return counts_all(s, p) ? p->sealed_bytes : p->bytes;
+}
+
+static size_t packed_login(const Orlop__RegistryLogin *l) {
+    return l ? protobuf_c_message_get_packed_size(&l->base) : 0;
+}
+
+typedef size_t (*measure_cb)(const struct state *s, const struct spec *p);
+
+static size_t sum_revisions(const struct app *a, measure_cb of) {
+    size_t n = of(a->state, a->spec);
+    void *value;
+    for (size_t i = 0; i < a->n_history; i++) n += of(a->state, a->history[i]);
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff) n += of(a->state, svc->oneoff);
+    }
+    return n;
+}
+
+static size_t bytes_of(const struct app *a) {
+    size_t n = sum_revisions(a, packed);
+    for (size_t i = 0; counts_all(a->state, a->spec) && i < a->logins.n; i++)
+        n += packed_login(a->logins.v[i]);
+    return n;
+}
+
+/* The oldest revision makes room for the next one, unless a task or an update still needs it. */
+static size_t makes_room(const struct app *a, measure_cb of) {
+    size_t n = 0;
+    if (!a || a->n_history < STATE_HISTORY) return 0;
+    if (!counts_all(a->state, a->spec)) return of(a->state, a->history[a->n_history - 1]);
+    for (size_t i = STATE_HISTORY - 1; i < a->n_history; i++)
+        if (a->history[i]->refs == 1) n += of(a->state, a->history[i]);
+    return n;
+}
+
+uint64_t quota_bytes_all(const struct state *s) {
+    uint64_t all = 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) all += bytes_of(value);
+    return all;
+}
+
+void quota_bytes_note(const struct app *a) {
+    struct derived_most *m = &a->state->derived.most;
+    m->has_bytes &= m->rules == a->state->rules;
+    m->bytes += bytes_of(a);
+}
+
+static bool all_have_room(const struct state *s, size_t more) {
+    struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
+    if (!m->has_bytes || m->rules != s->rules || m->bytes + more > QUOTA_BYTES_ALL)
+        m->bytes = quota_bytes_all(s);
+    m->has_bytes = true;
+    m->rules = s->rules;
+    return m->bytes + more <= QUOTA_BYTES_ALL;
+}
+
+/* MORE comes for TENANT, and ROOM goes. */
+static int check(const struct state *s, const char *tenant, size_t more, size_t room,
+                 struct err *why) {
+    if (s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
+    if (!*tenant && all_have_room(s, more - room)) return 0;
+    size_t own = more - room, tenants = own, all = own;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *one = value;
+        size_t n = bytes_of(one);
+        all += n;
+        if (*one->spec->app->tenant) tenants += n;
+        if (str_eq(one->spec->app->tenant, tenant)) own += n;
+    }
+    if (*tenant && own > QUOTA_BYTES_TENANT)
+        return err_say(why, -EDQUOT,
+                       "the apps of tenant %s and their revision history would take %zu MiB of %d: "
+                       "remove an app, or use smaller configs and secrets",
+                       tenant, own >> 20, QUOTA_BYTES_TENANT >> 20);
+    if (all > QUOTA_BYTES_ALL || (*tenant && tenants > QUOTA_BYTES_TENANTS))
+        return err_say(
+            why, -ENOSPC,
+            "there is no room for the app: all apps%s and their revision history may take %d MiB",
+            *tenant ? " of tenants" : "", (*tenant ? QUOTA_BYTES_TENANTS : QUOTA_BYTES_ALL) >> 20);
+    return 0;
+}
+
+int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p, bool oneoff,
+                      struct err *why) {
+    return check(s, p->app->tenant, packed(s, p), oneoff ? 0 : makes_room(a, packed), why);
+}
+
+int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    const struct logins *old = q->app ? &q->app->logins : NULL;
+    size_t more = 0, room = 0;
+    for (size_t i = 0; counts_all(s, q->spec) && i < q->n_logins; i++) {
+        more += packed_login(q->logins[i]);
+        if (old) room += packed_login(logins_find(old->v, old->n, q->logins[i]->registry));
+    }
+    return check(s, q->spec->app->tenant, more, room, why);
+}
+
+/* --- in memory ------------------------------------------------------------------------------- */
+
+enum {
+    OWN = 2 * QUOTA_BYTES_TENANT,
+    ALL = 2 * QUOTA_BYTES_TENANTS,
+    ONE = OWN / (STATE_HISTORY + 1)
+};
+
+/* A small manifest may use one definition thousands of times. Each dry run and each start of a scheduler hashes all that again,
+ * for every revision, while everybody waits: so many bytes of it count as one in memory. */
+enum { HASHED_FOR_ONE = 8 };
+
+static size_t unpacked(const struct state *s, const struct spec *p) {
+    size_t hashed = p->hashed_bytes / HASHED_FOR_ONE;
+    (void) s;
+    return hashed > p->arena.used ? hashed : p->arena.used;
+}
+
+static int refuse_memory(const char *what, const char *tenant, size_t bytes, size_t most,
+                         struct err *why) {
+    return err_say(why, *tenant ? -EDQUOT : -ENOSPC,
+                   "%s%s would take %zu MiB of the schedulers' memory; at most %zu: use fewer "
+                   "labels, variables and mounts",
+                   what, tenant, bytes >> 20, most >> 20);
+}
+
+int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    const char *tenant = q->spec->app->tenant;
+    size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : makes_room(q->app, unpacked);
+    size_t own = more, all = more;
+    if (!*tenant) return 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        size_t n = *a->spec->app->tenant ? sum_revisions(a, unpacked) : 0;
+        all += n;
+        if (str_eq(a->spec->app->tenant, tenant)) own += n;
+    }
+    own -= room;
+    all -= room;
+    /* Also for who makes room: changes that are on their way together each count the same, and are merged. */
+    if (more > ONE) return refuse_memory("this app of tenant ", tenant, more, ONE, why);
+    if (own > OWN)
+        return refuse_memory("all revisions of the apps of tenant ", tenant, own, OWN, why);
+    if (all <= ALL || more <= room) return 0;
+    return refuse_memory("the apps of all tenants", "", all, ALL, why);
+}
+
+size_t quota_bytes_runs_left(const struct state *s, const char *tenant) {
+    size_t own = 0, each = 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!str_eq(a->spec->app->tenant, tenant)) continue;
+        own += sum_revisions(a, unpacked);
+        if (a->spec->has_jobs) each += unpacked(s, a->spec); /* a run has a part of that */
+    }
+    return own < OWN ? (OWN - own) / (each + 1) : 0;
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_counts.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "quota.h"
+#include "scheduler/state/rules.h"
+#include "shares.h"
+#include "tenants.h"
+
+enum { SHORT_ADDRESS = 16 }; /* a node's list has room for LIMIT_PORTS with one of this length */
+
+struct counts {
+    size_t ports, services, templates, periodic;
+};
+
+static void add(struct counts *to, struct counts more) {
+    to->ports += more.ports;
+    to->services += more.services;
+    to->templates += more.templates;
+    to->periodic += more.periodic;
+}
+
+static size_t ports_in(const struct spec *p, const char *service) {
+    const struct spec_service *d = p ? spec_find(p, service) : NULL;
+    size_t n = 0;
+    for (size_t i = 0; d && i < d->def->n_ports; i++)
+        n += strlen(d->def->ports[i]->host_ip) > SHORT_ADDRESS ? 2 : 1;
+    return n;
+}
+
+static size_t templates_in(const struct spec *p, const char *service) {
+    const struct spec_service *d = p ? spec_find(p, service) : NULL;
+    return d ? d->n_templates : 0;
+}
+
+/* Until its update is done, a service of A (NULL: a new app) keeps what it may go back to. */
+static size_t most_of(const struct app *a, const struct spec *p, const char *service,
+                      size_t (*in)(const struct spec *p, const char *service)) {
+    const struct service *svc = a ? map_get(&a->services, service) : NULL;
+    size_t n = in(p, service), now = svc && p != a->spec ? in(a->spec, service) : 0;
+    size_t before = svc ? in(svc->update.good, service) : 0;
+    if (now > n) n = now;
+    return before > n ? before : n;
+}
+
+static struct counts of_revision(const struct app *a, const struct spec *p) {
+    struct counts c = {.services = p->app->n_services};
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        c.ports += most_of(a, p, d->name, ports_in);
+        c.templates += most_of(a, p, d->name, templates_in);
+        c.periodic += d->schedule || d->autoscale;
+    }
+    return c;
+}
+
+static struct counts of_oneoff(const struct spec *p, const char *service, bool over) {
+    return (struct counts){over ? 0 : ports_in(p, service), 1, p->n_templates, 0};
+}
+
+static struct counts of_oneoffs(const struct app *a) {
+    struct counts c = {0};
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff) add(&c, of_oneoff(svc->oneoff, svc->name, rule_oneoff_over(svc)));
+    }
+    return c;
+}
+
+static int refuse(const char *tenant, size_t n, const char *what, size_t most, struct err *why) {
+    return err_say(why, -EDQUOT, "tenant %s would have %zu %s; at most %zu", tenant, n, what, most);
+}
+
+/* A quota of ports, which quota.c holds it to, may give it more than the share. */
+static int check_ports(const Orlop__Tenant *t, size_t own, size_t all, struct err *why) {
+    size_t most = t->ports > shares_one(LIMIT_PORTS) ? t->ports : shares_one(LIMIT_PORTS);
+    if (own > most) return refuse(t->name, own, "published ports", most, why);
+    if (all <= shares_all(LIMIT_PORTS)) return 0;
+    return err_say(why, -ENOSPC,
+                   "the limit of %zu published ports for all tenants together is reached",
+                   shares_all(LIMIT_PORTS));
+}
+
+static bool brings_a_service(const struct quota_nodes *q) {
+    for (size_t i = 0; q->app && i < q->spec->app->n_services; i++)
+        if (!map_get(&q->app->services, q->spec->app->services[i]->name)) return true;
+    return !q->app;
+}
+
+/* What is being removed counts for no other number, and stays while its containers take their time to end. */
+static int check_leaving(const struct state *s, const struct quota_nodes *q, const char *tenant,
+                         struct err *why) {
+    size_t apps = 1, removed = 0;
+    void *app, *svc;
+    if (q->oneoff || !brings_a_service(q)) return 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
+        const struct app *a = app;
+        if (!str_eq(a->spec->app->tenant, tenant)) continue;
+        apps++;
+        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
+            removed += ((const struct service *) svc)->removed;
+    }
+    if (!q->app && apps > 2 * (size_t) QUOTA_APPS_MAX)
+        return refuse(tenant, apps, "apps, including those being removed",
+                      2 * (size_t) QUOTA_APPS_MAX, why);
+    if (removed <= QUOTA_SERVICES_MAX) return 0;
+    return refuse(tenant, removed, "services that are being removed", QUOTA_SERVICES_MAX, why);
+}
+
+int quota_counts_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    const Orlop__Tenant *t = tenants_find(s, q->spec->app->tenant);
+    int r = t ? check_leaving(s, q, t->name, why) : 0;
+    if (!t || r < 0) return r;
+    const struct counts next =
+        q->oneoff ? of_oneoff(q->spec, q->oneoff, false) : of_revision(q->app, q->spec);
+    struct counts was = {0}, own = next, all = next;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!*a->spec->app->tenant) continue;
+        struct counts is = of_oneoffs(a);
+        add(a == q->app && !q->oneoff ? &was : &is, of_revision(a, a->spec));
+        add(&all, is);
+        if (str_eq(a->spec->app->tenant, t->name)) add(&own, is);
+    }
+    if (next.services > was.services && own.services > QUOTA_SERVICES_MAX)
+        return refuse(t->name, own.services, "services, including those of `orlop run`",
+                      QUOTA_SERVICES_MAX, why);
+    if (next.templates > was.templates && own.templates > QUOTA_TEMPLATES_MAX)
+        return refuse(t->name, own.templates, "mounts of volumes with placeholders in their names",
+                      QUOTA_TEMPLATES_MAX, why);
+    if (s->rules >= RULES_PERIODIC && next.periodic > was.periodic &&
+        own.periodic > QUOTA_PERIODIC_MAX)
+        return refuse(t->name, own.periodic, "scheduled or autoscaled services", QUOTA_PERIODIC_MAX,
+                      why);
+    return next.ports > was.ports ? check_ports(t, own.ports, all.ports, why) : 0;
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_disk.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/volname.h"
+#include "tenants.h"
+
+uint64_t quota_disk_usual(const struct state *s, const char *tenant) {
+    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    bool has_quota = t && t->disk_bytes && s->rules >= RULES_SHARES;
+    return has_quota ? (uint64_t) DEFAULT_TENANT_DISK_MIB << 20 : 0;
+}
+
+int quota_disk_limit(const struct state *s, struct spec *p) {
+    const uint64_t usual = quota_disk_usual(s, p->app->tenant);
+    if (!usual) return 0;
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        Orlop__Service *d = p->app->services[i];
+        if (!d->resources) {
+            if (!(d->resources = arena_alloc(&p->arena, sizeof *d->resources))) return -ENOMEM;
+            orlop__resources__init(d->resources);
+        }
+        if (!d->resources->root_bytes) d->resources->root_bytes = usual;
+    }
+    for (size_t i = 0; i < p->app->n_volumes; i++) {
+        Orlop__Volume *v = p->app->volumes[i];
+        if (!v->external && !v->n_options && !v->size_bytes) v->size_bytes = usual;
+    }
+    return 0;
+}
+
+static uint64_t times(uint64_t a, uint64_t b) {
+    uint64_t all;
+    return __builtin_mul_overflow(a, b, &all) ? UINT64_MAX : all;
+}
+
+static uint64_t plus(uint64_t a, uint64_t b) {
+    uint64_t all;
+    return __builtin_add_overflow(a, b, &all) ? UINT64_MAX : all;
+}
+
+/* However small its limit, a file goes on to the end of a line, for 256 KiB, and has an index. */
+static uint64_t logs(const struct state *s, const Orlop__Logging *l) {
+    const uint64_t least = s->rules >= RULES_SMALL_LOGS ? 1 << 20 : 0;
+    uint64_t each = l && l->max_size_bytes ? l->max_size_bytes : DEFAULT_LOG_BYTES;
+    if (l && str_eq(l->driver, "none")) return 0;
+    return times(each > least ? each : least, l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
+}
+
+/* A container's anonymous volumes share the room of its root; a machine's are disks of that size. */
+uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
+    uint64_t root = d->resources ? d->resources->root_bytes : 0, disks = 1;
+    for (size_t i = 0; microvm_wanted(d) && i < d->n_mounts; i++)
+        disks += d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source;
+    return root ? plus(times(root, disks), logs(s, d->logging)) : 0;
+}
+
+/* Each node has its own of what a global service uses. */
+uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint64_t n,
+                              size_t nodes) {
+    for (size_t i = 0; i < a->n_services; i++) {
+        const Orlop__Service *d = a->services[i];
+        bool global =
+            d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+        for (size_t k = 0; global && n && n < nodes && k < d->n_mounts; k++)
+            if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME &&
+                str_eq(d->mounts[k]->source, v->key))
+                n = nodes;
+    }
+    return times(v->size_bytes, n);
+}
+
+static bool has(const struct spec *p, const char *volume) {
+    for (size_t i = 0; i < p->app->n_volumes; i++)
+        if (!p->app->volumes[i]->external && volname_is(p, p->app->volumes[i], volume)) return true;
+    return false;
+}
+
+static bool app_has(const struct app *a, const char *volume) {
+    void *value;
+    if (has(a->spec, volume)) return true;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc) && has(svc->oneoff, volume))
+            return true;
+    }
+    return false;
+}
+
+static bool is_wanted(const struct state *s, const char *volume, const Orlop__App *next) {
+    const struct spec p = {.app = (Orlop__App *) (uintptr_t) next};
+    void *value;
+    if (next && has(&p, volume)) return true;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->removing || !tenant_same(a->name, volume)) continue;
+        if (!(next && str_eq(a->spec->app->name, next->name)) && app_has(a, volume)) return true;
+    }
+    return false;
+}
+
+/* The same on all schedulers. A may be NULL. */
+static const char *first_of(const char *a, const char *b) {
+    return a && strcmp(a, b) < 0 ? a : b;
+}
+
+struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
+                                     const Orlop__App *next) {
+    char own[TENANT_FULL_MAX];
+    const char *volume;
+    struct quota_volumes left = {0};
+    void *value;
+    tenant_full(tenant, "", own);
+    for (size_t i = 0; map_next(&s->homes, &i, &volume, &value);) {
+        const struct home *h = value;
+        if (!tenant_same(own, volume) || is_wanted(s, volume, next)) continue;
+        left.n++;
+        left.bytes = plus(left.bytes, h->size_bytes);
+        left.one = first_of(left.one, volume);
+        if (h->size_bytes) left.sized = first_of(left.sized, volume);
+    }
+    return left;
+}

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_lingering.h"
+
+#include "proto/base/str.h"
+#include "quota_disk.h"
+#include "scheduler/state/rules.h"
+
+/* What a service has a place for: so many replicas, each with so much. */
+struct places {
+    uint32_t last;
+    bool each_node; /* and the slot of each node */
+    uint64_t cpu_millis, memory_bytes, disk_bytes;
+};
+
+static bool is_global(const Orlop__Service *d) {
+    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
+static void widen(struct places *p, const struct state *s, const Orlop__Service *d, uint32_t last) {
+    const Orlop__Resources *r = d->resources;
+    uint64_t disk_bytes = quota_disk_of_task(s, d);
+    if (last > p->last) p->last = last;
+    if (r && r->cpu_limit_millis > p->cpu_millis) p->cpu_millis = r->cpu_limit_millis;
+    if (r && r->memory_limit_bytes > p->memory_bytes) p->memory_bytes = r->memory_limit_bytes;
+    if (disk_bytes > p->disk_bytes) p->disk_bytes = disk_bytes;
+}
+
+/* As the newest revision says, also while an older one serves in its place; and as NEXT will. */
+static struct places places_of(const struct service *svc, const Orlop__App *next) {
+    const struct state *s = svc->app->state;
+    struct places p = {0};
+    const bool gaps_count = s->rules >= RULES_SHARES_HOLD;
+    uint32_t last_node = gaps_count ? 0 : state_nodes_max(s);
+    bool is_wanted = !svc->removed && !svc->app->removing && !rule_oneoff_over(svc);
+    const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
+    p.each_node = w && rule_slots_are_nodes(svc);
+    if (w) widen(&p, s, w->def, p.each_node ? 0 : rule_replicas(svc));
+    if (rule_gone_back(svc)) widen(&p, s, rule_gone_back(svc)->def, 0); /* add_back counts that */
+    for (size_t i = 0; next && i < next->n_services; i++) {
+        const Orlop__Service *d = next->services[i];
+        if (!str_eq(d->name, svc->name)) continue;
+        bool everywhere = is_global(d) && d->replicas;
+        p.each_node |= everywhere && gaps_count;
+        widen(&p, s, d, everywhere ? last_node : d->replicas);
+    }
+    return p;
+}
+
+static void add(struct quota_left *l, const struct task *t, uint64_t tasks, uint64_t cpu_millis,
+                uint64_t memory_bytes) {
+    if (!tasks && !cpu_millis && !memory_bytes) return;
+    l->tasks += tasks;
+    l->cpu_millis += cpu_millis;
+    if (__builtin_add_overflow(l->memory_bytes, memory_bytes, &l->memory_bytes))
+        l->memory_bytes = UINT64_MAX;
+    if (tasks && __builtin_add_overflow(l->disk_bytes,
+                                        quota_disk_of_task(t->service->app->state, t->def->def),
+                                        &l->disk_bytes))
+        l->disk_bytes = UINT64_MAX;
+    if (!l->n++ || strcmp(t->id, l->one->id) < 0) l->one = t; /* the same one on all schedulers */
+}
+
+static uint64_t beyond(uint64_t has, uint64_t may) {
+    return has > may ? has - may : 0;
+}
+
+static bool is_there(const struct task *t) {
+    return (!rule_final(t) || t->holds) && (!t->node || t->node->up);
+}
+
+bool quota_left_no_place(const struct task *t) {
+    enum { PLACES = 3 };
+    size_t n = 0;
+    for (const struct task *o = t->older; o; o = o->older) n += o->holds && is_there(o);
+    return n >= PLACES && tenant_len(t->service->app->name);
+}
+
+static void add_times(uint64_t *to, uint64_t each, uint64_t times) {
+    uint64_t more;
+    if (__builtin_mul_overflow(each, times, &more) || __builtin_add_overflow(*to, more, to))
+        *to = UINT64_MAX;
+}
+
+/* Each replica that is wanted will be as BACK says, whether it is there yet or not. */
+static void add_back(struct quota_left *l, const struct service *svc, const Orlop__Service *back,
+                     const Orlop__App *next) {
+    const struct state *s = svc->app->state;
+    const Orlop__App *app = next ? next : svc->app->spec->app;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *d = app->services[i];
+        struct places is = {0}, counted = {0};
+        if (!str_eq(d->name, svc->name)) continue;
+        uint64_t n = is_global(d) && d->replicas ? map_len(&s->nodes) : d->replicas;
+        widen(&is, s, back, 0);
+        widen(&counted, s, d, 0);
+        add_times(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
+        add_times(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
+        add_times(&l->disk_bytes, beyond(is.disk_bytes, counted.disk_bytes), n);
+    }
+}
+
+uint64_t quota_left_files(const struct service *svc) {
+    const struct task *t = rule_oneoff_over(svc) ? state_newest(svc, 1) : NULL;
+    if (!t || !t->node || !t->node->up || is_there(t) || !rules_are(svc, RULES_ENDED_COUNT))
+        return 0;
+    return quota_disk_of_task(svc->app->state, t->def->def);
+}
+
+/* A node keeps root and logs of a task for as long as the state has it: a smaller limit removes no data. */
+static void add_larger_files(struct quota_left *l, const struct task *t, struct places *counted) {
+    uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
+    if (!t->node || !t->node->up || rule_forgotten(t) || bytes <= counted->disk_bytes) return;
+    add_times(&l->disk_bytes, bytes - counted->disk_bytes, 1);
+    counted->disk_bytes = bytes;
+    if (!l->larger || strcmp(t->id, l->larger->id) < 0) l->larger = t;
+}
+
+/* True: T has more than was COUNTED for its replica. */
+static bool add_larger(struct quota_left *l, const struct task *t, const Orlop__Resources *r,
+                       struct places *counted) {
+    uint64_t cpu = beyond(r->cpu_limit_millis, counted->cpu_millis);
+    uint64_t memory = beyond(r->memory_limit_bytes, counted->memory_bytes);
+    add(l, t, 0, cpu, memory);
+    counted->cpu_millis += cpu;
+    counted->memory_bytes += memory;
+    return cpu || memory;
+}
+
+/* The tasks of one slot, from T, its newest. */
+static void add_slot(struct quota_left *l, const struct task *t, struct places p, bool piles) {
+    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
+    const bool is_wanted =
+        t->slot <= p.last || (p.each_node && state_node_numbered(t->service->app->state, t->slot));
+    const bool largest = rules_are(t->service, RULES_LARGEST_COUNTS);
+    bool has_newest = false, has_ending = false, has_larger = false;
+    for (; t; t = t->older) {
+        const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;
+        bool has_place = is_wanted && (!has_newest || rule_lives(t) || !has_ending);
+        if (is_there(t) && !has_place) {
+            if (!piles || is_wanted) add(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
+            continue;
+        }
+        if (is_wanted && !piles && largest) add_larger_files(l, t, &p);
+        if (!is_there(t)) continue;
+        has_ending |= has_newest && !rule_lives(t);
+        has_newest = true;
+        if (!piles && (largest || !has_larger)) has_larger = add_larger(l, t, r, &p);
+    }
+}
+
+static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
+                        bool piles) {
+    const struct places p = places_of(svc, next);
+    if (!piles && rule_gone_back(svc)) add_back(l, svc, rule_gone_back(svc)->def, next);
+    if (!piles && quota_left_files(svc)) {
+        add_times(&l->disk_bytes, quota_left_files(svc), 1);
+        if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
+    }
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!t->newer) add_slot(l, t, p, piles);
+    }
+}
+
+void quota_left(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
+                struct quota_left *ret) {
+    void *app, *svc;
+    *ret = (struct quota_left){0};
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
+        const struct app *a = app;
+        if (!str_eq(a->spec->app->tenant, tenant)) continue;
+        bool is_next = next && str_eq(a->spec->app->name, next->name);
+        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
+            add_service(ret, svc, is_next ? next : NULL, piles);
+    }
+}
+
+/* Of A, as APP has its services. */
+static uint64_t kept_ports(const struct app *a, const Orlop__App *app) {
+    uint64_t n = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, app->services[i]->name);
+        const struct spec_service *back =
+            svc && svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
+        if (back) n += beyond(back->def->n_ports, app->services[i]->n_ports);
+    }
+    return n;
+}
+
+uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next) {
+    uint64_t n = 0;
+    void *value;
+    if (s->rules < RULES_BACK_IN_QUOTA) return 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const Orlop__App *app = a->spec->app;
+        if (str_eq(app->tenant, tenant))
+            n += kept_ports(a, next && str_eq(app->name, next->name) ? next : app);
+    }
+    return n;
+}

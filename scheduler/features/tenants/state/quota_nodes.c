@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_nodes.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
+
+enum {
+    TASK_BYTES = 192, /* of a task, beside its definition: ids, addresses, orders */
+    WAY_BYTES = 80,   /* of a replica in a network: where it is, and which node leads there */
+    /* On one node a task counts for no less: a Report has the statuses of all of them, in one message. */
+    TASK_LEAST_BYTES = 5 << 10,
+};
+_Static_assert(RULE_HEARS_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
+
+struct told {
+    uint64_t view, tasks;
+};
+
+static void add(struct told *to, const struct told *more) {
+    to->view += more->view;
+    to->tasks += more->tasks;
+}
+
+static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin *const *v, size_t n,
+                                Orlop__RegistryLogin *const *newer, size_t n_newer) {
+    uint64_t bytes = 0;
+    for (uint64_t left = logins_needed(v, n, def), i = 0; left; left >>= 1, i++)
+        if (left & 1 && !logins_find(newer, n_newer, v[i]->registry))
+            bytes += protobuf_c_message_get_packed_size(&v[i]->base);
+    return bytes;
+}
+
+/* That a task of DEF gets, when Q has come. */
+static uint64_t logins_of(const struct quota_nodes *q, const Orlop__Service *def) {
+    uint64_t bytes = bytes_of_logins(def, q->logins, q->n_logins, NULL, 0);
+    if (!q->app) return bytes;
+    return bytes + bytes_of_logins(def, q->app->logins.v, q->app->logins.n, q->logins, q->n_logins);
+}
+
+/* As many replicas as WANTED says, each as SVC does. */
+static struct told told_as(const struct state *s, const struct quota_nodes *q,
+                           const struct spec_service *wanted, const struct spec_service *svc) {
+    uint64_t n = wanted->def->replicas;
+    if (!n) return (struct told){.view = svc->view_bytes};
+    if (spec_is_global(wanted)) n = map_len(&s->nodes);
+    return (struct told){
+        .view = svc->view_bytes + n * svc->def->n_networks * WAY_BYTES,
+        .tasks = n * (svc->task_bytes + logins_of(q, svc->def) + TASK_BYTES),
+    };
+}
+
+static struct told told_of(const struct state *s, const struct quota_nodes *q,
+                           const struct spec_service *svc) {
+    const struct spec_service *back =
+        q->app && *q->spec->app->tenant ? rule_gone_back(map_get(&q->app->services, svc->def->name))
+                                        : NULL;
+    struct told most = told_as(s, q, svc, svc), then = back ? told_as(s, q, svc, back) : most;
+    if (then.view > most.view) most.view = then.view;
+    if (then.tasks > most.tasks) most.tasks = then.tasks;
+    return most;
+}
+
+static struct told sum_spec(const struct state *s, const struct quota_nodes *q) {
+    struct told sum = {0};
+    for (size_t i = 0; i < q->spec->app->n_services; i++) {
+        const struct spec_service *svc = &q->spec->services[i];
+        if (q->oneoff && !str_eq(svc->def->name, q->oneoff)) continue;
+        struct told one = told_of(s, q, svc);
+        add(&sum, &one);
+    }
+    return sum;
+}
+
+static struct told sum_oneoffs(const struct state *s, const struct app *a) {
+    struct told sum = {0};
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!svc->oneoff) continue;
+        const struct quota_nodes q = {.app = a, .spec = svc->oneoff, .oneoff = svc->name};
+        struct told one = sum_spec(s, &q);
+        add(&sum, &one);
+    }
+    return sum;
+}
+
+static int refuse_tasks(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
+    return err_say(
+        why, *whose ? -EDQUOT : -ENOSPC,
+        "there is no room for it on the nodes: the definitions of all containers%s%s, with their "
+        "secrets and configs, would take %lu MiB of %lu: use fewer replicas or smaller definitions",
+        *whose ? " of tenant " : "", whose, (unsigned long) (bytes >> 20),
+        (unsigned long) (most >> 20));
+}
+
+static int refuse_view(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
+    return err_say(
+        why, *whose ? -EDQUOT : -ENOSPC,
+        "there is no room for it on the nodes: the names, links and addresses of all services%s%s "
+        "would take %lu MiB of %lu on each node: use fewer replicas, networks, aliases or links",
+        *whose ? " of tenant " : "", whose, (unsigned long) (bytes >> 20),
+        (unsigned long) (most >> 20));
+}
+
+/* PART of 4 is for WHOSE ("": for all). */
+static int check(const struct state *s, const struct told *sum, unsigned part, const char *whose,
+                 struct err *why) {
+    uint64_t nodes = map_len(&s->nodes) ? map_len(&s->nodes) : 1;
+    uint64_t tasks = nodes * LIMIT_NODE_TASKS_BYTES / 4 * part, view = LIMIT_VIEW_BYTES / 4 * part;
+    if (sum->tasks > tasks) return refuse_tasks(sum->tasks, tasks, whose, why);
+    if (sum->view > view) return refuse_view(sum->view, view, whose, why);
+    return 0;
+}
+
+static struct told sum_app(const struct app *a) {
+    const struct quota_nodes present = {.app = a, .spec = a->spec};
+    struct told is = sum_spec(a->state, &present), oneoffs = sum_oneoffs(a->state, a);
+    add(&is, &oneoffs);
+    return is;
+}
+
+void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks) {
+    struct told all = {0};
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct told one = sum_app(value);
+        add(&all, &one);
+    }
+    *ret_view = all.view;
+    *ret_tasks = all.tasks;
+}
+
+/* What a tenant's app takes also changes as its update goes back: with one of these nothing is known. */
+void quota_nodes_note(const struct app *a) {
+    struct derived_most *m = &a->state->derived.most;
+    m->has_told &= !*a->spec->app->tenant && m->nodes == map_len(&a->state->nodes);
+    if (!m->has_told) return;
+    const struct told more = sum_app(a);
+    m->view += more.view;
+    m->tasks += more.tasks;
+}
+
+static bool is_far_from_full(const struct state *s, struct told next) {
+    struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
+    if (map_len(&s->tenants)) return false;
+    if (!m->has_told || m->nodes != map_len(&s->nodes)) quota_nodes_all(s, &m->view, &m->tasks);
+    m->nodes = map_len(&s->nodes);
+    add(&next, &(struct told){m->view, m->tasks});
+    m->has_told = check(s, &next, 4, "", NULL) == 0; /* else much of it may have gone */
+    return m->has_told;
+}
+
+/* NEXT takes the place of what Q's app has, or comes beside it. */
+static int check_beside(const struct state *s, const struct quota_nodes *q, struct told next,
+                        struct err *why) {
+    const char *tenant = q->spec->app->tenant;
+    struct told own = next, all = next;
+    void *value;
+    if (!*tenant && is_far_from_full(s, next)) return 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const struct quota_nodes present = {.app = a, .spec = a->spec};
+        struct told is = sum_spec(s, &present), oneoffs = sum_oneoffs(s, a);
+        if (a == q->app && !q->oneoff) {
+            if (next.view <= is.view && next.tasks <= is.tasks) return 0;
+            is = (struct told){0};
+        }
+        add(&is, &oneoffs);
+        add(&all, &is);
+        if (str_eq(a->spec->app->tenant, tenant)) add(&own, &is);
+    }
+    int r = *tenant ? check(s, &own, 2, tenant, why) : 0;
+    return r ? r : check(s, &all, *tenant ? 3 : 4, "", why);
+}
+
+/* --- on one node ----------------------------------------------------------------------------- */
+
+static void count(struct quota_told *to, const struct app *app, const struct app *of,
+                  uint64_t bytes) {
+    bytes = bytes + TASK_BYTES > TASK_LEAST_BYTES ? bytes + TASK_BYTES : TASK_LEAST_BYTES;
+    to->tenants += bytes;
+    if (tenant_same(app->name, of->name)) to->own += bytes;
+}
+
+/* Each of its images is read for that, and its tasks may be on thousands of nodes. */
+static uint64_t logins_once(const struct quota_nodes *q, const struct spec_service *def,
+                            struct index *known) {
+    if (!q->n_logins && !q->app->logins.n) return 0;
+    uintptr_t more = known ? (uintptr_t) index_get(known, (uintptr_t) def) : 0;
+    if (more) return more - 1;
+    more = logins_of(q, def->def) + 1;
+    if (known) (void) !index_set(known, (uintptr_t) def, (void *) more);
+    return more - 1;
+}
+
+static uint64_t bytes_as(const struct task *t, const struct spec_service *def) {
+    return !def ? 0 : rule_final(t) ? def->ended_bytes : def->task_bytes;
+}
+
+/* When Q has come. A task that it may take along counts with the larger of its two definitions. */
+static struct quota_told told_to(const struct node *n, const struct quota_nodes *q,
+                                 struct index *logins) {
+    struct quota_told told = {0};
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const struct quota_nodes present = {.app = t->service->app};
+        if (!tenant_len(present.app->name) || rule_forgotten(t)) continue;
+        bool along = q->takes_along && present.app == q->app;
+        uint64_t bytes = bytes_as(t, t->def);
+        uint64_t then = along ? bytes_as(t, spec_find(q->spec, t->service->name)) : 0;
+        if (then > bytes) bytes = then;
+        bytes += logins_once(present.app == q->app ? q : &present, t->def, logins);
+        count(&told, q->app, present.app, bytes);
+    }
+    return told;
+}
+
+struct quota_told quota_nodes_told(const struct node *n, const struct app *app,
+                                   struct index *logins) {
+    return told_to(n, &(struct quota_nodes){.app = app}, logins);
+}
+
+void quota_nodes_add(struct quota_told *to, const struct app *app, const struct app *of,
+                     const struct spec_service *def, struct index *logins) {
+    if (!tenant_len(of->name)) return;
+    count(to, app, of,
+          def->task_bytes + logins_once(&(struct quota_nodes){.app = of}, def, logins));
+}
+
+bool quota_nodes_has_room(struct quota_told told) {
+    return told.own <= RULE_HEARS_BYTES / 2 && told.tenants <= RULE_HEARS_BYTES / 4 * 3;
+}
+
+static int refuse_on_node(const char *what, const struct app *a, struct err *why) {
+    return err_say(
+        why, -EDQUOT,
+        "a node has no room for the %s that each container of app %s would get: use fewer replicas",
+        what, tenant_bare(a->name));
+}
+
+static int check_on(const struct node *n, const struct quota_nodes *q, struct index *before,
+                    struct index *after, struct err *why) {
+    const struct quota_told then = told_to(n, q, after);
+    if (quota_nodes_has_room(then) || then.own <= quota_nodes_told(n, q->app, before).own) return 0;
+    return refuse_on_node(q->takes_along ? "definition" : "logins", q->app, why);
+}
+
+/* Tasks that are on their nodes already pass no placement again. */
+static int check_placed(const struct quota_nodes *q, struct err *why) {
+    struct index seen = {0}, before = {0}, after = {0};
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; map_next(&q->app->services, &i, NULL, &svc);)
+        list_each (it, &((const struct service *) svc)->tasks) {
+            struct node *n = list_entry(it, struct task, service_link)->node;
+            if (r < 0 || !n || index_get(&seen, n->number)) continue;
+            r = index_set(&seen, n->number, n);
+            if (!r) r = check_on(n, q, &before, &after, why);
+        }
+    index_fini(&seen);
+    index_fini(&before);
+    index_fini(&after);
+    return r;
+}
+
+int quota_nodes_check_place(const struct task *t, const struct node *n, struct err *why) {
+    const struct app *a = t->service->app;
+    if (!tenant_len(a->name) || n->state->rules < RULES_SHARES_HOLD) return 0;
+    struct quota_told told = quota_nodes_told(n, a, NULL);
+    quota_nodes_add(&told, a, a, t->def, NULL);
+    return quota_nodes_has_room(told) ? 0 : refuse_on_node("definition", a, why);
+}
+
+void quota_tally_fini(struct quota_tally *y) {
+    if (!y->of) return;
+    index_fini(&y->nodes);
+    index_fini(&y->logins);
+    arena_fini(&y->arena);
+    *y = (struct quota_tally){0};
+}
+
+int quota_tally_take(struct quota_tally *y, const struct task *t, const struct node *n,
+                     struct err *why) {
+    const struct app *a = t->service->app;
+    if (!tenant_len(a->name) || n->state->rules < RULES_SHARES_HOLD) return 0;
+    if (!y->of || !tenant_same(y->of->name, a->name)) {
+        quota_tally_fini(y);
+        arena_init(&y->arena, SIZE_MAX / 2);
+        y->of = a;
+    }
+    struct quota_told *told = index_get(&y->nodes, n->number);
+    if (!told) {
+        told = arena_alloc(&y->arena, sizeof *told);
+        if (!told || index_set(&y->nodes, n->number, told) < 0) return -ENOMEM;
+        *told = quota_nodes_told(n, a, &y->logins);
+    }
+    struct quota_told then = *told;
+    quota_nodes_add(&then, a, a, t->def, &y->logins);
+    if (!quota_nodes_has_room(then)) return refuse_on_node("definition", a, why);
+    *told = then;
+    return 0;
+}
+
+/* --- a change -------------------------------------------------------------------------------- */
+
+/* A task goes to its node in one message. A tenant's leaves room there for all logins that it may get later, and for what else is
+ * in that part of the set. */
+static int check_each(const struct quota_nodes *q, struct err *why) {
+    size_t most = *q->spec->app->tenant ? QUOTA_TASK_BYTES : CHECK_TASK_CONTENT_BYTES;
+    for (size_t i = 0; i < q->spec->app->n_services; i++) {
+        const struct spec_service *svc = &q->spec->services[i];
+        if (q->oneoff ? !str_eq(svc->def->name, q->oneoff) : !svc->def->replicas) continue;
+        if (svc->task_bytes <= most) continue;
+        return err_say(why, -EINVAL,
+                       "service %s: the container definition, with its labels, volumes, secrets "
+                       "and configs, would take %zu KiB; at most %zu",
+                       svc->def->oneoff ? svc->def->oneoff->service : svc->def->name,
+                       svc->task_bytes >> 10, most >> 10);
+    }
+    return 0;
+}
+
+int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    int r = check_each(q, why);
+    if (!r) r = check_beside(s, q, sum_spec(s, q), why);
+    bool reaches_tasks = q->app && (q->n_logins || q->takes_along);
+    return !r && reaches_tasks && tenant_len(q->app->name) ? check_placed(q, why) : r;
+}
+
+int quota_nodes_check_back(const struct service *svc, struct err *why) {
+    const struct state *s = svc->app->state;
+    const struct quota_nodes q = {.app = svc->app, .spec = svc->app->spec};
+    const struct spec_service *wanted = spec_find(q.spec, svc->name);
+    struct told next = sum_spec(s, &q), is = told_of(s, &q, wanted);
+    struct told then = told_as(s, &q, wanted, spec_find(svc->update.good, svc->name));
+    if (then.view > is.view) next.view += then.view - is.view;
+    if (then.tasks > is.tasks) next.tasks += then.tasks - is.tasks;
+    return check_beside(s, &q, next, why);
+}

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_volumes.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/volname.h"
+
+/* One real name. */
+struct row {
+    uint64_t size_bytes; /* the largest that is wanted */
+    size_t copies;       /* that are on nodes */
+    size_t fills;        /* that a swap makes where there is none */
+    bool wanted, everywhere;
+    bool lacks_home; /* a replica wants it, and may come to a node that has no copy */
+};
+
+struct count {
+    const struct state *s;
+    struct arena arena;
+    struct map rows;
+    /* First a sum that takes no name for another's. Only where that is small enough are the names gone through. */
+    bool by_name;
+    struct quota_volumes sum;
+};
+
+static void add(struct count *c, uint64_t copies, uint64_t size_bytes) {
+    uint64_t bytes;
+    c->sum.copies += copies;
+    if (__builtin_mul_overflow(copies, size_bytes, &bytes) ||
+        __builtin_add_overflow(c->sum.bytes, bytes, &c->sum.bytes))
+        c->sum.bytes = UINT64_MAX;
+}
+
+static struct row *row_of(struct count *c, const char *name) {
+    struct row *r = map_get(&c->rows, name);
+    if (r) return r;
+    r = arena_alloc(&c->arena, sizeof *r);
+    return r && map_set(&c->rows, name, r) == 0 ? r : NULL;
+}
+
+/* --- what apps want -------------------------------------------------------------------------- */
+
+static bool is_global(const Orlop__Service *d) {
+    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
+/* D: the service that mounts it; NULL: it is only declared. */
+static int want(struct count *c, const char *name, const Orlop__Volume *v,
+                const Orlop__Service *d) {
+    struct row *r = row_of(c, name);
+    if (!r) return -ENOMEM;
+    r->wanted = true;
+    if (v->size_bytes > r->size_bytes) r->size_bytes = v->size_bytes;
+    if (d && is_global(d)) r->everywhere |= !template_has(v->name, TEMPLATE_TASK_SLOT);
+    if (d && !is_global(d)) r->lacks_home = true;
+    return 0;
+}
+
+/* Of a global service a slot is a node's number. */
+static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Service *d) {
+    char name[TEMPLATE_VOLUME_MAX];
+    bool each = template_has(v->name, TEMPLATE_TASK_SLOT);
+    uint64_t replicas = is_global(d) && d->replicas ? map_len(&c->s->nodes) : d->replicas;
+    void *node;
+    int r = 0;
+    if (!replicas) return 0;
+    if (!c->by_name) {
+        c->sum.n += each ? replicas : 1;
+        add(c, each || is_global(d) ? replicas : 1, v->size_bytes);
+    } else if (each && is_global(d)) {
+        for (size_t i = 0; !r && map_next(&c->s->nodes, &i, NULL, &node);)
+            r = want(c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
+    } else {
+        for (uint32_t slot = 1; !r && slot <= (each ? replicas : 1); slot++)
+            r = want(c, volname_of(v, d, slot, name), v, d);
+    }
+    return r;
+}
+
+static int want_declared(struct count *c, const Orlop__Volume *v) {
+    if (c->by_name) return want(c, v->name, v, NULL);
+    c->sum.n++;
+    add(c, 1, v->size_bytes);
+    return 0;
+}
+
+/* ONLY: what this service of A mounts; NULL: all of A. */
+static int want_app(struct count *c, const Orlop__App *a, const Orlop__Service *only) {
+    struct map own = {0};
+    int r = 0;
+    for (size_t i = 0; i < a->n_volumes && !r; i++) {
+        Orlop__Volume *v = a->volumes[i];
+        if (!v->external) r = map_set(&own, v->key, v);
+        if (!r && !v->external && !only && !strstr(v->name, "{{")) r = want_declared(c, v);
+    }
+    for (size_t i = 0; i < a->n_services && !r; i++) {
+        const Orlop__Service *d = a->services[i];
+        for (size_t k = 0; (!only || d == only) && k < d->n_mounts && !r; k++) {
+            const Orlop__Volume *v = map_get(&own, d->mounts[k]->source);
+            if (v && d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME) r = want_mounted(c, v, d);
+        }
+    }
+    map_fini(&own);
+    return r;
+}
+
+static int want_oneoffs(struct count *c, const struct app *a) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
+            r = want_app(c, svc->oneoff->app, spec_find(svc->oneoff, svc->name)->def);
+    }
+    return r;
+}
+
+/* A service of A that has gone back mounts what it did then, with as many replicas as APP wants. A global one is still
+ * on each node with its own. */
+static int want_back(struct count *c, const struct app *a, const Orlop__App *app) {
+    int r = 0;
+    for (size_t i = 0; !r && i < app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, app->services[i]->name);
+        if (!rule_gone_back(svc)) continue;
+        Orlop__Service d = *rule_gone_back(svc)->def, *one = &d;
+        Orlop__App then = *svc->update.good->app;
+        d.replicas = app->services[i]->replicas;
+        if (!is_global(&d)) d.mode = app->services[i]->mode;
+        then.services = &one;
+        then.n_services = 1;
+        r = want_app(c, &then, &d);
+    }
+    return r;
+}
+
+/* A rollback or a clone also makes volumes that no replica mounts. A move leaves as many as there are. */
+static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w) {
+    char own[TENANT_FULL_MAX];
+    if (!c->by_name || w->kind == ORLOP__SWAP__KIND__MOVE || w->back ||
+        w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
+        !tenant_same(tenant_full(tenant, "", own), w->app))
+        return 0;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (!*f->place->volume || !*f->tree) continue;
+        struct row *r = row_of(c, f->place->volume);
+        if (!r) return -ENOMEM;
+        r->wanted = true;
+        /* One whose node is away takes the place of that copy. */
+        r->fills += !*f->awaited && !stay_is_on(c->s, f->place->volume, f->node);
+        if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
+    }
+    return 0;
+}
+
+static int want_all(struct count *c, const char *tenant, struct quota_change next) {
+    void *value;
+    int r = next.app ? want_app(c, next.app, next.oneoff) : 0;
+    for (size_t i = 0; !r && map_next(&c->s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const Orlop__App *app = a->spec->app;
+        if (a->removing || !str_eq(app->tenant, tenant)) continue;
+        bool replaced = next.app && !next.oneoff && str_eq(app->name, next.app->name);
+        if (!replaced) r = want_app(c, app, NULL);
+        if (!r) r = want_oneoffs(c, a);
+        if (!r) r = want_back(c, a, replaced ? next.app : app);
+    }
+    const Orlop__Swap *w;
+    for (size_t i = 0; !r && (w = snaps_next_swap(c->s, &i));) r = want_filled(c, tenant, w);
+    return !r && next.swap ? want_filled(c, tenant, next.swap) : r;
+}
+
+/* --- what nodes have ------------------------------------------------------------------------- */
+
+static const char *first_of(const char *a, const char *b) {
+    return a && strcmp(a, b) < 0 ? a : b;
+}
+
+static int add_home(struct count *c, const char *key, const struct home *h) {
+    char name[STAY_COPY_MAX];
+    size_t len = strcspn(key, "/");
+    snprintf(name, sizeof name, "%.*s", (int) len, key);
+    struct row *r = row_of(c, name);
+    if (!r) return -ENOMEM;
+    r->copies++;
+    if (!key[len]) r->lacks_home = false;
+    add(c, 1, h->size_bytes > r->size_bytes ? h->size_bytes : r->size_bytes);
+    if (!r->wanted) c->sum.one = first_of(c->sum.one, key);
+    if (!r->wanted && h->size_bytes) c->sum.sized = first_of(c->sum.sized, key);
+    if (r->wanted && h->size_bytes > r->size_bytes) c->sum.shrunk = first_of(c->sum.shrunk, key);
+    return 0;
+}
+
+static int add_homes(struct count *c, const char *tenant) {
+    char own[TENANT_FULL_MAX];
+    const char *key;
+    void *home;
+    int r = 0;
+    tenant_full(tenant, "", own);
+    for (size_t i = 0; !r && map_next(&c->s->homes, &i, &key, &home);) {
+        if (tenant_same(own, key))
+            r = add_home(c, key, home);
+        else
+            c->sum.of_others += tenant_len(key) > 0;
+    }
+    return r;
+}
+
+/* The copies that are wanted, and that no node has yet. */
+static void add_missing(struct count *c) {
+    size_t nodes = map_len(&c->s->nodes);
+    void *value;
+    for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
+        const struct row *r = value;
+        c->sum.n++;
+        if (r->copies < nodes && r->everywhere)
+            add(c, nodes - r->copies, r->size_bytes);
+        else if (r->fills)
+            add(c, r->fills, r->size_bytes);
+        else if (!r->copies || (r->copies < nodes && r->lacks_home))
+            add(c, 1, r->size_bytes);
+    }
+}
+
+int quota_volumes_count(const struct state *s, const char *tenant, struct quota_change next,
+                        struct quota_volumes *ret) {
+    struct count c = {.s = s};
+    arena_init(&c.arena, SIZE_MAX / 2); /* bounded by the homes and by the first sum */
+    int r = want_all(&c, tenant, next);
+    c.by_name = c.sum.n <= STATE_HOMES_MAX;
+    if (c.by_name) c.sum = (struct quota_volumes){0};
+    if (!r && c.by_name) r = want_all(&c, tenant, next);
+    if (!r) r = add_homes(&c, tenant);
+    add_missing(&c);
+    map_fini(&c.rows);
+    arena_fini(&c.arena);
+    if (!r) *ret = c.sum;
+    return r;
+}

@@ -1,0 +1,356 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tenants.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/microvm.h"
+#include "proto/model/state_version.h"
+#include "proto/model/value.h"
+#include "proto/validate/check.h"
+#include "proto/validate/route.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/changes.h"
+#include "scheduler/state/identities.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/secret_store.h"
+
+struct tenant {
+    Orlop__Tenant m; /* its texts are below */
+    char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
+    char *hosts[]; /* and behind them their texts */
+};
+
+const Orlop__Tenant *tenants_find(const struct state *s, const char *name) {
+    const struct tenant *t = map_get(&s->tenants, name);
+    return t ? &t->m : NULL;
+}
+
+uint32_t tenants_connections(const Orlop__Tenant *t) {
+    return t->connections == UINT32_MAX ? 0
+           : t->connections             ? t->connections
+                                        : DEFAULT_TENANT_CONNECTIONS;
+}
+
+const char *tenants_app_key(const struct state *s, const Orlop__App *a,
+                            char buf[static TENANT_FULL_MAX]) {
+    bool has = *a->tenant && tenants_find(s, a->tenant);
+    return tenant_full(has ? a->tenant : "", a->name, buf);
+}
+
+int tenants_name_volumes(const struct state *s, struct spec *p) {
+    char full[TENANT_FULL_MAX];
+    if (!*p->app->tenant || !tenants_find(s, p->app->tenant)) return 0;
+    for (size_t i = 0; i < p->app->n_volumes; i++) {
+        Orlop__Volume *v = p->app->volumes[i];
+        v->name = arena_strdup(&p->arena, tenant_full(p->app->tenant, tenant_bare(v->name), full));
+        if (!v->name) return -ENOMEM;
+    }
+    return 0;
+}
+
+static void hide_nodes_socket(const Orlop__Service *d) {
+    static char nowhere[] = DOCKER_SOCKET_NOWHERE;
+    for (size_t i = 0; i < d->n_mounts; i++) {
+        if (!docker_socket_is(d, d->mounts[i])) continue;
+        d->mounts[i]->source = nowhere;
+        d->mounts[i]->is_socket = true;
+    }
+}
+
+static int refuse_isolation(const Orlop__Tenant *t, const Orlop__Service *d, const char *isolation,
+                            struct err *why) {
+    return err_say(why, -EPERM, "service %s: tenant %s must not have isolation: %s, but %s",
+                   d->name, t->name, isolation, t->isolation);
+}
+
+int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why) {
+    const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    if (*app->tenant) pb_forget_unknown((ProtobufCMessage *) (uintptr_t) &app->base);
+    for (size_t i = 0; *app->tenant && i < app->n_services; i++)
+        hide_nodes_socket(app->services[i]);
+    for (size_t i = 0; t && *t->isolation && i < app->n_services; i++) {
+        Orlop__Service *d = app->services[i];
+        if (*d->isolation && !str_eq(d->isolation, t->isolation))
+            return refuse_isolation(t, d, d->isolation, why);
+        d->isolation = t->isolation;
+    }
+    return 0;
+}
+
+int tenants_check_isolation(const struct state *s, const char *tenant, const Orlop__Service *d,
+                            const Orlop__Service *old, struct err *why) {
+    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    const bool machine = microvm_wanted(d);
+    if (!t || !*t->isolation || s->rules < RULES_ISOLATION_HOLDS) return 0;
+    if (machine == str_eq(t->isolation, "microvm") || (old && machine == microvm_wanted(old)))
+        return 0;
+    return refuse_isolation(t, d, machine ? "microvm" : "container", why);
+}
+
+int tenants_images(const Orlop__App *app, char *const *only, size_t n_only, tenants_image ask,
+                   void *ctx, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < app->n_services; i++) {
+        const Orlop__Service *d = app->services[i];
+        bool meant = n_only == 0;
+        for (size_t k = 0; k < n_only; k++) meant |= str_eq(only[k], d->name);
+        if (!meant) continue;
+        r = ask(ctx, d, d->image, d->image_digest, why);
+        for (size_t k = 0; r == 0 && k < d->n_mounts; k++)
+            if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__IMAGE)
+                r = ask(ctx, d, d->mounts[k]->source, d->mounts[k]->image_digest, why);
+    }
+    return r;
+}
+
+static int check_pinned(void *ctx, const Orlop__Service *d, const char *image, const char *digest,
+                        struct err *why) {
+    const Orlop__App *app = ctx;
+    if (*digest) return 0;
+    return err_say(why, -EPERM,
+                   "service %s: tenant %s must pin image %.200s by digest: deploy with `orlop up`, "
+                   "which does that",
+                   d->name, app->tenant, image);
+}
+
+int tenants_pin(const Orlop__App *app, char *const *only, size_t n_only, struct err *why) {
+    void *ctx = (void *) (uintptr_t) app;
+    return *app->tenant ? tenants_images(app, only, n_only, check_pinned, ctx, why) : 0;
+}
+
+/* --- writes ---------------------------------------------------------------------------------- */
+
+static int check(const Orlop__Tenant *m, struct err *why) {
+    if (!check_is_app_name(m->name))
+        return err_say(why, -EINVAL,
+                       "invalid tenant name \"%.80s\": use lower-case letters, digits, - and _",
+                       m->name);
+    if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
+        return err_say(why, -EINVAL, "isolation \"%.40s\" is not microvm, container or any",
+                       m->isolation);
+    if (*m->cpuset &&
+        (strlen(m->cpuset) >= VALUE_CPUSET_MAX || !value_cpuset_is_within(m->cpuset, m->cpuset)))
+        return err_say(why, -EINVAL, "invalid cpuset \"%.40s\": use a list such as 0-2,5, or all",
+                       m->cpuset);
+    if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
+        return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_pattern(m->hosts[i], why);
+    return r;
+}
+
+/* An older scheduler would keep the tenant without them. `tenant update` says the defaults that it has read: those are none. */
+static int admit_shares(Orlop__Tenant *t, struct err *why) {
+    if (t->requests == DEFAULT_TENANT_REQUESTS) t->requests = 0;
+    if (t->connections == DEFAULT_TENANT_CONNECTIONS) t->connections = 0;
+    if (!t->disk_bytes && !t->requests && !t->connections && !t->link_bytes && !t->device_bytes)
+        return 0;
+    return err_say(
+        why, -ENOTSUP,
+        "not every scheduler supports disk quotas and rate limits yet: upgrade them all first");
+}
+
+/* An older agent would start the tenant's containers on all of its processors. */
+static int admit_cpuset(const struct state *s, const Orlop__Tenant *t, struct err *why) {
+    if (!*t->cpuset) return 0;
+    if (s->rules < RULES_TENANT_CPUSET)
+        return err_say(
+            why, -ENOTSUP,
+            "not every scheduler supports a tenant's cpuset yet: upgrade them all first");
+    const Orlop__Tenant *old = tenants_find(s, t->name);
+    if (old && str_eq(old->cpuset, t->cpuset)) return 0;
+    list_each (it, &s->nodes_changed) {
+        const struct node *n = list_entry(it, struct node, changed);
+        if (n->inventory->rules < RULES_TENANT_CPUSET)
+            return err_say(why, -ENOTSUP,
+                           "node %s does not support a tenant's cpuset yet: upgrade or remove it",
+                           n->name);
+    }
+    return 0;
+}
+
+int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
+    if (!r->wanted) return 0;
+    if (r->wanted->n_hosts && s->rules < RULES_ROUTES)
+        return err_say(why, -ENOTSUP,
+                       "some schedulers do not support routes: upgrade them all first");
+    int e = admit_cpuset(s, r->wanted, why);
+    if (e < 0) return e;
+    return s->rules < RULES_SHARES ? admit_shares(r->wanted, why) : 0;
+}
+
+static struct tenant *new_tenant(const Orlop__Tenant *m) {
+    size_t bytes = sizeof(struct tenant);
+    for (size_t i = 0; i < m->n_hosts; i++) bytes += sizeof(char *) + strlen(m->hosts[i]) + 1;
+    struct tenant *t = mem_zalloc(bytes);
+    if (!t) return NULL;
+    char *text = (char *) &t->hosts[m->n_hosts];
+    for (size_t i = 0; i < m->n_hosts; i++) {
+        t->hosts[i] = text;
+        text = mempcpy(text, m->hosts[i], strlen(m->hosts[i]) + 1);
+    }
+    return t;
+}
+
+int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
+    int r = check(m, why);
+    if (r < 0) return r;
+    struct tenant *old = map_get(&s->tenants, m->name);
+    if (!old && map_len(&s->tenants) >= TENANTS_MAX)
+        return err_say(why, -ENOSPC, "the limit of %d tenants is reached", TENANTS_MAX);
+    struct tenant *t = new_tenant(m);
+    if (!t) return -ENOMEM;
+    const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* without a newer version's fields */
+    snprintf(t->name, sizeof t->name, "%s", m->name);
+    snprintf(t->isolation, sizeof t->isolation, "%s", m->isolation);
+    snprintf(t->cpuset, sizeof t->cpuset, "%s", m->cpuset);
+    t->m = *m;
+    t->m.base = fresh.base;
+    t->m.name = t->name;
+    t->m.isolation = t->isolation;
+    t->m.cpuset = t->cpuset;
+    t->m.hosts = t->hosts;
+    r = map_set(&s->tenants, t->name, t);
+    mem_free(r < 0 ? t : old);
+    return r;
+}
+
+/* Nodes hear what its networks may now. */
+static void touch_networks(struct state *s, const char *tenant) {
+    struct network *n;
+    for (size_t i = 0; (n = index_next(&s->networks, &i));)
+        if (str_eq(n->tenant, tenant)) state__touch_network(s, n);
+}
+
+int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
+    if (!r->wanted) return err_say(why, -EINVAL, "the request has no tenant");
+    const Orlop__Tenant *old = tenants_find(s, r->wanted->name);
+    if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
+    if (!old && !r->create)
+        return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
+    Orlop__Tenant m = *r->wanted;
+    m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
+    touch_networks(s, m.name);
+    return tenants_restore(s, &m, why);
+}
+
+static int has(struct err *why, const char *tenant, const char *what, const char *verb,
+               const char *name) {
+    return err_say(why, -EBUSY, "tenant %s has %s: `orlop --tenant %s %s %s` removes one of them",
+                   tenant, what, tenant, verb, tenant_bare(name));
+}
+
+/* The next tenant of its name would find them. */
+static int check_volumes(const struct state *s, const char *name, struct err *why) {
+    char own[TENANT_FULL_MAX];
+    const char *volume, *first = NULL;
+    tenant_full(name, "", own);
+    for (size_t i = 0; s->rules >= RULES_TENANT_IS_EMPTY && map_next(&s->homes, &i, &volume, NULL);)
+        if (tenant_same(own, volume) && (!first || strcmp(volume, first) < 0)) first = volume;
+    if (!first) return 0;
+    snprintf(own, sizeof own, "%.*s", (int) strcspn(first, "/"), first); /* of a copy: locality.h */
+    return has(why, name, "volumes", "volume rm", own);
+}
+
+/* -EBUSY: something of it is left. */
+static int check_empty(const struct state *s, const char *name, struct err *why) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!str_eq(a->spec->app->tenant, name)) continue;
+        if (!a->removing) return has(why, name, "apps", "down -p", a->name);
+        if (leftovers_only(a))
+            return err_say(why, -EBUSY,
+                           "tenant %s has containers on node %s, which is down: start the node, or "
+                           "remove it with `orlop node rm`",
+                           name, leftovers_node(a)->name);
+        return err_say(why, -EBUSY, "tenant %s has apps: %s is still being removed", name,
+                       tenant_bare(a->name));
+    }
+    list_each (it, &s->standing) {
+        const struct network *n = list_entry(it, struct network, app_link);
+        if (str_eq(n->tenant, name)) return has(why, name, "networks", "network rm", n->name);
+    }
+    for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) {
+        const Orlop__StoredContent *c = ((const struct stored_content *) value)->m;
+        if (str_eq(c->tenant, name))
+            return has(why, name, "secrets or configs",
+                       c->config ? "secret rm --config" : "secret rm", c->name);
+    }
+    char of[TENANT_FULL_MAX];
+    const Orlop__Snap *snap;
+    const Orlop__Swap *swap;
+    tenant_full(name, "", of);
+    for (size_t i = 0; (snap = snaps_next(s, &i));)
+        if (tenant_same(snap->app, of))
+            return has(why, name, "snapshots", "snapshot rm", snap->name);
+    for (size_t i = 0; (swap = snaps_next_swap(s, &i));)
+        if (tenant_same(swap->app, of) && !snaps_swap_is_over(swap))
+            return has(why, name, "a rollback", "app rollback --accept", swap->app);
+    return check_volumes(s, name, why);
+}
+
+/* They are over, but the next tenant of its name would be told of them. */
+static void forget_swaps_of(struct state *s, const char *tenant) {
+    char of[TENANT_FULL_MAX], app[TENANT_FULL_MAX];
+    const Orlop__Swap *w;
+    tenant_full(tenant, "", of);
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (!tenant_same(w->app, of)) continue;
+        snprintf(app, sizeof app, "%s", w->app);
+        snaps__delete_swap(s, app);
+    }
+}
+
+int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, struct err *why) {
+    struct tenant *t = map_get(&s->tenants, r->name);
+    if (!t) return err_say(why, -ENOENT, "there is no tenant %.64s", r->name);
+    int e = check_empty(s, t->name, why);
+    if (!e) e = identities_forget_tenant(s, t->name);
+    if (e < 0) return e;
+    forget_swaps_of(s, t->name);
+    mem_free(map_del(&s->tenants, t->name));
+    return 0;
+}
+
+/* --- snapshots ------------------------------------------------------------------------------- */
+
+int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    void *value;
+    out->tenants = arena_alloc(a, (map_len(&s->tenants) + 1) * sizeof *out->tenants);
+    if (!out->tenants) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);)
+        out->tenants[out->n_tenants++] = &((struct tenant *) value)->m;
+    return 0;
+}
+
+int tenants_part_with(struct state *s, struct map *before, bool with_people) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; map_next(before, &i, NULL, &value);) {
+        const Orlop__Tenant *was = &((struct tenant *) value)->m, *is = tenants_find(s, was->name);
+        if (!r && with_people && !(is && is->created_unix_ms == was->created_unix_ms))
+            r = identities_forget_tenant(s, was->name);
+        mem_free(value);
+    }
+    map_fini(before);
+    return r;
+}
+
+void tenants_clamp_times(struct state *s) {
+    void *value;
+    for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);) {
+        Orlop__Tenant *t = &((struct tenant *) value)->m;
+        if (t->created_unix_ms > s->now_ms) t->created_unix_ms = s->now_ms;
+    }
+}
+
+void tenants_fini(struct state *s) {
+    void *value;
+    for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);) mem_free(value);
+    map_fini(&s->tenants);
+}

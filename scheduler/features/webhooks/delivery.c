@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "delivery.h"
+
+#include <errno.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "sender.h"
+
+enum { COURIER_BUDGET = 1 << 20, COURIER_SILENT_MS = 2 * WEBHOOK_ANSWER_MS };
+
+struct courier {
+    struct arena arena;
+    Orlop__StoredWebhook *to;
+    struct list queue; /* struct letter; the first is being tried */
+    uint32_t waiting, of_tenants;
+    unsigned tries; /* of the first */
+    bool posted;    /* its result is awaited */
+    struct sender *sender;
+    int64_t sender_since_ms;
+    uv_timer_t timer; /* the next attempt, a sender that is silent, or one that is idle */
+
+    uint64_t delivered, dropped;
+    int64_t last_ms;
+    bool last_ok;
+    char last[ERR_TEXT_MAX + 32];
+};
+
+static void on_due(uv_timer_t *t);
+
+static void wake_in(struct courier *c, int64_t ms) {
+    ensure(uv_timer_start(&c->timer, on_due, (uint64_t) ms, 0) == 0);
+}
+
+static void forget_letter(struct courier *c, struct list *link) {
+    c->of_tenants -= list_entry(link, struct letter, link)->of_tenant;
+    list_del(link);
+    mem_free(list_entry(link, struct letter, link));
+    c->waiting--;
+}
+
+static void note_result(struct courier *c, const struct webhook_result *r, bool given_up) {
+    const char *end = given_up ? "; dropped" : "";
+    c->last_ms = clock_unix_ms();
+    c->last_ok = letter_is_taken(r);
+    if (r->status)
+        snprintf(c->last, sizeof c->last, "HTTP %d%s", r->status, end);
+    else
+        snprintf(c->last, sizeof c->last, "%s%s", r->err.text, end);
+    if (!c->last_ok)
+        log_warn("webhook.failed", "name=%s tries=%u result=\"%s\"", c->to->name, c->tries,
+                 c->last);
+}
+
+static void conclude(struct courier *c, const struct webhook_result *r) {
+    bool taken = letter_is_taken(r);
+    int64_t pause_ms = taken ? -1 : letter_pause_ms(++c->tries, r);
+    c->posted = false;
+    note_result(c, r, !taken && pause_ms < 0);
+    if (!taken || clock_mono_ms() - c->sender_since_ms > COURIER_SENDER_MS)
+        sender_end(steal_ptr(&c->sender));
+    if (pause_ms >= 0) {
+        wake_in(c, pause_ms);
+        return;
+    }
+    c->delivered += taken;
+    c->dropped += !taken;
+    c->tries = 0;
+    forget_letter(c, c->queue.next);
+    wake_in(c, c->waiting ? 0 : COURIER_IDLE_MS);
+}
+
+static void on_heard(void *ctx, const struct webhook_result *r) {
+    static const struct webhook_result ended = {.err.text = "orlop-fetch exited without a result"};
+    struct courier *c = ctx;
+    if (c->posted)
+        conclude(c, r ? r : &ended);
+    else
+        sender_end(steal_ptr(&c->sender));
+}
+
+static int post_first(struct courier *c, struct err *err) {
+    struct webhook_post post;
+    if (!letter_post(list_entry(c->queue.next, struct letter, link), c->to, clock_unix_ms() / 1000,
+                     &post))
+        return err_set(err, -ENOMEM, "sign");
+    if (!c->sender) c->sender_since_ms = clock_mono_ms();
+    int r = c->sender ? 0 : sender_start(c->timer.loop, on_heard, c, &c->sender, err);
+    return r < 0 ? r : sender_post(c->sender, &post, err);
+}
+
+static void on_due(uv_timer_t *t) {
+    struct courier *c = t->data;
+    struct webhook_result failed = {.err.text = "orlop-fetch timed out"};
+    if (!c->waiting) {
+        sender_end(steal_ptr(&c->sender));
+    } else if (c->posted || post_first(c, &failed.err) < 0) {
+        conclude(c, &failed);
+    } else {
+        c->posted = true;
+        wake_in(c, COURIER_SILENT_MS);
+    }
+}
+
+/* Tenants can make events at will, and must not hide by them that a node is down. */
+static struct list *which_goes(const struct courier *c) {
+    struct list *oldest = c->queue.next->next;
+    for (struct list *it = oldest; c->of_tenants && it != &c->queue; it = it->next)
+        if (list_entry(it, struct letter, link)->of_tenant) return it;
+    return oldest;
+}
+
+void courier_add(struct courier *c, struct letter *l) {
+    c->dropped += !l || c->waiting == COURIER_QUEUE_MAX;
+    if (!l) return;
+    list_add_tail(&c->queue, &l->link);
+    c->of_tenants += l->of_tenant;
+    if (!c->waiting++) wake_in(c, 0);
+    if (c->waiting > COURIER_QUEUE_MAX) forget_letter(c, which_goes(c));
+}
+
+void courier_tell(const struct courier *c, Orlop__WebhookInfo *ret) {
+    ret->delivered = c->delivered;
+    ret->dropped = c->dropped;
+    ret->waiting = c->waiting;
+    ret->last_unix_ms = c->last_ms;
+    ret->last_ok = c->last_ok;
+    ret->last_result = (char *) (uintptr_t) c->last;
+}
+
+const Orlop__StoredWebhook *courier_webhook(const struct courier *c) {
+    return c->to;
+}
+
+static void free_courier(struct courier *c) {
+    if (c->to && c->to->secret.len) explicit_bzero(c->to->secret.data, c->to->secret.len);
+    arena_fini(&c->arena);
+    mem_free(c);
+}
+
+struct courier *courier_new(uv_loop_t *loop, const Orlop__StoredWebhook *to) {
+    struct courier *c = mem_zalloc(sizeof *c);
+    if (!c) return NULL;
+    arena_init(&c->arena, COURIER_BUDGET);
+    if (!(c->to = arena_copy(&c->arena, &to->base))) {
+        free_courier(c);
+        return NULL;
+    }
+    list_init(&c->queue);
+    ensure(uv_timer_init(loop, &c->timer) == 0);
+    c->timer.data = c;
+    return c;
+}
+
+static void on_courier_closed(uv_handle_t *h) {
+    free_courier(h->data);
+}
+
+void courier_close(struct courier *c) {
+    if (c->waiting) log_warn("webhook.lost", "name=%s events=%u", c->to->name, c->waiting);
+    list_each_safe (it, &c->queue) forget_letter(c, it);
+    sender_end(c->sender);
+    uv_close((uv_handle_t *) &c->timer, on_courier_closed);
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "webhooks.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/check.h"
+#include "scheduler/state/names.h"
+
+enum { WEBHOOK_BUDGET = 1 << 20, WEBHOOK_KIND_LEN = 64 };
+
+const Orlop__StoredWebhook *webhooks_find(const struct state *s, const char *name) {
+    const struct webhook *w = map_get(&s->webhooks, name);
+    return w ? w->m : NULL;
+}
+
+bool webhooks_kind_matches(const char *pattern, const char *kind) {
+    size_t n = strlen(pattern);
+    return n && pattern[n - 1] == '*' ? strncmp(pattern, kind, n - 1) == 0 : str_eq(pattern, kind);
+}
+
+bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app) {
+    if (*m->app && !names_app(m->app, app)) return false;
+    for (size_t i = 0; i < m->n_kinds; i++)
+        if (webhooks_kind_matches(m->kinds[i], kind)) return true;
+    return !m->n_kinds;
+}
+
+/* No sentence repeats it: many have a password in their path. */
+static int check_address(const char *url, struct err *why) {
+    size_t scheme = str_starts(url, "https://") ? 8 : str_starts(url, "http://") ? 7 : 0;
+    if (!scheme || !strcspn(url + scheme, "/?#:"))
+        return err_say(why, -EINVAL, "a webhook URL must begin with https://HOST or http://HOST");
+    if (strlen(url) >= WEBHOOK_URL_MAX)
+        return err_say(why, -EINVAL, "a webhook URL must have fewer than %d characters",
+                       WEBHOOK_URL_MAX);
+    for (const unsigned char *c = (const unsigned char *) url; *c; c++)
+        if (*c <= ' ' || *c > '~' || *c == '\\')
+            return err_say(
+                why, -EINVAL,
+                "the webhook URL contains a space, or a character that must be encoded as %%XX");
+    return 0;
+}
+
+static int check_webhook(const struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
+    if (!check_is_name(m->name, CHECK_NAME_MAX))
+        return err_say(why, -EINVAL, "invalid webhook name \"%.64s\"", m->name);
+    if (m->secret.len < WEBHOOK_SECRET_MIN || m->secret.len > WEBHOOK_SECRET_MAX)
+        return err_say(why, -EINVAL, "a webhook's secret has %d to %d bytes", WEBHOOK_SECRET_MIN,
+                       WEBHOOK_SECRET_MAX);
+    if (strlen(m->app) >= TENANT_FULL_MAX) return err_say(why, -EINVAL, "the app name is too long");
+    if (m->n_kinds > WEBHOOK_KINDS_MAX)
+        return err_say(why, -EINVAL, "a webhook names at most %d kinds of events",
+                       WEBHOOK_KINDS_MAX);
+    for (size_t i = 0; i < m->n_kinds; i++)
+        if (strlen(m->kinds[i]) > WEBHOOK_KIND_LEN)
+            return err_say(why, -EINVAL, "the event kind is too long");
+    if (webhooks_find(s, m->name))
+        return err_say(why, -EEXIST, "webhook %s already exists: remove it, or choose another name",
+                       m->name);
+    if (map_len(&s->webhooks) >= WEBHOOKS_MAX)
+        return err_say(why, -ENOSPC, "a cluster has at most %d webhooks", WEBHOOKS_MAX);
+    return check_address(m->url, why);
+}
+
+static void free_webhook(struct webhook *w) {
+    if (w->m) explicit_bzero(w->m->secret.data, w->m->secret.len);
+    arena_fini(&w->arena);
+    mem_free(w);
+}
+
+int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
+    int r = check_webhook(s, m, why);
+    if (r < 0) return r;
+    struct webhook *w = mem_zalloc(sizeof *w);
+    if (!w) return -ENOMEM;
+    arena_init(&w->arena, WEBHOOK_BUDGET);
+    w->m = arena_copy(&w->arena, &m->base);
+    r = w->m ? map_set(&s->webhooks, m->name, w) : arena_error(&w->arena, "webhook", why);
+    if (r < 0) free_webhook(w);
+    return r;
+}
+
+static int may_add(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
+    if (s->rules < RULES_WEBHOOKS)
+        return err_say(why, -ENOTSUP,
+                       "some schedulers do not support webhooks: upgrade them all first");
+    return r->webhook ? 0 : err_say(why, -EINVAL, "the request has no webhook");
+}
+
+int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
+    int e = may_add(s, r, why);
+    if (e < 0) return e;
+    pb_forget_unknown(&r->webhook->base);
+    return check_webhook(s, r->webhook, why);
+}
+
+int apply__webhook_add(struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
+    int e = may_add(s, r, why);
+    if (e < 0) return e;
+    Orlop__StoredWebhook m = *r->webhook;
+    m.created_unix_ms = s->now_ms;
+    m.created_idx = s->applied_idx;
+    return webhooks_restore(s, &m, why);
+}
+
+int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRequest *r, struct err *why) {
+    struct webhook *w = map_del(&s->webhooks, r->name);
+    if (!w) return err_say(why, -ENOENT, "there is no webhook %.64s", r->name);
+    free_webhook(w);
+    return 0;
+}
+
+int webhooks_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    void *w;
+    out->webhooks = arena_alloc(a, (map_len(&s->webhooks) + 1) * sizeof *out->webhooks);
+    if (!out->webhooks) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->webhooks, &i, NULL, &w);)
+        out->webhooks[out->n_webhooks++] = ((struct webhook *) w)->m;
+    return 0;
+}
+
+void webhooks_fini(struct state *s) {
+    void *w;
+    for (size_t i = 0; map_next(&s->webhooks, &i, NULL, &w);) free_webhook(w);
+    map_fini(&s->webhooks);
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop webhook`. Responses never contain the secret or the full URL. */
+#include "scheduler/features/webhooks/state/webhooks.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/write.h"
+#include "scheduler/core/events.h"
+#include "scheduler/features/webhooks/notifier.h"
+
+static bool means_a_kind(const char *pattern) {
+    const char *kind;
+    for (size_t i = 0; (kind = events_kind_at(i)); i++)
+        if (*kind && webhooks_kind_matches(pattern, kind)) return true;
+    return false;
+}
+
+/* Which kinds there are differs between releases: so it is asked here, and not when the entry is applied. */
+void api__webhook_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__WebhookAddRequest *r = (const void *) req;
+    for (size_t i = 0; r->webhook && i < r->webhook->n_kinds; i++) {
+        if (means_a_kind(r->webhook->kinds[i])) continue;
+        bus_fail(stream, -EINVAL, "unknown event kind '%.64s'; see `orlop help events`",
+                 r->webhook->kinds[i]);
+        return;
+    }
+    api__write(s, stream, ORLOP__ENTRY__WHAT_WEBHOOK_ADD, req, r->request);
+}
+
+void api__webhook_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__WebhookRemoveRequest *r = (const void *) req;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE, req, r->request);
+}
+
+void api__webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__WebhookInfo infos[WEBHOOKS_MAX], *list[WEBHOOKS_MAX];
+    Orlop__WebhookListAnswer m = ORLOP__WEBHOOK_LIST_ANSWER__INIT;
+    char hosts[WEBHOOKS_MAX][280];
+    void *value;
+    (void) req;
+    m.webhooks = list;
+    for (size_t i = 0, n = 0; map_next(&s->state.webhooks, &i, NULL, &value); n++) {
+        const Orlop__StoredWebhook *w = ((const struct webhook *) value)->m;
+        Orlop__WebhookInfo *info = list[m.n_webhooks++] = &infos[n];
+        int len;
+        const char *host = webhook_host(w->url, &len);
+        snprintf(hosts[n], sizeof *hosts, "%.*s://%.*s", (int) strcspn(w->url, ":"), w->url, len,
+                 host);
+        orlop__webhook_info__init(info);
+        info->name = w->name;
+        info->host = hosts[n];
+        info->kinds = w->kinds;
+        info->n_kinds = w->n_kinds;
+        info->app = w->app;
+        info->created_unix_ms = w->created_unix_ms;
+        couriers_tell(s->couriers, w->name, info);
+    }
+    bus_answer_pb(stream, &m.base);
+}

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "docker_port.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "listen.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/bus/http_worker.h"
+#include "proto/bus/tls_pipe.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/socket.h"
+#include "server_cert.h"
+
+enum { LOOK_MS = 1000 };
+
+/* One certificate. */
+struct seat {
+    struct desk *desk; /* NULL: it is free */
+    struct bus_peer who;
+    char tenant[TENANT_NAME_MAX];
+    size_t clients;
+};
+
+struct client_of_port {
+    struct list link; /* the oldest first */
+    struct docker_port *port;
+    struct tls_pipe *pipe;
+    struct seat *seat; /* NULL: a stranger so far */
+    int64_t came_ms;
+};
+
+struct docker_port {
+    struct sched *sched;
+    int listener;
+    uv_poll_t coming;
+    uv_timer_t look;
+    unsigned handles;
+    struct docker_face face;
+    struct list clients;
+    size_t strangers;
+    struct seat seats[DOCKER_PORT_MEMBERS];
+};
+
+/* --- what workers ask ------------------------------------------------------------------------ */
+
+/* No matter of rights: Docker's clients ask for more than some may have, and would give up. */
+static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
+                       const uint8_t *body, size_t len) {
+    struct sched *s = ctx;
+    enum role role = bus_conn_peer(c).role;
+    const struct method *m = method_find(s->methods, method), *none = socket_unseen(method);
+    bool of_tenant = role == ROLE_TENANT || role == ROLE_TENANT_VIEWER;
+    if (method == ORLOP__METHOD__APP_SPEC && (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER))
+        method = ORLOP__METHOD__APP_OUTLINE;
+    if (of_tenant && m && none && m->tenants != TENANTS_MAY)
+        none->handler(s, stream, NULL);
+    else
+        api_conn_ops.request(s, c, stream, method, body, len);
+}
+
+/* --- seats ----------------------------------------------------------------------------------- */
+
+static bool is_same(const struct bus_peer *a, const struct bus_peer *b) {
+    return str_eq(a->name, b->name) && a->id == b->id && a->role == b->role &&
+           memcmp(a->key, b->key, sizeof a->key) == 0;
+}
+
+/* WHO's own, else one that is free. NULL: there is none for it. */
+static struct seat *find_seat(struct docker_port *p, const struct bus_peer *who,
+                              const char *tenant) {
+    struct seat *free_one = NULL;
+    size_t of_tenants = 0, of_own = 0;
+    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
+        if (t->desk && is_same(&t->who, who)) return t;
+        if (!t->desk) free_one = t;
+        of_tenants += t->desk && *t->tenant;
+        of_own += t->desk && str_eq(t->tenant, tenant);
+    }
+    bool full = of_tenants >= DOCKER_PORT_MEMBERS / 2 || of_own >= DOCKER_PORT_OF_TENANT;
+    return *tenant && full ? NULL : free_one;
+}
+
+static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
+    static const struct bus_conn_ops ops = {.request = on_request};
+    struct sched *s = p->sched;
+    char name[32], dir[PATHS_FULL_MAX];
+    snprintf(name, sizeof name, "docker-tls/%td", t - p->seats);
+    int r = fd_mkdirs(AT_FDCWD, paths_run(&s->paths, name, dir), 0700);
+    if (r < 0) return err_set(err, r, "create %s", dir);
+    const struct desk_config c = {.loop = s->loop,
+                                  .bus = s->bus,
+                                  .dir = dir,
+                                  .socket = "docker.sock",
+                                  .yields = *t->tenant != 0,
+                                  .ops = &ops,
+                                  .ctx = s,
+                                  .as = &t->who};
+    return desk_open(&c, &t->desk, err);
+}
+
+static int take_seat(struct docker_port *p, const struct bus_peer *who, struct seat **ret,
+                     struct err *err) {
+    const Orlop__StoredPrincipal *row = NULL;
+    int r = roles_check(p->sched, who, NEED_READ, err);
+    if (r == 0 && who->role == ROLE_SCHEDULER)
+        r = err_say(err, -EPERM, "the Docker API requires a user's certificate");
+    if (r == 0) r = roles_find(p->sched, who, &row, err);
+    if (r < 0) return r;
+    struct seat *t = *ret = find_seat(p, who, row->tenant);
+    if (!t || t->clients >= DOCKER_PORT_CLIENTS)
+        return err_say(err, -EBUSY, "too many Docker API clients; retry later");
+    if (t->desk) return 0;
+    t->who = *who;
+    snprintf(t->tenant, sizeof t->tenant, "%s", row->tenant);
+    return open_seat(p, t, err);
+}
+
+/* --- clients --------------------------------------------------------------------------------- */
+
+/* A socket on which WHY is the answer to whatever is asked. Clients show the sentence. */
+static int refusal(const struct err *why) {
+    struct err plain = *why;
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0) return -errno;
+    str_make_printable(plain.text, "");
+    (void) dprintf(ends[1],
+                   "HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %zu\r\n"
+                   "Connection: close\r\n\r\n%s",
+                   why->code == -EBUSY || why->code == -EAGAIN ? "503 Service Unavailable"
+                                                               : "403 Forbidden",
+                   strlen(plain.text), plain.text);
+    fd_close(&ends[1]);
+    return ends[0];
+}
+
+static int on_shaken(void *ctx, const struct bus_peer *who) {
+    struct client_of_port *k = ctx;
+    struct err why = {0};
+    struct seat *t = NULL;
+    if (take_seat(k->port, who, &t, &why) < 0) return refusal(&why);
+    k->port->strangers--;
+    k->seat = t;
+    t->clients++;
+    return desk_connect(t->desk);
+}
+
+static void end_client(void *ctx) {
+    struct client_of_port *k = ctx;
+    if (k->seat)
+        k->seat->clients--;
+    else
+        k->port->strangers--;
+    tls_pipe_close(k->pipe);
+    list_del(&k->link);
+    mem_free(k);
+}
+
+static void on_coming(uv_poll_t *h, int status, int events);
+
+/* Strangers that are late, seats that nobody has any more; and a listener that was out of descriptors. */
+static void on_look(uv_timer_t *timer) {
+    struct docker_port *p = timer->data;
+    bool busy = false;
+    list_each_safe (it, &p->clients) {
+        struct client_of_port *k = list_entry(it, struct client_of_port, link);
+        bool late = clock_mono_ms() - k->came_ms > DOCKER_PORT_SHAKE_MS;
+        if (k->seat ? !roles_is_member(p->sched, &k->seat->who) : late) end_client(k);
+    }
+    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
+        if (t->desk && !t->clients && !desk_has_worker(t->desk))
+            desk_close(steal_ptr(&t->desk), false);
+        busy |= t->desk != NULL;
+    }
+    (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
+    if (!busy && list_empty(&p->clients)) uv_timer_stop(timer);
+}
+
+static void end_a_stranger(struct docker_port *p) {
+    struct tls_pipe *pipes[DOCKER_PORT_STRANGERS + 1];
+    size_t n = 0;
+    list_each (it, &p->clients) {
+        const struct client_of_port *k = list_entry(it, struct client_of_port, link);
+        if (!k->seat) pipes[n++] = k->pipe;
+    }
+    end_client(tls_pipe_to_go(pipes, n));
+}
+
+static int add_client(struct docker_port *p, int accepted, struct err *err) {
+    static const struct tls_pipe_ops ops = {.shaken = on_shaken, .over = end_client};
+    static const int on = 1;
+    auto_fd int fd = accepted;
+    int r = docker_face_update(&p->face, &p->sched->state, fd, err);
+    if (r < 0) return r;
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
+    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
+                      sizeof on); /* who is gone leaves its seat */
+    auto_free struct client_of_port *k = mem_zalloc(sizeof *k);
+    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
+    k->port = p;
+    k->came_ms = clock_mono_ms();
+    list_add_tail(&p->clients, &steal_ptr(&k)->link);
+    if (++p->strangers > DOCKER_PORT_STRANGERS) end_a_stranger(p);
+    return 0;
+}
+
+static void on_coming(uv_poll_t *h, int status, int events) {
+    struct docker_port *p = h->data;
+    struct err err = {0};
+    (void) status;
+    (void) events;
+    int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
+    if (!uv_is_active((uv_handle_t *) &p->look))
+        (void) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
+    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_client(p, fd, &err)) == 0)
+        return;
+    log_warn("docker.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
+    (void) uv_poll_stop(h);
+}
+
+/* --- the port -------------------------------------------------------------------------------- */
+
+static int set_up(struct docker_port *p, const char *wish, struct err *err) {
+    uint16_t port;
+    const char *names = listen_read_wish(wish, &port);
+    if (!names)
+        return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS must be PORT[,NAME...], for example 2376");
+    int r = docker_face_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
+    if (r < 0) return r;
+    p->listener = listen_everywhere(port);
+    r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->coming, p->listener);
+    return r < 0 ? err_set(err, r, "listen on port %u", port) : 0;
+}
+
+static void port_free(struct docker_port *p) {
+    if (!p) return;
+    fd_close(&p->listener);
+    docker_face_fini(&p->face);
+    mem_free(p);
+}
+
+struct docker_port *docker_port_open(struct sched *s, const char *wish) {
+    struct err err = {0};
+    if (str_empty(wish)) return NULL;
+    struct docker_port *p = mem_zalloc(sizeof *p);
+    if (p) *p = (struct docker_port){.sched = s, .listener = -1, .handles = 2};
+    if (!p || set_up(p, wish, &err) < 0) {
+        log_error("docker.port", "err=\"%s\" next=\"continue without this port\"",
+                  p ? err.text : "out of memory");
+        port_free(p);
+        return NULL;
+    }
+    list_init(&p->clients);
+    (void) uv_timer_init(s->loop, &p->look); /* cannot fail, nor can the next */
+    (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
+    p->coming.data = p->look.data = p;
+    return p;
+}
+
+static void on_closed(uv_handle_t *h) {
+    struct docker_port *p = h->data;
+    if (--p->handles == 0) port_free(p);
+}
+
+void docker_port_close(struct docker_port *p) {
+    if (!p) return;
+    list_each_safe (it, &p->clients) end_client(list_entry(it, struct client_of_port, link));
+    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++)
+        if (t->desk) desk_close(t->desk, true);
+    uv_close((uv_handle_t *) &p->coming, on_closed);
+    uv_close((uv_handle_t *) &p->look, on_closed);
+}

@@ -1,0 +1,427 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "http_port.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include "http.pb-c.h"
+#include "listen.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/str.h"
+#include "proto/bus/http_worker.h"
+#include "proto/bus/tls_pipe.h"
+#include "proto/identity/token.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/bearer.h"
+#include "server_cert.h"
+
+enum {
+    WATCH_MS = 1000,
+    UNHEARD_MS = 10000, /* a token that the leader knows is in our log within this */
+    PEM_MAX = 64 << 10,
+};
+
+struct http_port {
+    struct sched *sched;
+    struct sched_waiter waiter;
+    uv_timer_t watch;
+    unsigned handles;
+    struct err plain_trouble, secure_trouble;
+    struct list leases;
+
+    struct desk *plain; /* NULL: none */
+    uint16_t port;
+    bool tried;
+
+    struct desk *secure; /* NULL: none */
+    uint16_t tls_port;
+    char tls_name[HOST_MAX];
+    int listener;
+    uv_poll_t coming;
+    struct docker_face face;
+    const char *cert_file, *key_file; /* NULL: the cluster signs */
+    struct list shaking, shaken;      /* struct tls_client, the oldest first */
+    size_t n_shaking, n_clients;
+};
+
+static void on_watch(uv_timer_t *t);
+
+static void keep_watch(struct http_port *p) {
+    if (!uv_is_active((uv_handle_t *) &p->watch))
+        (void) uv_timer_start(&p->watch, on_watch, WATCH_MS, WATCH_MS);
+}
+
+/* --- what workers ask ------------------------------------------------------------------------ */
+
+/* A stream is over with the token that has opened it. */
+struct lease {
+    struct list link;
+    struct bus_stream *stream;
+    uint8_t hash[TOKEN_HASH_LEN];
+    int64_t unheard_until_ms; /* 0: its token was seen here */
+};
+
+static void lease_free(void *ctx) {
+    struct lease *l = ctx;
+    list_del(&l->link);
+    mem_free(l);
+}
+
+static void check_leases(struct http_port *p) {
+    struct sched *s = p->sched;
+    int64_t now_ms = sched_now_ms(s);
+    list_each (it, &p->leases) {
+        struct lease *l = list_entry(it, struct lease, link);
+        if (identities_bearer(&s->state, l->hash, now_ms))
+            l->unheard_until_ms = 0;
+        else if (s->ready || clock_mono_ms() > l->unheard_until_ms)
+            bus_fail(l->stream, -ENOKEY, BEARER_UNKNOWN);
+    }
+}
+
+static int add_lease(struct http_port *p, struct bus_stream *stream, const uint8_t *body,
+                     size_t len) {
+    struct scope q = {.body = body, .len = len};
+    struct bus_peer who;
+    struct arena a;
+    struct lease *l = mem_zalloc(sizeof *l);
+    if (!l) return -ENOMEM;
+    arena_init(&a, 2 * BUS_FRAME_MAX);
+    if (bearer_unwrap(p->sched, &a, &who, &q, NULL) < 0)
+        l->unheard_until_ms = clock_mono_ms() + UNHEARD_MS;
+    arena_fini(&a);
+    memcpy(l->hash, who.key, sizeof l->hash);
+    l->stream = stream;
+    list_add_tail(&p->leases, &l->link);
+    bus_stream_on_free(stream, lease_free, l);
+    keep_watch(p);
+    return 0;
+}
+
+static void on_worker_asks(void *ctx, struct bus_conn *c, struct bus_stream *stream,
+                           uint32_t method, const uint8_t *body, size_t len) {
+    struct http_port *p = ctx;
+    bool borne = method == ORLOP__METHOD__FOR_BEARER;
+    if (!borne && method != ORLOP__METHOD__TOKEN_SHOW && method != ORLOP__METHOD__TOKEN_EXCHANGE &&
+        method != ORLOP__METHOD__TOKEN_END)
+        bus_fail(stream, -ENOKEY, "an API token is required");
+    else if (borne && add_lease(p, stream, body, len) < 0)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        api_conn_ops.request(p->sched, c, stream, method, body, len);
+}
+
+/* LISTENER is taken; NULL: clients come by desk_connect. */
+static int open_desk(struct http_port *p, const char *dir, const int *listener, struct desk **ret,
+                     struct err *err) {
+    static const struct bus_conn_ops ops = {.request = on_worker_asks};
+    static const struct bus_peer nobody = {.uid = (uid_t) -1, .bears = true};
+    const struct desk_config c = {.loop = p->sched->loop,
+                                  .bus = p->sched->bus,
+                                  .dir = dir,
+                                  .socket = "clients.sock",
+                                  .listener = listener,
+                                  .own_api = true,
+                                  .ops = &ops,
+                                  .ctx = p,
+                                  .as = &nobody};
+    return desk_open(&c, ret, err);
+}
+
+static void log_trouble(const struct err *err) {
+    log_error("http.port", "err=\"%s\" next=\"continue without this port\"", err->text);
+}
+
+/* --- plain, on this machine ------------------------------------------------------------------ */
+
+/* Pages that are open look for it where it was. */
+static int listen_as_before(const char *dir, uint16_t *ret_port) {
+    char file[PATHS_FULL_MAX + 8], number[8];
+    auto_free char *text = NULL;
+    size_t len;
+    snprintf(file, sizeof file, "%s/port", dir);
+    if (fd_read_file(AT_FDCWD, file, sizeof number, &text, &len) < 0 ||
+        !listen_read_wish(text, ret_port) || *ret_port > HTTP_PORT_USUAL)
+        *ret_port = HTTP_PORT_USUAL;
+    int fd = listen_on_loopback(*ret_port);
+    for (uint16_t next = HTTP_PORT_USUAL; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
+        fd = listen_on_loopback(*ret_port = next);
+    len = (size_t) snprintf(number, sizeof number, "%u", *ret_port);
+    if (fd >= 0)
+        (void) !fd_replace_file(AT_FDCWD, file, number, len, 0600); /* else another next time */
+    return fd;
+}
+
+static int listen_plain(struct http_port *p, struct err *err) {
+    const char *wish = getenv("ORLOP_HTTP"), *rest = "";
+    char dir[PATHS_FULL_MAX];
+    uint16_t port = 0;
+    if (!str_empty(wish) && str_eq(wish, "off")) return 0;
+    if (!str_empty(wish)) rest = listen_read_wish(wish, &port);
+    if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
+    int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
+    if (r < 0) return err_set(err, r, "create %s", dir);
+    int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
+    if (fd == -EADDRINUSE && str_empty(wish))
+        return err_say(err, fd,
+                       "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
+                       HTTP_PORT_LOWEST, HTTP_PORT_USUAL);
+    if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
+    r = open_desk(p, dir, &fd, &p->plain, err);
+    if (r < 0) return r;
+    p->port = port;
+    log_info("http.port", "address=127.0.0.1:%u", port);
+    return 0;
+}
+
+static void open_plain(struct http_port *p) {
+    p->tried = true;
+    p->plain_trouble = (struct err){0};
+    if (!p->plain && listen_plain(p, &p->plain_trouble) < 0) log_trouble(&p->plain_trouble);
+}
+
+static bool has_bearers(const struct state *s) {
+    const Orlop__StoredToken *t;
+    for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
+        if (t->kind) return true;
+    return false;
+}
+
+static void on_entries(struct sched_waiter *w) {
+    struct http_port *p = container_of(w, struct http_port, waiter);
+    if (!p->tried && has_bearers(&p->sched->state)) open_plain(p);
+    if (!list_empty(&p->leases)) check_leases(p);
+}
+
+/* --- with TLS -------------------------------------------------------------------------------- */
+
+struct tls_client {
+    struct list link;
+    struct http_port *port;
+    struct tls_pipe *pipe;
+    int64_t came_ms;
+    bool shaken;
+};
+
+static int on_handshake(void *ctx, const struct bus_peer *who) {
+    struct tls_client *k = ctx;
+    (void) who;
+    k->shaken = true;
+    k->port->n_shaking--;
+    list_del(&k->link);
+    list_add_tail(&k->port->shaken, &k->link);
+    return desk_connect(k->port->secure);
+}
+
+static void end_tls_client(void *ctx) {
+    struct tls_client *k = ctx;
+    k->port->n_shaking -= !k->shaken;
+    k->port->n_clients--;
+    tls_pipe_close(k->pipe);
+    list_del(&k->link);
+    mem_free(k);
+}
+
+static uint64_t mark_of_file(const char *path) {
+    struct stat st = {0};
+    (void) stat(path, &st); /* who reads it says why */
+    const int64_t parts[] = {(int64_t) st.st_ino, st.st_size, st.st_ctim.tv_sec,
+                             st.st_ctim.tv_nsec};
+    return str_hash(parts, sizeof parts);
+}
+
+static int read_given(const struct http_port *p, struct tls_contexts *ret, struct err *err) {
+    auto_free char *chain = NULL;
+    char *key = NULL;
+    size_t len;
+    int r = fd_read_file(AT_FDCWD, p->cert_file, PEM_MAX, &chain, &len);
+    if (r < 0) return err_set(err, r, "read %s", p->cert_file);
+    r = fd_read_file(AT_FDCWD, p->key_file, PEM_MAX, &key, &len);
+    if (r < 0) return err_set(err, r, "read %s", p->key_file);
+    r = tls_contexts_init_public(ret, chain, key, err);
+    cert_forget_key(key);
+    return r < 0 ? err_wrap(err, r, "use %s", p->cert_file) : 0;
+}
+
+/* Files that were renewed are read again. While they do not fit each other, the pair of before serves. */
+static int update_given(struct http_port *p, struct err *err) {
+    struct tls_contexts next;
+    uint64_t mark = mark_of_file(p->cert_file) * 3 + mark_of_file(p->key_file);
+    if (p->face.tls.listen && mark == p->face.mark) return 0;
+    p->face.mark = mark;
+    int r = read_given(p, &next, err);
+    if (r < 0 && !p->face.tls.listen) return r;
+    if (r < 0) {
+        log_warn("http.port", "err=\"%s\" next=\"keep the previous certificate\"", err->text);
+        return 0;
+    }
+    tls_contexts_fini(&p->face.tls);
+    p->face.tls = next;
+    return 0;
+}
+
+/* Who does not read would keep its place for ever, though the worker has sent it away. */
+static void end_left_clients(struct http_port *p) {
+    list_each_safe (it, &p->shaken) {
+        struct tls_client *k = list_entry(it, struct tls_client, link);
+        if (tls_pipe_is_left(k->pipe)) end_tls_client(k);
+    }
+}
+
+static void end_a_handshake(struct http_port *p) {
+    struct tls_pipe *pipes[HTTP_PORT_SHAKES];
+    size_t n = 0;
+    list_each (it, &p->shaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
+    end_tls_client(tls_pipe_to_go(pipes, n));
+}
+
+static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
+    static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_tls_client};
+    static const int on = 1;
+    auto_fd int fd = accepted;
+    if (p->n_shaking >= HTTP_PORT_SHAKES) end_a_handshake(p);
+    if (p->n_clients >= HTTP_PORT_CLIENTS) end_left_clients(p);
+    if (p->n_clients >= HTTP_PORT_CLIENTS) return 0;
+    int r = p->cert_file ? update_given(p, err)
+                         : docker_face_update(&p->face, &p->sched->state, fd, err);
+    if (r < 0) return r;
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
+    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
+                      sizeof on); /* who is gone leaves its place */
+    auto_free struct tls_client *k = mem_zalloc(sizeof *k);
+    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
+    k->port = p;
+    k->came_ms = clock_mono_ms();
+    list_add_tail(&p->shaking, &steal_ptr(&k)->link);
+    p->n_shaking++;
+    p->n_clients++;
+    return 0;
+}
+
+static void on_tls_coming(uv_poll_t *h, int status, int events) {
+    struct http_port *p = h->data;
+    struct err err = {0};
+    (void) status, (void) events;
+    int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
+    keep_watch(p);
+    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_tls_client(p, fd, &err)) == 0)
+        return;
+    log_warn("http.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
+    (void) uv_poll_stop(h);
+}
+
+static int choose_certificate(struct http_port *p, const char *names, struct err *err) {
+    const char *cert = getenv("ORLOP_HTTPS_CERT"), *key = getenv("ORLOP_HTTPS_KEY");
+    int r = docker_face_init(&p->face, "ORLOP_HTTPS", names, err);
+    p->face.public = true;
+    if (*names)
+        snprintf(p->tls_name, sizeof p->tls_name, "%.*s", (int) strcspn(names + 1, ","), names + 1);
+    if (r < 0 || (str_empty(cert) && str_empty(key))) return r;
+    if (str_empty(cert) || str_empty(key))
+        return err_say(err, -EINVAL, "ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY must be set together");
+    p->cert_file = cert;
+    p->key_file = key;
+    return update_given(p, err);
+}
+
+static int listen_secure(struct http_port *p, const char *wish, struct err *err) {
+    char dir[PATHS_FULL_MAX];
+    uint16_t port;
+    const char *names = listen_read_wish(wish, &port);
+    if (!names)
+        return err_say(err, -EINVAL, "ORLOP_HTTPS must be PORT[,NAME...], for example 7443");
+    int r = choose_certificate(p, names, err);
+    if (r < 0) return r;
+    r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "https", dir), 0700);
+    if (r < 0) return err_set(err, r, "create %s", dir);
+    auto_fd int fd = listen_everywhere(port);
+    if (fd < 0) return err_set(err, fd, "listen on port %u", port);
+    r = open_desk(p, dir, NULL, &p->secure, err);
+    if (r < 0) return r;
+    p->listener = steal_fd(&fd);
+    p->tls_port = port;
+    ensure(uv_poll_init(p->sched->loop, &p->coming, p->listener) == 0); /* a socket that is new */
+    (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
+    p->handles++;
+    return 0;
+}
+
+/* --- both ------------------------------------------------------------------------------------ */
+
+/* Tokens that have run out, handshakes that are late, and a listener that was out of descriptors. */
+static void on_watch(uv_timer_t *t) {
+    struct http_port *p = t->data;
+    check_leases(p);
+    list_each_safe (it, &p->shaking) {
+        struct tls_client *k = list_entry(it, struct tls_client, link);
+        if (clock_mono_ms() - k->came_ms > HTTP_PORT_SHAKE_MS) end_tls_client(k);
+    }
+    if (p->secure) (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
+    if (list_empty(&p->leases) && list_empty(&p->shaking)) uv_timer_stop(t);
+}
+
+struct http_port *http_port_new(struct sched *s) {
+    const char *secure = getenv("ORLOP_HTTPS");
+    struct http_port *p = mem_alloc(sizeof *p);
+    if (!p) return NULL;
+    *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1, .handles = 1};
+    list_init(&p->leases);
+    list_init(&p->shaking);
+    list_init(&p->shaken);
+    (void) uv_timer_init(s->loop, &p->watch); /* cannot fail */
+    p->watch.data = p->coming.data = p;
+    sched_add_waiter(s, &p->waiter);
+    if (!str_empty(getenv("ORLOP_HTTP")) || has_bearers(&s->state)) open_plain(p);
+    if (!str_empty(secure) && listen_secure(p, secure, &p->secure_trouble) < 0)
+        log_trouble(&p->secure_trouble);
+    return p;
+}
+
+void http_port_answer(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__HttpOpenAnswer m = ORLOP__HTTP_OPEN_ANSWER__INIT;
+    struct http_port *p = s->http;
+    (void) req;
+    if (!p) {
+        bus_fail(stream, -EAGAIN, "the scheduler is shutting down");
+        return;
+    }
+    open_plain(p);
+    bool signs = p->cert_file || identities_ca(&s->state);
+    m.port = p->port;
+    m.tls_port = signs ? p->tls_port : 0;
+    m.tls_name = p->tls_name;
+    m.trouble = p->secure_trouble.text;
+    if (p->secure && !signs)
+        m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
+    if (p->plain_trouble.code) m.trouble = p->plain_trouble.text;
+    bus_answer_pb(stream, &m.base);
+}
+
+static void on_port_closed(uv_handle_t *h) {
+    struct http_port *p = h->data;
+    if (--p->handles) return;
+    fd_close(&p->listener);
+    docker_face_fini(&p->face);
+    mem_free(p);
+}
+
+void http_port_close(struct http_port *p) {
+    if (!p) return;
+    sched_drop_waiter(&p->waiter);
+    list_each_safe (it, &p->leases) list_del(it); /* each goes with its stream */
+    list_move_all(&p->shaken, &p->shaking);
+    list_each_safe (it, &p->shaken) end_tls_client(list_entry(it, struct tls_client, link));
+    if (p->plain) desk_close(p->plain, true);
+    if (p->secure) desk_close(p->secure, true);
+    if (p->secure) uv_close((uv_handle_t *) &p->coming, on_port_closed);
+    uv_close((uv_handle_t *) &p->watch, on_port_closed);
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "fit_query.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+
+/* With its length, so that no two lists read the same. */
+static void add_text(struct buf *b, char kind, const char *text) {
+    buf_putc(b, kind);
+    for (size_t len = strlen(text); len; len /= 10) buf_putc(b, (char) ('0' + len % 10));
+    buf_putc(b, ':');
+    buf_puts(b, text);
+}
+
+/* Nothing: it is not asked. */
+static void write_question(const struct place *p, const struct leanings *l, size_t which,
+                           struct buf *b) {
+    const Orlop__Service *def = p->def->def;
+    const Orlop__Placement *how = def->placement;
+    if (which == FIT_ALLOWS) {
+        if (microvm_wanted(def)) buf_putc(b, 'v');
+        if (p->def->for_managers) buf_putc(b, 'm');
+        for (size_t i = 0; how && i < how->n_constraints; i++)
+            add_text(b, 'c', how->constraints[i]);
+    } else if (which == FIT_TIER) {
+        if (def->resources && def->resources->root_bytes && !microvm_wanted(def)) buf_putc(b, 'd');
+        for (size_t i = 0; i < l->n_nodes; i++)
+            add_text(b, l->nodes[i].avoid ? 'a' : 'p', l->nodes[i].constraint);
+    } else if (how && which - FIT_ZONE < how->n_spread) {
+        add_text(b, 's', how->spread[which - FIT_ZONE]);
+    }
+}
+
+static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t *ret,
+                        uint32_t *ret_n) {
+    struct map seen = {0};
+    int r = 0;
+    for (uint32_t i = 0; i < x->n_rows && !r; i++) {
+        const char *value = place__label(x->rows[i].node, spread);
+        uintptr_t zone = value ? (uintptr_t) map_get(&seen, value) : 0;
+        if (value && !zone) r = map_set(&seen, value, (void *) (zone = map_len(&seen) + 1));
+        ret[i] = (uint16_t) zone;
+    }
+    *ret_n = (uint32_t) map_len(&seen) + 1;
+    map_fini(&seen);
+    return r;
+}
+
+static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struct leanings *l,
+                         size_t which, const char *question) {
+    enum { LACKS = 2 * LIMIT_LEANINGS + 1 };
+    auto_free uint16_t *values = mem_array(x->n_rows, sizeof *values);
+    uint32_t n_values = 2 * LACKS;
+    if (!values) return -ENOMEM;
+    if (which >= FIT_ZONE &&
+        number_zones(x, p->def->def->placement->spread[which - FIT_ZONE], values, &n_values) < 0)
+        return -ENOMEM;
+    for (uint32_t i = 0; which < FIT_ZONE && i < x->n_rows; i++) {
+        const struct node *n = x->rows[i].node;
+        if (which == FIT_ALLOWS)
+            values[i] = rule_allows(n, p->def, NULL) == 0;
+        else
+            values[i] =
+                (uint16_t) (place__misses(l, n) + (place__lacks_limits(n, p->def) ? LACKS : 0));
+    }
+    return fit_nodes_ask(x, question, values, n_values);
+}
+
+static int answer(struct fit_nodes *x, const struct place *p, const struct leanings *l,
+                  struct buf questions[static FIT_QUESTIONS],
+                  const struct fit_answers *ret[static FIT_QUESTIONS]) {
+    bool known = true;
+    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+        if (buf_error(&questions[i]) < 0) return -ENOMEM;
+        ret[i] = questions[i].len ? fit_nodes_answers(x, buf_str(&questions[i])) : NULL;
+        known &= ret[i] || !questions[i].len;
+    }
+    if (known) return 0;
+    fit_nodes_make_room(x);
+    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+        if (!questions[i].len) continue;
+        const char *text = buf_str(&questions[i]);
+        if (!fit_nodes_answers(x, text) && ask_all_nodes(x, p, l, i, text) < 0) return -ENOMEM;
+        ret[i] = fit_nodes_answers(x, text);
+    }
+    return 0;
+}
+
+int fit_ask(struct fit_nodes *x, const struct place *p, const struct leanings *l,
+            const struct fit_answers *ret[static FIT_QUESTIONS]) {
+    struct buf questions[FIT_QUESTIONS];
+    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+        buf_init(&questions[i], SPEC_BUDGET_BYTES);
+        write_question(p, l, i, &questions[i]);
+    }
+    int r = answer(x, p, l, questions, ret);
+    for (size_t i = 0; i < FIT_QUESTIONS; i++) buf_fini(&questions[i]);
+    return r;
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Evaluates a service's load-independent placement criteria for each node class (fit_nodes.h). Results are cached by
+ * query text, so services with equal criteria share them. Event loop only. */
+#ifndef ORLOP_SCHEDULER_PLAN_FIT_QUERY_H
+#define ORLOP_SCHEDULER_PLAN_FIT_QUERY_H
+
+#include "fit_nodes.h"
+
+enum fit_question {
+    FIT_ALLOWS, /* 1: its constraints hold */
+    FIT_TIER,   /* lower is better: disk limit support, then node affinity */
+    FIT_ZONE,   /* one per spread; nodes without the label form a zone too */
+    FIT_QUESTIONS = FIT_ZONE + SPREADS_MAX,
+};
+
+/* RET has NULL for criteria that the service does not use. -ENOMEM as in fit_nodes_ask(). */
+must_use int fit_ask(struct fit_nodes *x, const struct place *p, const struct leanings *l,
+                     const struct fit_answers *ret[static FIT_QUESTIONS]);
+
+#endif

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Replaces outdated and displaced tasks, a few at a time, starting the new one first where possible.
+ * not serving ................ TaskDrain once the gate is open; until then its restart policy applies
+ * serving, can overlap ....... TaskCreate if parallelism, delay and gate allow; TaskDrain once the new task is
+ * stable
+ * serving, cannot overlap .... TaskDrain under the same conditions, so a failing update stops no further replicas
+ * serving, new fits nowhere .. nothing; the update fails after a timeout
+ * serving, update paused ..... nothing
+ * crashing, update failed .... TaskCreate at once; TaskDrain once the new task is ready */
+#include "rollout.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+
+#include "assign.h"
+#include "preempt.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_update.h"
+#include "scheduler/state/update.h"
+
+/* A wanted slot needs a new task, and not because of the update. */
+static bool needs_replacement(const struct work *w) {
+    for (uint32_t slot = 1; slot <= w->replicas; slot++) {
+        const struct slot *x = &w->slots[slot];
+        const struct task *t = x->beside ? x->beside : x->newest;
+        if (!rule_wishes(&w->wish, slot)) continue;
+        if (!t || !t->node || rule_replaceable(t) || rule_abandoned(t) || rule_displaced(t))
+            return true;
+    }
+    return false;
+}
+
+/* A dependency that fails briefly does not interrupt the trial of a new task without need. */
+static bool must_block(const struct work *w, const struct update_count *c) {
+    const struct service *svc = w->svc;
+    return w->gate != GATE_OPEN && rules_are(svc, RULES_LAST_GOOD) && update_is_advancing(svc) &&
+           !svc->update.fallback && !svc->held && (!c->on_trial || needs_replacement(w));
+}
+
+static bool may_resume(const struct work *w) {
+    return w->svc->update.fallback &&
+           gate_check_with(&w->p->gates, w->p->s, w->svc, update_target(w->svc), NULL) == GATE_OPEN;
+}
+
+static bool set_blocked(struct work *w, bool blocked) {
+    Orlop__EntryUpdateStep *e =
+        plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING, NULL);
+    if (e) e->blocked = blocked;
+    return true;
+}
+
+static bool revert_with_release(struct work *w) {
+    Orlop__EntryUpdateStep *e =
+        plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, NULL);
+    if (e) e->failed_peer = w->release->failed->name;
+    return true;
+}
+
+bool plan__update_step(struct work *w) {
+    bool follows = release_has_follower(w->release, w->svc);
+    if (follows && w->release->failed) return revert_with_release(w);
+    if (may_resume(w)) return set_blocked(w, false);
+    if (!update_is_under_way(w->svc)) return false;
+    struct update_count c;
+    update_count(w->p->s, w->svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
+    if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
+    Orlop__UpdatePhase next = update_next(w->svc, &c);
+    if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
+    plan__update(w->p, w->svc, next, NULL);
+    return true;
+}
+
+/* Two live in the slot: one of them goes as soon as it is clear which. */
+static void settle_pair(struct work *w, const struct slot *x) {
+    int64_t wake_ms = INT64_MAX;
+    const struct task *stays = rule_stays(x->beside, x->newest, w->p->now_ms, &wake_ms);
+    if (wake_ms != INT64_MAX) plan__wake(w->p, wake_ms);
+    if (stays && !stays->node && w->gate != GATE_OPEN) return; /* it cannot take over yet */
+    if (stays && !stays->node && !w->stuck && update_reverts_crashed(x->beside))
+        return; /* this plan assigns it */
+    const struct task *goes = !stays ? NULL : stays == x->newest ? x->beside : x->newest;
+    if (goes && goes->node && rule_lives(goes)) plan__drain(w->p, goes);
+}
+
+/* Its successor was to begin beside it, as its node was drained, and cannot any more: that was taken back before there was a place. */
+static bool is_in_the_way(const struct work *w, const struct slot *x) {
+    const struct task *t = x->newest, *old = x->beside;
+    return t && old && t->want == ORLOP__WANT__WANT_RUN && rule_lives(t) && !t->node &&
+           old->want == ORLOP__WANT__WANT_RUN && rules_are(w->svc, RULES_SERVING_STAYS) &&
+           rule_blocks(old);
+}
+
+/* Its successor has ended, and no other one comes before it has left. */
+static bool is_alone_again(const struct slot *x) {
+    const struct task *t = x->newest;
+    return rule_out(t) && (!plan__was_wanted(t) || (!rule_over(t) && !rule_lets_in(x->beside)));
+}
+
+/* The task that has slot X to itself, if it is to be replaced, and can be. */
+static const struct task *victim(const struct work *w, const struct slot *x) {
+    const struct task *t = x->idle ? NULL : x->newest;
+    if (t && x->beside) t = is_alone_again(x) || is_in_the_way(w, x) ? x->beside : NULL;
+    if (!t || !rule_lives(t) || !t->node || rule_is_left(t)) return NULL;
+    bool moves = rule_displaced(t);
+    if (!moves && rule_is_as(t, w->wish.def)) return NULL;
+    bool waits = rules_are(w->svc, RULES_SERVING_STAYS) && rule_runs_well(t); /* and may serve */
+    if ((waits || spec_is_global(t->def)) && !t->node->up)
+        return NULL; /* there is nothing to do now */
+    return moves && !plan__has_room(w->p, t) ? NULL : t;
+}
+
+/* Each tenant has its own: a successor that never gets ready keeps its place for ever. */
+static uint64_t mover_of(const struct task *t) {
+    const char *app = t->service->app->name;
+    return str_hash(app, tenant_len(app));
+}
+
+static uintptr_t moves_beside(const struct plan *p, const struct task *t) {
+    return (uintptr_t) index_get(&p->moving, mover_of(t));
+}
+
+static void count_move(struct plan *p, const struct task *t) {
+    if (index_set(&p->moving, mover_of(t), (void *) (moves_beside(p, t) + 1)) < 0)
+        p->error = -ENOMEM;
+}
+
+/* Containers that change their node just now, all over the cluster. */
+static void count_moves(struct plan *p) {
+    list_each (at, &p->s->nodes_changed) {
+        const struct node *n = list_entry(at, struct node, changed);
+        if (!n->has_moves && n->mode != ORLOP__NODE_MODE__NODE_DRAINING) continue;
+        list_each (it, &n->tasks) {
+            const struct task *t = list_entry(it, struct task, node_link);
+            if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t))
+                count_move(p, t);
+        }
+    }
+}
+
+static void move(struct work *w, const struct task *t, const struct task *newest) {
+    struct plan *p = w->p;
+    if (!p->moving.n) count_moves(p);
+    if (moves_beside(p, t) >= PLAN_MOVES_MAX) {
+        plan__wake(p, p->now_ms + PLAN_ROOM_MS);
+        return;
+    }
+    count_move(p, t);
+    plan__elsewhere(p, t, newest);
+}
+
+/* w->away. Where new ones start first, as a rule nobody asks. */
+static uint64_t *away_of(struct work *w) {
+    for (uint32_t slot = 1; !w->has_away && slot <= w->replicas; slot++) {
+        const struct slot *x = &w->slots[slot];
+        bool counts = (x->newest && update_counts(x->newest, w->p->now_ms)) ||
+                      (x->beside && update_counts(x->beside, w->p->now_ms));
+        w->away += !counts && rule_wishes(&w->wish, slot);
+    }
+    w->has_away = true;
+    return &w->away;
+}
+
+/* True: some are to be replaced that serve. */
+static bool look_at_slots(struct work *w) {
+    bool victims = false;
+    for (uint32_t slot = 1; slot <= w->replicas; slot++) {
+        struct slot *x = &w->slots[slot];
+        if (x->idle) continue;
+        const struct task *t = victim(w, x);
+        if (!rule_wishes(&w->wish, slot)) continue;
+        if (x->beside && rule_has_slot(x->newest)) settle_pair(w, x);
+        if (t && w->gate == GATE_OPEN && update_reverts_crashed(t) &&
+            plan__room(w->p, t, NULL) == ROOM_BESIDE) {
+            w->doubled++;
+            plan__create(w->p, w->svc, slot, x->newest);
+        } else if (t && rule_ready(t)) {
+            x->victim = t;
+        } else if (t && (w->gate == GATE_OPEN || rule_displaced(t))) {
+            plan__drain(w->p, t);
+        }
+        victims = victims || x->victim;
+    }
+    return victims;
+}
+
+/* Nothing more leaves that makes room, or would: until when an update waits for a place. */
+static int64_t settled_ms(const struct service *svc) {
+    int64_t last = svc->update.since_ms;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->node && !t->node->up) continue; /* it frees no room that could be used */
+        if (t->holds && (t->want != ORLOP__WANT__WANT_RUN || rule_final(t))) return INT64_MAX;
+        if (t->ended_ms > last) last = t->ended_ms;
+    }
+    return last;
+}
+
+/* What runs stays as it is, and the update has failed, if that lasts. */
+static void no_place(struct work *w, const char *why) {
+    int64_t settled = update_is_under_way(w->svc) ? settled_ms(w->svc) : INT64_MAX;
+    if (settled == INT64_MAX) return;
+    if (w->p->now_ms < settled + PLAN_PLACE_MS) {
+        plan__wake(w->p, settled + PLAN_PLACE_MS);
+        return;
+    }
+    struct update_count c;
+    update_count(w->p->s, w->svc, w->p->now_ms, false, &c);
+    update_has_no_place(w->svc, why, &c);
+    Orlop__UpdatePhase next = update_next(w->svc, &c);
+    if (next != w->svc->update.phase) plan__update(w->p, w->svc, next, why);
+}
+
+/* To tell WHY, all nodes are searched: so only where there is no room without that. */
+static enum room room_after(struct work *w, const struct task *t, struct err *why) {
+    enum room room = plan__room(w->p, t, NULL);
+    if (room == ROOM_BESIDE || room == ROOM_INSTEAD || w->nowhere) return room;
+    return preempt_is_spent(w->p, w->svc) ? ROOM_UNKNOWN : plan__room(w->p, t, why);
+}
+
+/* What is to follow T, which serves, goes where there is room for it. */
+static void replace(struct work *w, const struct task *t, const struct task *newest,
+                    uint64_t most) {
+    bool both = update_can_overlap(t, NULL);
+    if (both ? w->doubled >= most : *away_of(w) >= most) return;
+    struct err why = {0};
+    switch (room_after(w, t, &why)) {
+    case ROOM_BESIDE:
+        w->doubled++;
+        plan__create(w->p, w->svc, t->slot, newest);
+        return;
+    case ROOM_INSTEAD:
+        if ((*away_of(w))++ >= most) return;
+        if (both)
+            plan__drain_alone(w->p, t);
+        else
+            plan__drain(w->p, t);
+        return;
+    case ROOM_NOWHERE:
+        if (!w->nowhere) no_place(w, why.text);
+        w->nowhere = true;
+        return;
+    case ROOM_UNKNOWN:
+        plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
+        return;
+    }
+}
+
+void plan__roll(struct work *w) {
+    if (!look_at_slots(w)) return;
+    int64_t at = rule_update_at_ms(w->svc);
+    if (w->p->now_ms < at) {
+        plan__wake(w->p, at);
+        return;
+    }
+    uint64_t most = update_budget(w->p->s, w->svc, w->p->now_ms, NULL);
+    for (uint32_t slot = 1; slot <= w->replicas; slot++) {
+        const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
+        if (!t) continue;
+        bool moves = rule_displaced(t);
+        if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
+            continue; /* others may have got it */
+        if (is_in_the_way(w, &w->slots[slot])) {
+            if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
+        } else if (moves && update_starts_first(t)) {
+            if (w->doubled++ < most) move(w, t, newest);
+        } else if (rules_are(w->svc, RULES_SERVING_STAYS)) {
+            replace(w, t, newest, most);
+        } else if (update_starts_first(t)) {
+            if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
+        } else if (*away_of(w) < most) {
+            plan__drain(w->p, t);
+            w->away++;
+        }
+    }
+}

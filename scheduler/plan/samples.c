@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "samples.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/scale.h"
+
+enum { FORGET_MS = 2 * FIGURES_FRESH * FIGURES_EVERY_MS };
+
+struct sample {
+    int64_t heard_ms;
+    uint64_t time_usec, cpu_usec, accepted;
+    uint64_t boot;
+    uint32_t attempt;
+    bool was_ready, has_rates;
+    double rates[FIGURE__COUNT];
+};
+
+static void free_all(struct map *m) {
+    void *value;
+    for (size_t i = 0; map_next(m, &i, NULL, &value);) mem_free(value);
+    map_fini(m);
+}
+
+void figures_fini(struct figures *f) {
+    free_all(&f->tasks);
+    free_all(&f->trends);
+}
+
+int64_t figures_period_ms(const Orlop__Autoscale *a) {
+    uint64_t window_ms = a->up_after_ms < a->down_after_ms ? a->up_after_ms : a->down_after_ms;
+    return window_ms < (uint64_t) FIGURES_FRESH * FIGURES_EVERY_MS ? FIGURES_OFTEN_MS
+                                                                   : FIGURES_EVERY_MS;
+}
+
+static void *row(struct map *m, const char *key, size_t size) {
+    void *value = map_get(m, key);
+    if (value || !(value = mem_zalloc(size)) || map_set(m, key, value) == 0) return value;
+    mem_free(value);
+    return NULL;
+}
+
+/* What a program takes while it starts is no load; nor is a counter that began anew a rate. */
+static bool follows(const struct sample *was, const struct sample *is) {
+    return was->was_ready && was->boot == is->boot && was->attempt == is->attempt &&
+           is->time_usec > was->time_usec && is->cpu_usec >= was->cpu_usec &&
+           is->accepted >= was->accepted;
+}
+
+int figures_take(struct figures *f, const struct state *s, const char *node,
+                 const Orlop__TaskUsage *u, int64_t now_ms) {
+    const struct task *t = state_task(s, u->task);
+    const Orlop__Service *def = t ? scale_def(t->service) : NULL;
+    if (!def || !t->node || !str_eq(t->node->name, node) || !u->time_usec) return 0;
+    if (def->autoscale->requests && !u->has_accepted) return 0; /* an agent of an older release */
+    struct sample *was = row(&f->tasks, t->id, sizeof *was);
+    if (!was) return -ENOMEM;
+    struct sample is = {.heard_ms = now_ms,
+                        .time_usec = u->time_usec,
+                        .cpu_usec = u->cpu_usec,
+                        .accepted = u->accepted,
+                        .boot = t->status.boot,
+                        .attempt = t->status.attempt,
+                        .was_ready = rule_serving(t)};
+    if ((is.has_rates = follows(was, &is))) {
+        double usec = (double) (is.time_usec - was->time_usec);
+        is.rates[FIGURE_CPU] = (double) (is.cpu_usec - was->cpu_usec) * 1e3 / usec;
+        is.rates[FIGURE_MEMORY] = (double) u->memory_bytes;
+        is.rates[FIGURE_REQUESTS] = (double) (is.accepted - was->accepted) * 1e6 / usec;
+    }
+    *was = is;
+    return 0;
+}
+
+void figures_forget(struct figures *f, int64_t now_ms) {
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(&f->tasks, &i, &key, &value);)
+        if (now_ms - ((struct sample *) value)->heard_ms > FORGET_MS)
+            mem_free(map_del(&f->tasks, key));
+    for (size_t i = 0; map_next(&f->trends, &i, &key, &value);)
+        if (now_ms - ((struct trend *) value)->seen_ms > FORGET_MS)
+            mem_free(map_del(&f->trends, key));
+}
+
+/* One that has no node yet, or has ended for good, is known to take nothing: else replicas that fit nowhere would stay for ever. */
+struct demand figures_demand(const struct figures *f, const struct service *svc, int64_t now_ms) {
+    int64_t fresh_ms = FIGURES_FRESH * figures_period_ms(scale_def(svc)->autoscale);
+    struct demand l = {0};
+    for (uint32_t slot = rule_replicas(svc); slot > 0; slot--) {
+        const struct task *t = rule_container(svc->app->state, svc, slot);
+        if (!t || !t->node || rule_final(t)) continue;
+        const struct sample *m = map_get(&f->tasks, t->id);
+        if (!m || !m->has_rates || !rule_serving(t) || now_ms - m->heard_ms > fresh_ms) {
+            l.unknown++;
+            continue;
+        }
+        l.measured++;
+        for (size_t i = 0; i < FIGURE__COUNT; i++) l.sum[i] += m->rates[i];
+    }
+    return l;
+}
+
+static const char *key_of(const struct service *svc, char buf[static STATE_SLOT_KEY_MAX]) {
+    snprintf(buf, STATE_SLOT_KEY_MAX, "%s/%s", svc->app->name, svc->name);
+    return buf;
+}
+
+const struct trend *figures_trend_peek(const struct figures *f, const struct service *svc) {
+    char key[STATE_SLOT_KEY_MAX];
+    return map_get(&f->trends, key_of(svc, key));
+}
+
+struct trend *figures_trend(struct figures *f, const struct service *svc) {
+    char key[STATE_SLOT_KEY_MAX];
+    return row(&f->trends, key_of(svc, key), sizeof(struct trend));
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent_state.h"
+
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "scheduler/state/members.h"
+
+struct agent *agents__agent(struct agents *a, const char *node) {
+    struct agent *g = map_get(&a->by_node, node);
+    if (g) return g;
+    g = mem_zalloc(sizeof *g);
+    if (!g || map_set(&a->by_node, node, g) < 0) {
+        mem_free(g);
+        return NULL;
+    }
+    snprintf(g->name, sizeof g->name, "%s", node);
+    g->heard_ms = clock_mono_ms();
+    return g;
+}
+
+bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
+    return p->uid == (uid_t) -1 && !state_member_on(&a->sched->state, p->name);
+}
+
+bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share what, size_t len) {
+    static const struct {
+        uint32_t a_second, bytes; /* each counts once, and once more for so many bytes */
+    } rates[AGENTS_SHARE__COUNT] = {
+        [AGENTS_SHARE_MESSAGES] = {16384, 64},
+        [AGENTS_SHARE_VIEWS] = {2, BUS_FRAME_MAX},
+        [AGENTS_SHARE_REQUESTS] = {256, 4096},
+        [AGENTS_SHARE_CONTAINERS] = {1024, 4096},
+    };
+    ensure(rates[what].bytes);
+    if (!agents__is_plain(a, p)) return true;
+    struct agent *g = agents__agent(a, p->name);
+    uint32_t cost = 1 + (uint32_t) (len / rates[what].bytes);
+    return g && shares_ask(&g->shares[what], rates[what].a_second, cost, clock_mono_ns());
+}
+
+bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,
+                     int64_t now_ms) {
+    if (acked_idx >= newest_idx)
+        lag->since_ms = 0;
+    else if (!lag->since_ms || acked_idx >= lag->idx)
+        *lag = (struct agents_lag){now_ms, newest_idx};
+    return lag->since_ms && now_ms - lag->since_ms > AGENTS_VIEW_LAG_MS;
+}
+
+bool agents__keeps_lease(const struct agent *g, int64_t now) {
+    return !g->lag.since_ms || now - g->lag.since_ms <= AGENTS_VIEW_LAG_MS - AGENTS_LEASE_MS;
+}
+
+void agents__renew_all(struct agents *a) {
+    int64_t now = clock_mono_ms();
+    void *value;
+    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
+        struct agent *g = value;
+        g->heard_ms = now;
+        g->lag = (struct agents_lag){0}; /* others have led, and given leases, since */
+    }
+    for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
+        struct agent *g = agents__agent(a, ((const struct node *) value)->name);
+        if (g) g->heard_ms = now;
+    }
+}

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Handles acknowledgements and heartbeats of a synchronized session. */
+#include "heartbeat.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/disk_space.h"
+#include "proto/model/zone.h"
+#include "scheduler/core/events.h"
+#include "scheduler/features/tenants/state/tenants.h"
+#include "status.h"
+#include "up.h"
+#include "volumes.h"
+
+enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* an agent names so many, once a minute */
+
+void session_applied(struct session *s, const Orlop__Applied *a) {
+    if (s->stage != SESSION_SYNCED) return;
+    if (a->idx > s->acked_idx && a->idx <= s->sent_idx) s->acked_idx = a->idx;
+    if (s->acked_idx >= s->sent_idx) s->n_ahead = 0;
+    session_find_volumes(s);
+    session_propose_up(s);
+    sched_acks_changed(s->agents->sched);
+}
+
+/* People are advised to run it, as root: only what runtime/net/firewall.c says. */
+static bool is_firewall_command(const char *command) {
+    static const char *const fixed[] = {
+        "firewall-cmd --add-port=PORT/PROTOCOL", "ufw allow PORT/PROTOCOL",
+        "iptables -I INPUT -p PROTOCOL --dport PORT -j ACCEPT",
+        "iptables-legacy -I INPUT -p PROTOCOL --dport PORT -j ACCEPT"};
+    static const char nft[] = "nft insert rule ",
+                      letters[] =
+                          "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+    for (size_t i = 0; i < array_len(fixed); i++)
+        if (str_eq(command, fixed[i])) return true;
+    if (!str_starts(command, nft)) return false;
+    command += strlen(nft);
+    for (int i = 0; i < 3; i++) { /* family, table, chain */
+        command += strspn(command, letters);
+        if (*command++ != ' ') return false;
+    }
+    return str_eq(command, "PROTOCOL dport PORT accept");
+}
+
+static void note_firewall(struct agents_firewall *f, const Orlop__Firewall *m) {
+    *f = (struct agents_firewall){0};
+    if (!m) return; /* an agent of an older release */
+    snprintf(f->name, sizeof f->name, "%s", m->name);
+    snprintf(f->command, sizeof f->command, "%s",
+             is_firewall_command(m->command) ? m->command : "see its manual");
+    for (; f->n_open < m->n_open && f->n_open < array_len(f->open); f->n_open++)
+        f->open[f->n_open] = m->open[f->n_open];
+}
+
+static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
+    t->n = h->n_taken < array_len(t->ports) ? h->n_taken : array_len(t->ports);
+    for (size_t i = 0; i < t->n; i++) {
+        t->ports[i].protocol = h->taken[i]->protocol;
+        t->ports[i].port = h->taken[i]->port;
+    }
+}
+
+/* The values are untrusted: the bounds keep arithmetic on them from overflowing. */
+static void note_dates(struct agent *g, const Orlop__Heartbeat *h) {
+    g->clock_known = h->time_unix_ms > 0 && h->time_unix_ms / 1000 <= ZONE_LAST_S;
+    g->clock_skew_ms = g->clock_known ? h->time_unix_ms - clock_unix_ms() : 0;
+    bool expires = h->cert_until_unix_s > 0 && h->cert_until_unix_s <= ZONE_LAST_S;
+    g->cert_until_s = expires ? h->cert_until_unix_s : 0;
+}
+
+static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
+    p->idx = m ? m->idx : 0;
+    snprintf(p->fault, sizeof p->fault, "%s", m ? m->fault : "");
+    str_make_printable(p->fault, "");
+}
+
+/* Of tenants that there are, which bounds it. Without memory some are left out. */
+static void note_images(const struct state *s, struct agent *g, const Orlop__ImageUse *m) {
+    map_fini(&g->images);
+    for (size_t i = 0; i < m->n_tenants; i++) {
+        const Orlop__ImageUse__Of *of = m->tenants[i];
+        if (tenants_find(s, of->tenant))
+            (void) !map_set(&g->images, of->tenant, (void *) (uintptr_t) (of->bytes >> 10));
+    }
+}
+
+static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
+    struct sched *sched = s->agents->sched;
+    char text[EVENTS_TEXT_MAX];
+    struct agent *g = s->agent;
+    if (h->n_crowded && g->heard_ms - g->crowded_ms > CROWDED_AGAIN_MS) {
+        map_fini(&g->crowded);
+        g->crowded_ms = g->heard_ms;
+    }
+    for (size_t i = 0; i < h->n_crowded && map_len(&g->crowded) < CROWDED_MAX; i++) {
+        const Orlop__Tenant *t = tenants_find(&sched->state, h->crowded[i]);
+        if (!t || map_get(&g->crowded, t->name) || map_set(&g->crowded, t->name, g) < 0) continue;
+        snprintf(text, sizeof text, "connections: more than %u on node %s", tenants_connections(t),
+                 s->agent->name);
+        struct change c = {.kind = CHANGE_TENANT_LIMIT,
+                           .time_ms = sched_now_ms(sched),
+                           .tenant = t->name,
+                           .text = text};
+        events_repeat(sched->events, &c); /* any node leads to its ports, and so may name it */
+    }
+}
+
+static void leased_applied(void *ctx, int status, uint64_t idx) {
+    struct session *s = ctx;
+    (void) status, (void) idx; /* else its next heartbeat says it again */
+    s->leased_proposed = false;
+    session_unref(s);
+}
+
+/* The node has learnt that it is not alone any more; its tasks may be replaced once it is down. */
+static void propose_leased(struct session *s) {
+    const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
+    if (s->leased_proposed) return;
+    if (!n || !n->up || n->leased || map_len(&s->agents->sched->state.nodes) < 2) return;
+    Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
+    e.node = s->agent->name;
+    e.leased = true;
+    s->leased_proposed =
+        sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, leased_applied, s) == 0;
+    if (s->leased_proposed) s->refs++;
+}
+
+struct beat {
+    struct session *session;
+    uint64_t n;
+};
+
+/* I15: we have led after it came in, its end is not proposed, and this is its session. */
+static void answer_heartbeat(void *ctx, int status) {
+    struct beat *b = ctx;
+    struct session *s = b->session;
+    const struct sched *sched = s->agents->sched;
+    const struct node *n = session_over(s) ? NULL : state_node(&sched->state, s->agent->name);
+    if (status == 0 && n && (n->up || n->returning_idx) && sched->ready &&
+        !s->agent->down_proposed) {
+        Orlop__HeartbeatAnswer a = ORLOP__HEARTBEAT_ANSWER__INIT;
+        Orlop__AgentDown m = ORLOP__AGENT_DOWN__INIT;
+        a.n = b->n;
+        /* It overtakes what waits here, which the agent must not take for lost. */
+        a.last_idx = list_empty(&s->out) ? s->sent_idx : s->acked_idx;
+        a.fence = map_len(&sched->state.nodes) > 1; /* else nobody else would run its tasks */
+        a.tenants = map_len(&sched->state.tenants) > 0;
+        a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
+                     !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
+        m.what_case = ORLOP__AGENT_DOWN__WHAT_ANSWER;
+        m.answer = &a;
+        session_send(s, &m);
+    }
+    mem_free(b);
+    session_unref(s);
+}
+
+static void relieve_disk(struct agents *a, struct agent *g) {
+    enum { NODE_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
+    if (!a->collect || disk_level(&g->disk) == DISK_OK) return;
+    if (g->heard_ms < g->collect_due_ms || g->heard_ms < a->collect_due_ms) return;
+    g->collect_due_ms = g->heard_ms + NODE_INTERVAL_MS;
+    a->collect_due_ms = g->heard_ms + CLUSTER_INTERVAL_MS;
+    a->collect(a->sched, g->name);
+}
+
+void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
+    struct agent *g = s->agent;
+    g->heard_ms = clock_mono_ms();
+    g->cpu_permille = h->cpu_permille;
+    g->memory_used_bytes = h->memory_used_bytes;
+    g->disk = disk_space_from_pb(h->disk);
+    note_firewall(&g->firewall, h->firewall);
+    note_taken(&g->taken, h);
+    note_dates(g, h);
+    note_proxy(&g->proxy, h->proxy);
+    tell_crowded(s, h);
+    if (h->images) note_images(&s->agents->sched->state, g, h->images);
+    if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;
+    if (h->idx == s->sent_idx && h->idx > s->acked_idx) { /* its Applied was lost */
+        s->acked_idx = h->idx;
+        sched_acks_changed(s->agents->sched);
+    }
+    if (s->n_ahead) { /* what it cannot apply may be put right by the next set */
+        s->n_ahead = 0;
+        sched__soon(s->agents->sched);
+    }
+    session_find_volumes(s);
+    session_propose_up(s);
+    relieve_disk(s->agents, g);
+    if (h->leased) propose_leased(s);
+    session_flush(s); /* what a full disk has refused */
+    struct beat *b = mem_zalloc(sizeof *b);
+    if (!b) return; /* the next one is answered */
+    *b = (struct beat){s, h->n};
+    if (store_confirm(s->agents->sched->store, answer_heartbeat, b) == 0)
+        s->refs++;
+    else
+        mem_free(b);
+}

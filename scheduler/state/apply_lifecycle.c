@@ -1,0 +1,612 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Container lifecycle commands: stop, start, restart, kill, remove. A container is a slot of a service. The planner
+ * creates no task for a stopped slot until `start`, `restart` or `up`. Its last task keeps its files, logs and exit
+ * code. */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+
+#include "apply_internal.h"
+#include "leftovers.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+
+enum { ANSWER_LIST_MAX = 48 << 10, SIGNAL_MAX = 64 };
+
+struct life {
+    struct state *s;
+    const Orlop__AppLifeRequest *r;
+    const struct map *chosen; /* services that are named */
+    struct service *svc;
+    uint32_t slot;
+    struct task *newest; /* container() */
+    bool touched;        /* the container changes */
+};
+
+static struct task *oldest(const struct service *svc, uint32_t slot) {
+    struct task *t = state_newest(svc, slot);
+    while (t && t->older) t = t->older;
+    return t;
+}
+
+/* What the container is to people: while its newest task has failed to replace it, the one that goes on. */
+static struct task *container(const struct state *s, const struct service *svc, uint32_t slot) {
+    struct task *newest = rule_newest(s, svc, slot);
+    if (!newest || !rule_final(newest)) return newest;
+    for (struct task *t = oldest(svc, slot); t; t = t->newer)
+        if (rule_lives(t)) return t;
+    return newest;
+}
+
+/* --- slots at rest --------------------------------------------------------------------------- */
+
+static void rest(struct life *l) {
+    l->svc->n_resting += slots_add(&l->svc->resting, l->slot);
+}
+
+static bool wake(struct life *l) {
+    bool rested = slots_del(&l->svc->resting, l->slot);
+    l->svc->n_resting -= rested;
+    return rested;
+}
+
+void apply__end_rest(struct service *svc) {
+    svc->resting = (struct slots){0};
+    svc->n_resting = 0;
+}
+
+/* --- the verbs ------------------------------------------------------------------------------- */
+
+static int order_timeout(struct state *s, struct task *t, bool has_timeout, uint64_t timeout_ms) {
+    Orlop__TaskOrders orders = t->more->orders;
+    orders.has_timeout = has_timeout;
+    orders.timeout_ms = timeout_ms;
+    state__touch_task(s, t);
+    return task__set_orders(t, &orders);
+}
+
+static int order_kill(struct task *t) {
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (orders) orders->kill = true;
+    return orders ? 0 : -ENOMEM;
+}
+
+static int order_signal(struct task *t, int32_t signal) {
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (orders) orders->stop_signal = signal;
+    return orders ? 0 : -ENOMEM;
+}
+
+static int order_stop(struct life *l) {
+    int r = 0;
+    for (struct task *t = oldest(l->svc, l->slot); t && !r; t = t->newer) {
+        if (rule_final(t)) continue;
+        r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
+        if (!r && l->r->signal && l->s->rules >= RULES_STOP_SIGNAL)
+            r = order_signal(t, l->r->signal);
+    }
+    return r;
+}
+
+static void told(struct life *l, const char *what) {
+    l->touched = true;
+    state__emit(l->s, CHANGE_TASK_TOLD, l->svc->app, l->svc, l->newest, what);
+}
+
+static int stop(struct life *l) {
+    bool rests = slots_has(&l->svc->resting, l->slot); /* on its way: there may be less patience */
+    if (rule_over(l->newest) || (rests && rule_final(l->newest))) return 0;
+    if (order_stop(l) < 0) return -ENOMEM;
+    rest(l);
+    told(l, "stopped by `orlop stop`");
+    return 0;
+}
+
+/* What depends on its completion waits for the new run. */
+static void run_again(struct life *l) {
+    l->newest->renew = true;
+    l->svc->n_facts = 0;
+}
+
+static int start(struct life *l) {
+    bool over = rule_over(l->newest), rested = wake(l);
+    if (!rested && !over) return 0;
+    Orlop__TaskOrders orders = l->newest->more->orders;
+    orders.next_client = l->r->client;
+    if (task__set_orders(l->newest, &orders) < 0) return -ENOMEM;
+    if (rule_final(l->newest)) run_again(l);
+    told(l, "started by `orlop start`");
+    return 0;
+}
+
+static int restart(struct life *l) {
+    if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start(l);
+    if (!l->newest->node || l->newest->want != ORLOP__WANT__WANT_RUN) return 0;
+    if (order_stop(l) < 0) return -ENOMEM;
+    run_again(l);
+    l->svc->restarted_idx = l->s->applied_idx;
+    told(l, "restarted by `orlop restart`");
+    return 0;
+}
+
+static struct task *next_unended(struct task *t) {
+    while (t && rule_final(t)) t = t->newer;
+    return t;
+}
+
+static int kill_now(struct life *l) {
+    if (rule_final(l->newest) || !l->newest->node) return 0;
+    rest(l);
+    told(l, "killed by `orlop kill`");
+    for (struct task *t = next_unended(oldest(l->svc, l->slot)), *next; t; t = next) {
+        next = next_unended(t->newer); /* those that have ended may be forgotten meanwhile */
+        int r = order_kill(t);
+        if (!r) r = apply__stop_task(l->s, t);
+        if (r < 0) return r;
+    }
+    return 0;
+}
+
+/* Told to end by one of these it stays down, if it does end. */
+static bool asks_for_the_end(int32_t signal) {
+    return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
+}
+
+static int send_signal(struct life *l) {
+    struct task *t = l->newest;
+    if (!l->r->signal || l->r->signal == SIGKILL) return kill_now(l);
+    if (t->status.state != ORLOP__TASK_STATE__RUNNING || t->want == ORLOP__WANT__WANT_STOP)
+        return 0;
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->signals++;
+    orders->last_signals = orders->last_signals << 8 | (uint8_t) l->r->signal;
+    orders->last |= asks_for_the_end(l->r->signal);
+    state__touch_task(l->s, t);
+    char what[48];
+    snprintf(what, sizeof what, "signal %d by `orlop kill`", l->r->signal);
+    told(l, what);
+    return 0;
+}
+
+static int set_paused(struct life *l, bool paused) {
+    struct task *t = l->newest;
+    if (rule_paused(t) == paused || t->status.state != ORLOP__TASK_STATE__RUNNING ||
+        t->want != ORLOP__WANT__WANT_RUN)
+        return 0;
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->pause_boot = paused ? t->status.boot : 0;
+    orders->pause_attempt = paused ? t->status.attempt : 0;
+    t->ready_ms = rule_runs_well(t) ? l->s->now_ms : 0;
+    state__touch_task(l->s, t);
+    told(l, paused ? "paused by `orlop pause`" : "unpaused");
+    return 0;
+}
+
+static int remove_ended(struct life *l) {
+    bool left = leftovers_may_forget(l->newest) && slots_has(&l->svc->resting, l->slot);
+    if (!rule_final(l->newest) && !left) return 0;
+    for (struct task *t = oldest(l->svc, l->slot); t; t = t->newer) t->forget = true;
+    rest(l);
+    told(l, "removed by `orlop rm`");
+    return 0;
+}
+
+static int act(struct life *l) {
+    switch (l->r->verb) {
+    case ORLOP__LIFE_VERB__LIFE_STOP:
+        return stop(l);
+    case ORLOP__LIFE_VERB__LIFE_START:
+        return start(l);
+    case ORLOP__LIFE_VERB__LIFE_RESTART:
+        return restart(l);
+    case ORLOP__LIFE_VERB__LIFE_KILL:
+        return send_signal(l);
+    case ORLOP__LIFE_VERB__LIFE_PAUSE:
+    case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
+        return set_paused(l, l->r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE);
+    case ORLOP__LIFE_VERB__LIFE_REMOVE:
+        return remove_ended(l);
+    case ORLOP__LIFE_VERB__LIFE_RENAME: /* apply__rename */
+    case ORLOP__LIFE_VERB__LIFE_UNSET:
+    case _ORLOP__LIFE_VERB_IS_INT_SIZE:
+        break;
+    }
+    return 0;
+}
+
+static void changed(struct state *s, struct service *svc) {
+    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+    state__touch_service(s, svc);
+}
+
+/* --- `up` ------------------------------------------------------------------------------------ */
+
+static bool includes(const Orlop__AppApplyRequest *r, const char *service) {
+    for (size_t i = 0; i < r->n_only; i++)
+        if (str_eq(r->only[i], service)) return true;
+    for (size_t i = 0; !r->n_only && i < r->app->n_services; i++)
+        if (str_eq(r->app->services[i]->name, service)) return true;
+    return false;
+}
+
+uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
+    uint32_t all = 0;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        struct life l = {.s = s, .r = &none};
+        uint32_t n = 0;
+        l.svc = map_get(&a->services, a->spec->app->services[i]->name);
+        uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
+        for (l.slot = 1; l.slot <= replicas; l.slot++) {
+            l.newest = container(s, l.svc, l.slot);
+            l.touched = false;
+            if (!l.newest && wake(&l)) /* it was removed */
+                told(&l, "to be recreated by `orlop up`");
+            else if (!l.newest)
+                continue;
+            else if (rule_paused(l.newest))
+                (void) set_paused(&l, false);
+            else
+                (void) start(&l);
+            n += l.touched;
+        }
+        if (l.svc->job.stopped && includes(r, l.svc->name)) apply__job_hold(s, l.svc, false);
+        if (n) changed(s, l.svc);
+        all += n;
+    }
+    return all;
+}
+
+/* --- which containers ------------------------------------------------------------------------ */
+
+/* A start takes along what the chosen ones depend on, a restart those that ask for it by
+ * depends_on.restart. NULL: D adds nothing. */
+static const char *taken_along(const Orlop__AppLifeRequest *r, const struct map *chosen,
+                               const Orlop__Service *def, const Orlop__Dependency *d) {
+    const char *of = r->verb == ORLOP__LIFE_VERB__LIFE_START ? def->name : d->service;
+    const char *to = r->verb == ORLOP__LIFE_VERB__LIFE_START ? d->service : def->name;
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_RESTART && !d->restart) return NULL;
+    return map_get(chosen, of) && !map_get(chosen, to) ? to : NULL;
+}
+
+static int choose(const struct app *a, const Orlop__AppLifeRequest *r, struct map *ret) {
+    bool more = r->verb == ORLOP__LIFE_VERB__LIFE_START ||
+                (r->verb == ORLOP__LIFE_VERB__LIFE_RESTART && !r->no_deps);
+    for (size_t i = 0; i < r->n_names; i++)
+        if (spec_find(a->spec, r->names[i]) && map_set(ret, r->names[i], ret) < 0) return -ENOMEM;
+    while (more) { /* at most once for each level of dependencies */
+        more = false;
+        for (size_t i = 0; i < a->spec->app->n_services; i++) {
+            const Orlop__Service *def = a->spec->app->services[i];
+            for (size_t k = 0; k < def->n_depends_on; k++) {
+                const char *name = taken_along(r, ret, def, def->depends_on[k]);
+                if (name && map_set(ret, name, ret) < 0) return -ENOMEM;
+                more |= name != NULL;
+            }
+        }
+    }
+    return 0;
+}
+
+/* What ends or freezes a job's containers does so to its runs. None of them is started again, and `rm` leaves its history. */
+static bool reaches_runs(const Orlop__AppLifeRequest *r) {
+    return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_KILL ||
+           r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || r->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE;
+}
+
+static bool is_named(const struct life *l) {
+    char name[STATE_NAME_MAX];
+    bool of_service = !l->svc->oneoff || (jobs_run_of(l->svc) && reaches_runs(l->r));
+    if (of_service && (!l->r->n_names || map_get(l->chosen, jobs_service_name(l->svc))))
+        return true;
+    state_task_name(l->newest, name);
+    for (size_t i = 0; i < l->r->n_names; i++)
+        if (str_eq(l->r->names[i], name)) return true;
+    return false;
+}
+
+static bool starts(const Orlop__AppLifeRequest *r) {
+    return r->verb == ORLOP__LIFE_VERB__LIFE_START || r->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
+}
+
+static bool kills(const Orlop__AppLifeRequest *r) {
+    return r->verb == ORLOP__LIFE_VERB__LIFE_KILL && (!r->signal || r->signal == SIGKILL);
+}
+
+/* All that is left to say to an app that is being removed. */
+static bool ends_sooner(const struct state *s, const Orlop__AppLifeRequest *r) {
+    return s->rules >= RULES_SHARES && (kills(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP);
+}
+
+static bool hurries_undo(const struct state *s, const Orlop__AppLifeRequest *r) {
+    return kills(r) && swaps_undo_stops(snaps_swap(s, r->app));
+}
+
+/* NAME is the id of one that has a successor in its slot, and has not ended. */
+static struct task *older(const struct state *s, const struct app *a, const char *name) {
+    struct task *t = s->rules >= RULES_KILL_OLDER ? state_task(s, name) : NULL;
+    bool is = t && t->service->app == a && t->node && !rule_final(t) &&
+              container(s, t->service, t->slot) != t;
+    return is ? t : NULL;
+}
+
+static int check_older(const Orlop__AppLifeRequest *r, const char *name, struct err *why) {
+    if (kills(r)) return 0;
+    return err_say(why, -EINVAL, "%s has been replaced and is stopping: it can only be killed",
+                   name);
+}
+
+static bool halts(const Orlop__AppLifeRequest *r) {
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_KILL)
+        return !r->signal || r->signal == SIGKILL || asks_for_the_end(r->signal);
+    return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE ||
+           r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE;
+}
+
+/* A swap starts its services, whatever was said of them meanwhile. One-offs may be ended: it waits for that. */
+static int check_halt_would_hold(const struct state *s, const struct app *a,
+                                 const Orlop__AppLifeRequest *r, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, r->app);
+    if (!w || a->removing || !halts(r) || hurries_undo(s, r)) return 0;
+    bool meets = !r->n_names;
+    for (size_t i = 0; !meets && i < r->n_names; i++) {
+        char full[TENANT_FULL_MAX];
+        const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
+        meets = snaps_swap_is_of(w, r->names[i]) ||
+                (t && !t->service->oneoff && snaps_swap_is_of(w, t->service->name));
+    }
+    return meets ? swaps_check_none(s, r->app, why) : 0;
+}
+
+int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
+    const struct app *a = state_app(s, r->app);
+    if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
+    if (a->removing && !ends_sooner(s, r))
+        return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(r->app));
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__may_rename(s, a, r, why);
+    if (r->verb <= ORLOP__LIFE_VERB__LIFE_UNSET || r->verb > ORLOP__LIFE_VERB__LIFE_RENAME)
+        return err_say(why, -ENOTSUP, "unknown container action %d", (int) r->verb);
+    if (r->signal < 0 || r->signal > SIGNAL_MAX)
+        return err_say(why, -EINVAL, "there is no signal %d", r->signal);
+    for (size_t i = 0; i < r->n_names; i++) {
+        char full[TENANT_FULL_MAX];
+        const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
+        if (t && t->service->oneoff && starts(r))
+            return err_say(why, -EINVAL, "%s is %s: it runs once", r->names[i],
+                           jobs_run_of(t->service) ? "a run of a job" : "a one-off container");
+        if (spec_find(a->spec, r->names[i]) || (t && t->service->app == a)) continue;
+        if (older(s, a, r->names[i])) {
+            int e = check_older(r, r->names[i], why);
+            if (e < 0) return e;
+            continue;
+        }
+        return err_say(why, -ENOENT, "app %s has no service or container %s", tenant_bare(a->name),
+                       r->names[i]);
+    }
+    return starts(r) ? apply__check_start(s, a, why) : check_halt_would_hold(s, a, r, why);
+}
+
+/* --- the answer ------------------------------------------------------------------------------ */
+
+struct answer {
+    Orlop__AppLifeAnswer m;
+    struct arena arena;
+    size_t bytes;
+};
+
+static int list_container(struct answer *out, const struct life *l) {
+    if (out->bytes > ANSWER_LIST_MAX) {
+        out->m.unlisted++;
+        return 0;
+    }
+    char name[STATE_NAME_MAX];
+    Orlop__LifeContainer *c = arena_alloc(&out->arena, sizeof *c);
+    if (!c) return -ENOMEM;
+    orlop__life_container__init(c);
+    c->name = arena_strdup(&out->arena, state_task_name(l->newest, name));
+    c->service = arena_strdup(&out->arena, l->svc->name); /* both may be deleted next */
+    c->task = arena_strdup(&out->arena, l->newest->id);
+    c->slot = l->slot;
+    if (!c->name || !c->service || !c->task) return -ENOMEM;
+    out->m.containers[out->m.n_containers++] = c;
+    out->bytes += orlop__life_container__get_packed_size(c) + 4;
+    return 0;
+}
+
+static int one_service(struct life *l, struct answer *out) {
+    uint32_t replicas = rule_replicas(l->svc);
+    bool any = false;
+    for (l->slot = 1; l->slot <= replicas; l->slot++) {
+        l->newest = container(l->s, l->svc, l->slot);
+        l->touched = false;
+        if (!l->newest || !is_named(l)) continue;
+        int r = act(l);
+        if (r == 0 && l->touched) r = list_container(out, l);
+        if (r == 0 && l->newest->forget) r = apply__settle_ended(l->s, l->svc, l->slot);
+        if (r < 0) return r;
+        any |= l->touched;
+    }
+    if (!any) return 0;
+    if (l->svc->oneoff && l->r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE)
+        return apply__drop_oneoff(l->s, l->svc);
+    changed(l->s, l->svc);
+    return 0;
+}
+
+/* One-offs are meant by their own names alone, the runs of a job also by that. */
+static int oneoffs(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                   const struct map *chosen, struct answer *out) {
+    void *value;
+    int e = 0;
+    /* apply__may_life has taken each name for another container, which has it, too. */
+    if (starts(r) && s->rules >= RULES_ONEOFFS_RUN_ONCE) return 0;
+    for (size_t i = 0;
+         !e && (r->n_names || a->spec->has_jobs) && map_next(&a->services, &i, NULL, &value);) {
+        struct life l = {.s = s, .r = r, .chosen = chosen, .svc = value};
+        if (l.svc->oneoff && !l.svc->removed) e = one_service(&l, out);
+    }
+    return e;
+}
+
+/* Its tasks are told to end already, or will be in a moment: also those that are no replica any more. */
+static int hurry_leaving(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                         const struct map *chosen) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        struct life l = {.s = s, .r = r, .svc = value, .chosen = chosen};
+        if (!a->removing && !l.svc->held && !l.svc->removed) continue;
+        list_each_safe (it, &l.svc->tasks) {
+            l.newest = list_entry(it, struct task, service_link);
+            l.slot = l.newest->slot;
+            if (rule_final(l.newest) || !l.newest->node || (r->n_names && !is_named(&l))) continue;
+            if (r->has_timeout && order_stop(&l) < 0) return -ENOMEM;
+            if (r->verb != ORLOP__LIFE_VERB__LIFE_KILL) continue;
+            if (!a->removing && l.newest->more->orders.kill) continue; /* as a replica */
+            int e = order_kill(l.newest);
+            if (!e) e = apply__stop_task(s, l.newest);
+            if (e < 0) return e;
+        }
+    }
+    return 0;
+}
+
+/* What ignores its stop signal need not be waited for. Its slot goes on. */
+static int kill_older(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r) {
+    int e = 0;
+    for (size_t i = 0; i < r->n_names && !e; i++) {
+        struct task *t = older(s, a, r->names[i]);
+        if (!t) continue;
+        if (order_kill(t) < 0) return -ENOMEM;
+        state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "killed by `orlop kill`");
+        e = apply__stop_task(s, t);
+    }
+    return e;
+}
+
+int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf *answer,
+                    struct err *why) {
+    int e = apply__may_life(s, r, why);
+    if (e < 0) return e;
+    struct app *a = state_app(s, r->app);
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__rename(s, a, r, why);
+    Orlop__Version v = ORLOP__VERSION__INIT;
+    v.inc = s->inc;
+    v.idx = s->applied_idx;
+    struct map chosen = {0};
+    struct answer out = {.m = ORLOP__APP_LIFE_ANSWER__INIT};
+    arena_init(&out.arena, SPEC_BUDGET_BYTES);
+    out.m.version = &v;
+    out.m.containers = arena_alloc(&out.arena, (ANSWER_LIST_MAX + 1) * sizeof(void *));
+    e = out.m.containers ? choose(a, r, &chosen) : -ENOMEM;
+    if (!e) e = kill_older(s, a, r);
+    if (!e && a->removing) e = hurry_leaving(s, a, r, &chosen);
+    for (size_t i = 0; i < a->spec->app->n_services && !e && !a->removing; i++) {
+        struct life l = {.s = s, .r = r, .chosen = &chosen};
+        l.svc = map_get(&a->services, a->spec->app->services[i]->name);
+        if ((starts(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
+            (!r->n_names || map_get(&chosen, l.svc->name)))
+            apply__job_hold(s, l.svc, !starts(r));
+        e = one_service(&l, &out);
+    }
+    if (!e && !a->removing) e = oneoffs(s, a, r, &chosen, &out);
+    if (!e && !a->removing && hurries_undo(s, r)) e = hurry_leaving(s, a, r, &chosen);
+    size_t len;
+    auto_free uint8_t *data = e ? NULL : pb_pack(&out.m.base, &len);
+    if (!e) e = data ? buf_add(answer, data, len) : -ENOMEM;
+    arena_fini(&out.arena);
+    map_fini(&chosen);
+    return e;
+}
+
+/* As if it had been stopped before it ran; but nothing has ended, and nobody is told so. */
+static int create(struct life *l) {
+    struct task *t;
+    char id[64];
+    snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) l->s->inc,
+             (unsigned long) l->s->applied_idx, ++l->s->next_task);
+    int r = state__add_task(l->s, l->svc, id, l->slot, state_spec_of(l->svc), &t);
+    if (r < 0) return r;
+    t->want = ORLOP__WANT__WANT_STOP;
+    t->generation = l->svc->generation;
+    t->created_ms = t->ended_ms = t->status.ended_unix_ms = l->s->now_ms;
+    t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
+    t->status.gone = true;
+    state__touch_service(l->s, l->svc);
+    state__emit(l->s, CHANGE_TASK_CREATED, l->svc->app, l->svc, t, NULL);
+    rest(l);
+    l->touched = true;
+    return task__set_reason(t, "not started yet");
+}
+
+/* It was stopped, or the file has changed. */
+static int stay_down(struct life *l) {
+    if (!rule_final(l->newest)) {
+        if (order_stop(l) < 0) return -ENOMEM;
+        told(l, "stopped by `orlop up --no-start`: the file has changed");
+    }
+    l->touched = true;
+    rest(l);
+    return 0;
+}
+
+int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        struct life l = {.s = s, .r = &none};
+        bool any = false;
+        l.svc = map_get(&a->services, a->spec->app->services[i]->name);
+        uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
+        for (l.slot = 1; l.slot <= replicas; l.slot++) {
+            int e = 0;
+            if (rule_is_gap(l.svc, l.slot)) continue;
+            l.newest = container(s, l.svc, l.slot);
+            l.touched = false;
+            if (slots_has(&l.svc->resting, l.slot) && l.newest) continue; /* `rm` leaves none */
+            if (!l.newest)
+                e = create(&l);
+            else if (!rule_over(l.newest) && (rule_final(l.newest) || !rule_current(l.newest)))
+                e = stay_down(&l);
+            if (e < 0) return e;
+            any |= l.touched;
+        }
+        if (!l.svc->job.last_s && includes(r, l.svc->name)) apply__job_hold(s, l.svc, true);
+        if (any) changed(s, l.svc);
+    }
+    return 0;
+}
+
+int apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        list_each (it, &svc->tasks) {
+            struct task *t = list_entry(it, struct task, service_link);
+            if (rule_final(t) || (rule_current(t) && !svc->removed)) continue;
+            if (order_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
+        }
+    }
+    return 0;
+}
+
+/* Those that have ended, too: their node keeps the files for who follows. */
+int apply__renew_volumes(struct state *s, struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        list_each (it, &svc->tasks) {
+            struct task *t = list_entry(it, struct task, service_link);
+            if (rule_current(t) || svc->removed || t->more->orders.renew_volumes) continue;
+            Orlop__TaskOrders *orders = task__orders(t);
+            if (!orders) return -ENOMEM;
+            orders->renew_volumes = true;
+            state__touch_task(s, t);
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Node administration: labels, modes, removal and rebalancing. */
+#include <errno.h>
+
+#include "apply_internal.h"
+#include "identities.h"
+#include "locality.h"
+#include "members.h"
+#include "only_copy.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/check.h"
+
+/* What runs stays where it is: constraints are for what is placed from now on. */
+int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct err *why) {
+    struct node *n = state_node(s, r->node);
+    if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
+    int e = 0;
+    for (size_t i = 0; i < r->n_set && !e; i++)
+        e = check_node_label(r->set[i]->key, r->set[i]->value, why);
+    if (e < 0) return e;
+    if (map_len(&n->labels) + r->n_set > STATE_LABELS_MAX)
+        return err_say(why, -ENOSPC, "a node has at most %d labels", STATE_LABELS_MAX);
+    for (size_t i = 0; i < r->n_remove && !e; i++) e = state__set_label(n, r->remove[i], NULL);
+    for (size_t i = 0; i < r->n_set && !e; i++)
+        e = state__set_label(n, r->set[i]->key, r->set[i]->value);
+    if (e < 0) return e;
+    state__bump(&n->mod, &n->mod_before, s->applied_idx);
+    state__emit_node(s, CHANGE_NODE_LABELS, n, NULL);
+    return 0;
+}
+
+int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct err *why) {
+    static const char *const words[] = {"active", "cordoned", "draining"};
+    struct node *n = state_node(s, r->node);
+    if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
+    if ((size_t) r->mode >= array_len(words))
+        return err_say(why, -EINVAL, "mode %d of a node is not known", (int) r->mode);
+    if (n->mode == r->mode) return 0;
+    n->mode = r->mode;
+    derived_stir(n);
+    state__bump(&n->mod, &n->mod_before, s->applied_idx);
+    state__emit_node(s, CHANGE_NODE_MODE, n, words[n->mode]);
+    return 0;
+}
+
+/* --- removal --------------------------------------------------------------------------------- */
+
+/* What waits for N, because of WHAT; NULL = nobody. */
+static const struct task *tied_to(const struct node *n, char what[static STAY_TEXT_MAX]) {
+    const struct task *first = NULL; /* the order of the list is each scheduler's own */
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (first && strcmp(first->id, t->id) < 0) continue;
+        if (rule_lives(t) && !spec_is_global(t->def) && stay_ties(t, NULL)) first = t;
+    }
+    return first && stay_ties(first, what) ? first : NULL;
+}
+
+static int may_remove(const struct state *s, const struct node *n, bool force, struct err *why) {
+    char what[STAY_TEXT_MAX], name[STATE_NAME_MAX];
+    if (state_member_on(s, n->name))
+        return err_say(why, -EBUSY, "node %s is a scheduler: `orlop node demote %s` first", n->name,
+                       n->name);
+    if (force) return 0;
+    if (n->up)
+        return err_say(why, -EBUSY,
+                       "node %s is up: drain it and stop it first, or remove it with --force",
+                       n->name);
+    const struct task *t = tied_to(n, what);
+    const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? stay_named_on(s, n) : NULL;
+    if (volume) /* of what is stopped, or waits */
+        return err_say(why, -EBUSY,
+                       "an app needs volume %s of node %s; with --force, it starts with an empty "
+                       "volume on another node",
+                       volume, n->name);
+    if (!t) return s->rules >= RULES_ONLY_COPY ? only_copy_check_node(n, why) : 0;
+    return err_say(
+        why, -EBUSY,
+        "%s waits for node %s: %s is there; with --force, it starts without that on another node",
+        state_task_name(t, name), n->name, what);
+}
+
+/* Whatever is left of it is told to nobody any more, and holds nothing. */
+static int empty(struct state *s, struct node *n) {
+    int r = s->rules >= RULES_REMOVED_IN_ORDER ? apply__end_all(s, n, "its node was removed") : 0;
+    while (!list_empty(&n->tasks) && !r) {
+        struct task *t = list_entry(n->tasks.next, struct task, node_link);
+        if (t->holds) { /* with its end it may be forgotten */
+            r = apply__end_task(s, t, ORLOP__TASK_STATE__FAILED, true, "its node was removed");
+            continue;
+        }
+        list_del(&t->node_link);
+        t->node = NULL;
+    }
+    return r;
+}
+
+int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struct err *why) {
+    struct node *n = state_node(s, r->node);
+    if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
+    int e = may_remove(s, n, r->force, why);
+    if (e < 0) return e;
+    if (identities_find(s, n->name)) { /* its certificate is void from now on */
+        Orlop__PrincipalRemoveRequest p = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
+        p.name = n->name;
+        e = apply__principal_remove(s, &p, why);
+    }
+    if (!e) e = empty(s, n);
+    if (!e) e = apply__snaps_lose_disk(s, n);
+    if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
+    if (e < 0) return e;
+    stay_forget_node(s, n->name);
+    state__emit_node(s, CHANGE_NODE_REMOVED, n, NULL);
+    state__delete_node(s, n);
+    void *last;
+    for (size_t i = 0; map_len(&s->nodes) == 1 && map_next(&s->nodes, &i, NULL, &last);)
+        ((struct node *) last)->leased = false; /* it hears that it is alone, and needs none */
+    return 0;
+}
+
+/* --- rebalance ------------------------------------------------------------------------------- */
+
+/* Those of an earlier time that have not found a place stay where they are. */
+static void forget_moves(struct state *s) {
+    void *t;
+    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);) ((struct task *) t)->move = false;
+    list_each (it, &s->nodes_changed) list_entry(it, struct node, changed)->has_moves = false;
+}
+
+int apply__node_rebalance(struct state *s, const Orlop__NodeRebalanceRequest *r,
+                          struct buf *answer) {
+    Orlop__NodeRebalanceAnswer m = ORLOP__NODE_REBALANCE_ANSWER__INIT;
+    auto_free Orlop__NodeMove **moves = mem_array(r->n_moves + 1, sizeof *moves);
+    if (!moves) return -ENOMEM;
+    forget_moves(s);
+    for (size_t i = 0; i < r->n_moves; i++) {
+        struct task *t = state_task(s, r->moves[i]->task);
+        if (!t || !rule_lives(t) || !t->node || !str_eq(t->node->name, r->moves[i]->from)) continue;
+        t->move = t->node->has_moves = true;
+        moves[m.n_moves++] = r->moves[i];
+        state__bump(&t->service->mod, &t->service->mod_before, s->applied_idx);
+        state__emit(s, CHANGE_TASK_MOVING, t->service->app, t->service, t, r->moves[i]->to);
+    }
+    m.moves = moves;
+    Orlop__Version v = ORLOP__VERSION__INIT;
+    v.inc = s->inc;
+    v.idx = s->applied_idx;
+    m.version = &v; /* an answer without a byte would be taken for none */
+    size_t len;
+    auto_free uint8_t *data = pb_pack(&m.base, &len);
+    return data ? buf_add(answer, data, len) : -ENOMEM;
+}

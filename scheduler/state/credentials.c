@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "credentials.h"
+
+#include <errno.h>
+
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+
+/* Lists of one app, with tokens of the greatest length. */
+enum { BUDGET_BYTES = 2 * CHECK_LOGINS_MAX * 4 * CHECK_LOGIN_BYTES };
+
+const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n,
+                                        const char *registry) {
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(v[i]->registry, registry)) return v[i];
+    return NULL;
+}
+
+static uint64_t of_registry(Orlop__RegistryLogin *const *v, size_t n, const char *image) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    uint64_t bits = 0;
+    if (!n || image_name_parse(image, &full, hex, NULL) < 0) return 0;
+    for (size_t i = 0; i < n && i < CHECK_LOGINS_MAX; i++)
+        if (str_starts(full, v[i]->registry) && full[strlen(v[i]->registry)] == '/')
+            bits |= UINT64_C(1) << i;
+    return bits;
+}
+
+_Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
+
+uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
+    uint64_t bits = of_registry(v, n, s->image);
+    for (size_t i = 0; n && i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
+            bits |= of_registry(v, n, s->mounts[i]->source);
+    return bits;
+}
+
+static int add(struct logins *to, const Orlop__RegistryLogin *one) {
+    Orlop__RegistryLogin *copy = arena_copy(&to->arena, &one->base);
+    if (!copy) return -ENOMEM;
+    to->v[to->n++] = copy;
+    return 0;
+}
+
+/* L is empty; OLD are those of before. */
+static int fill(struct logins *l, const struct logins *old, Orlop__RegistryLogin *const *fresh,
+                size_t n) {
+    size_t stay = 0, most = n < CHECK_LOGINS_MAX ? CHECK_LOGINS_MAX - n : 0;
+    int r = 0;
+    l->v = arena_alloc(&l->arena, (old->n + n) * sizeof *l->v);
+    if (!l->v) return -ENOMEM;
+    for (size_t i = 0; i < old->n; i++) stay += !logins_find(fresh, n, old->v[i]->registry);
+    for (size_t i = 0; i < old->n && !r; i++)
+        if (!logins_find(fresh, n, old->v[i]->registry) && stay-- <= most) r = add(l, old->v[i]);
+    for (size_t i = 0; i < n && !r; i++) r = add(l, fresh[i]);
+    return r;
+}
+
+int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, size_t n,
+                 struct logins *ret, struct err *why) {
+    static const struct logins none = {0};
+    struct logins l = {0};
+    *ret = l;
+    if (!n) return 0;
+    arena_init(&l.arena, BUDGET_BYTES);
+    if (fill(&l, old ? old : &none, fresh, n) < 0) {
+        int r = arena_error(&l.arena, "registry credentials", why);
+        arena_fini(&l.arena);
+        return r;
+    }
+    *ret = l;
+    return 0;
+}
+
+void logins_take(struct logins *l, struct logins *merged) {
+    if (!merged->n) return;
+    logins_fini(l);
+    *l = *merged;
+    *merged = (struct logins){0};
+}
+
+void logins_fini(struct logins *l) {
+    arena_fini(&l->arena);
+    *l = (struct logins){0};
+}

@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "locality.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "changes.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "volname.h"
+
+enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */
+
+/* --- what is everywhere ---------------------------------------------------------------------- */
+
+static bool is_below(const char *path, const char *const *roots, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        size_t len = strlen(roots[i]);
+        if (strncmp(path, roots[i], len) == 0 && (!path[len] || path[len] == '/')) return true;
+    }
+    return false;
+}
+
+bool stay_is_everywhere(const Orlop__Mount *m) {
+    static const char *const roots[] = {"/dev", "/etc/localtime", "/etc/timezone", "/etc/ssl",
+                                        "/lib", "/proc",          "/run",          "/sys",
+                                        "/usr", "/var/run"};
+    return m->is_socket || str_eq(m->source, "/") || is_below(m->source, roots, array_len(roots));
+}
+
+bool stay_is_common_device(const char *path) {
+    static const char *const common[] = {"/dev/fuse", "/dev/kvm", "/dev/net", "/dev/null"};
+    return is_below(path, common, array_len(common));
+}
+
+bool stay_is_remote(const Orlop__Volume *v) {
+    static const char *const types[] = {"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "9p"};
+    for (size_t i = 0; i < v->n_options; i++)
+        for (size_t k = 0; str_eq(v->options[i]->key, "type") && k < array_len(types); k++)
+            if (str_eq(v->options[i]->value, types[k])) return true;
+    return false;
+}
+
+/* --- what a service needs -------------------------------------------------------------------- */
+
+/* The name of the volume that the replica SLOT has at the I-th mount, if only one node has that. What is called for each placement
+ * declares BUF within its loop: the compiler zeroes it, and most have no mounts. */
+static const char *local_volume(const struct spec *spec, const Orlop__Service *def, uint32_t slot,
+                                size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
+    const Orlop__Mount *m = def->mounts[i];
+    const Orlop__Volume *v =
+        m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source ? spec_volume(spec, m->source) : NULL;
+    return v && !stay_is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
+}
+
+bool stay_is_bound(const Orlop__Service *def, char *what) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        if (m->kind != ORLOP__MOUNT__KIND__BIND || stay_is_everywhere(m)) continue;
+        snprintf(what, STAY_TEXT_MAX, "directory %s", m->source);
+        return true;
+    }
+    for (size_t i = 0; i < def->n_devices; i++) {
+        if (stay_is_common_device(def->devices[i]->source)) continue;
+        snprintf(what, STAY_TEXT_MAX, "device %s", def->devices[i]->source);
+        return true;
+    }
+    if (def->n_device_requests) snprintf(what, STAY_TEXT_MAX, "its GPU");
+    return def->n_device_requests > 0;
+}
+
+/* What a node that is not heard holds cannot be given to another. */
+static bool holds_address(const struct task *t, char *what) {
+    const Orlop__Service *def = t->def->def;
+    for (size_t i = 0; t->node && !t->node->up && i < def->n_networks; i++) {
+        if (!*def->networks[i]->ipv4_address) continue;
+        snprintf(what, STAY_TEXT_MAX, "address %s", def->networks[i]->ipv4_address);
+        return true;
+    }
+    return false;
+}
+
+bool stay_ties(const struct task *t, char *what) {
+    char text[STAY_TEXT_MAX], buf[TEMPLATE_VOLUME_MAX];
+    if (!what) what = text;
+    for (size_t i = 0; i < t->def->def->n_mounts; i++) {
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
+        if (volume) return true;
+    }
+    return stay_is_bound(t->def->def, what) || holds_address(t, what);
+}
+
+/* Where its app was applied; of one that came from elsewhere, or from an older release, where the
+ * service has been. */
+static const struct node *host_of(const struct state *s, const struct service *svc) {
+    const struct node *n = svc->app->origin ? state_node(s, svc->app->origin) : NULL;
+    for (struct list *it = svc->tasks.prev; !n && it != &svc->tasks; it = it->prev)
+        n = list_entry(it, struct task, service_link)->node;
+    return n;
+}
+
+const struct node *stay_volume_home(const struct state *s, const struct spec *spec,
+                                    const struct spec_service *def, uint32_t slot,
+                                    char what[static STAY_TEXT_MAX]) {
+    for (size_t i = 0; i < def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(spec, def->def, slot, i, buf);
+        const char *node = volume ? stay_node(s, volume) : NULL;
+        if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
+        if (node && state_node(s, node)) return state_node(s, node);
+    }
+    return NULL;
+}
+
+const struct node *stay_home(const struct state *s, const struct service *svc,
+                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
+                             char what[static STAY_TEXT_MAX]) {
+    *what = '\0';
+    if (spec_is_global(def)) return NULL; /* each node has its own */
+    const struct node *n = stay_volume_home(s, spec, def, slot, what);
+    if (n) return n;
+    return stay_is_bound(def->def, what) ? host_of(s, svc) : NULL;
+}
+
+/* --- homes of volumes ------------------------------------------------------------------------ */
+
+const char *stay_node(const struct state *s, const char *volume) {
+    const struct home *h = map_get(&s->homes, volume);
+    return h ? h->node : NULL;
+}
+
+void stay_forget(struct state *s, const char *volume) {
+    mem_free(map_del(&s->homes, volume));
+}
+
+const char *stay_copy(const char *volume, const char *node, char buf[static STAY_COPY_MAX]) {
+    snprintf(buf, STAY_COPY_MAX, "%s/%s", volume, node);
+    return buf;
+}
+
+bool stay_is_on(const struct state *s, const char *volume, const char *node) {
+    char key[STAY_COPY_MAX];
+    const char *home = stay_node(s, volume);
+    return (home && str_eq(home, node)) || stay_node(s, stay_copy(volume, node, key));
+}
+
+void stay_forget_everywhere(struct state *s, const char *volume) {
+    char key[STAY_COPY_MAX];
+    const char *node;
+    stay_forget(s, volume);
+    for (size_t i = 0; tenant_len(volume) && map_next(&s->nodes, &i, &node, NULL);)
+        stay_forget(s, stay_copy(volume, node, key));
+}
+
+void stay_forget_node(struct state *s, const char *node) {
+    const char *volume;
+    void *home;
+    for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
+        if (str_eq(((const struct home *) home)->node, node)) stay_forget(s, volume);
+}
+
+const char *stay_named_on(const struct state *s, const struct node *n) {
+    const char *volume;
+    void *home;
+    for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
+        if (str_eq(((const struct home *) home)->node, n->name) && volname_user(s, volume, NULL))
+            return volume;
+    return NULL;
+}
+
+/* What is forgotten for VOLUME, a new one; NULL: nothing. A tenant has a part of the places, and then loses its own
+ * oldest: a database that began on another node would begin empty. */
+static const char *to_forget(const struct state *s, const char *volume) {
+    const char *name, *oldest = NULL, *own = NULL;
+    size_t all = map_len(&s->homes), n = 0;
+    bool shares = tenant_len(volume) && s->rules >= RULES_VOLUMES_LEFT;
+    if (all < (shares ? PART : STATE_HOMES_MAX)) return NULL;
+    for (size_t i = 0; map_next(&s->homes, &i, &name, NULL);) {
+        if (!oldest) oldest = name;
+        if (!shares) break;
+        if (tenant_same(name, volume) && n++ == 0) own = name;
+    }
+    if (n >= PART) return own;
+    return all < STATE_HOMES_MAX ? NULL : own ? own : oldest;
+}
+
+bool stay_removal_stands(const struct state *s, const char *volume) {
+    return tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES;
+}
+
+/* KEY is of a volume or of a copy, and new: a node that hears of its removal late would remove this one. */
+static void call_off_removal(struct state *s, const char *key) {
+    char volume[STAY_COPY_MAX];
+    snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
+    state__volume_back(s, volume);
+}
+
+int stay_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+    if (stay_removal_stands(s, volume) && !stay_node(s, volume)) call_off_removal(s, volume);
+    const char *old = stay_node(s, volume) ? NULL : to_forget(s, volume);
+    if (old) stay_forget(s, old);
+    return stay_restore(s, volume, node, size_bytes);
+}
+
+int stay_restore(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+    size_t len = strlen(node) + 1;
+    struct home *h = map_get(&s->homes, volume);
+    if (h && size_bytes) h->size_bytes = size_bytes; /* it may have grown */
+    if (h) return 0;
+    h = mem_zalloc(sizeof *h + len);
+    if (h) {
+        h->size_bytes = size_bytes;
+        memcpy(h->node, node, len);
+        if (map_set(&s->homes, volume, h) == 0) return 0;
+    }
+    mem_free(h);
+    return -ENOMEM;
+}
+
+/* By older rules nobody keeps it. */
+static uint64_t size_of(const struct state *s, const struct spec *spec, const char *key) {
+    const Orlop__Volume *v = s->rules >= RULES_SHARES ? spec_volume(spec, key) : NULL;
+    return v && !v->external ? v->size_bytes : 0;
+}
+
+static uint64_t larger(uint64_t size_bytes, const struct home *h) {
+    return h && h->size_bytes > size_bytes ? h->size_bytes : size_bytes;
+}
+
+uint64_t stay_size_on(const struct state *s, const char *volume, const char *node) {
+    char key[STAY_COPY_MAX];
+    return larger(larger(0, map_get(&s->homes, volume)),
+                  map_get(&s->homes, stay_copy(volume, node, key)));
+}
+
+/* A tenant's quota counts each node's copy, with the largest size that it has had: a smaller limit removes no data. */
+static int settle_counted(struct state *s, const struct task *t, const char *volume,
+                          const Orlop__Volume *v) {
+    char key[STAY_COPY_MAX];
+    const char *node = t->node->name;
+    const struct home *home = map_get(&s->homes, volume);
+    const struct home *copy = map_get(&s->homes, stay_copy(volume, node, key));
+    uint64_t size_bytes = larger(v->external ? 0 : v->size_bytes, copy);
+    if (v->external && !copy) return 0; /* no node makes it */
+    if (home ? !str_eq(home->node, node) : spec_is_global(t->def))
+        return stay_remember(s, key, node, size_bytes);
+    size_bytes = larger(size_bytes, home);
+    stay_forget(s, key);
+    return stay_remember(s, volume, node, size_bytes);
+}
+
+int stay_settle(struct state *s, const struct task *t) {
+    int r = 0;
+    for (size_t i = 0; i < t->def->def->n_mounts && !r; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        const char *key = t->def->def->mounts[i]->source;
+        if (volume && tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES)
+            r = settle_counted(s, t, volume, spec_volume(t->spec, key));
+        else if (volume && !spec_is_global(t->def))
+            r = stay_remember(s, volume, t->node->name, size_of(s, t->spec, key));
+    }
+    return r;
+}
+
+/* --- volumes of a former disk ---------------------------------------------------------------- */
+
+void stay_set_lost(struct state *s, const char *volume, bool lost) {
+    struct home *h = map_get(&s->homes, volume);
+    struct node *n = h ? state_node(s, h->node) : NULL;
+    if (!n) return;
+    h->lost = lost;
+    n->has_lost |= lost;
+}
+
+/* Nobody waits for a copy, and no quota is to count what is not there. */
+void stay_lose_disk(struct state *s, const struct node *n) {
+    const char *key;
+    void *home;
+    for (size_t i = 0; s->rules >= RULES_LOST_VOLUMES && map_next(&s->homes, &i, &key, &home);) {
+        if (!str_eq(((const struct home *) home)->node, n->name)) continue;
+        if (strchr(key, '/'))
+            stay_forget(s, key);
+        else
+            stay_set_lost(s, key, true);
+    }
+}
+
+bool stay_is_lost(const struct state *s, const char *volume) {
+    const struct home *h = map_get(&s->homes, volume);
+    return h && h->lost;
+}
+
+int stay_check_volume(const struct state *s, const char *volume, struct err *why) {
+    if (!stay_is_lost(s, volume)) return 0;
+    const char *node = stay_node(s, volume);
+    return err_say(why, -ENODATA,
+                   "volume %s was on the former disk of node %s: restore it with `orlop app "
+                   "rollback --snapshot NAME`, or start empty after `orlop volume rm --node %s %s`",
+                   tenant_bare(volume), node, node, tenant_bare(volume));
+}
+
+/* --- volumes that are waited for ------------------------------------------------------------- */
+
+/* A global service has each node's own; but where that is the lost one, it would make it anew for who shares it. */
+static int check_lost(const struct state *s, const struct task *t, const char *volume,
+                      struct err *why) {
+    if (!stay_is_lost(s, volume)) return 0;
+    const struct node *home = state_node(s, stay_node(s, volume));
+    bool is_meant = !spec_is_global(t->def) || (home && home->number == t->slot);
+    return is_meant ? stay_check_volume(s, volume, why) : 0;
+}
+
+static bool is_there_for(const struct state *s, const struct task *t, const char *volume) {
+    char key[STAY_COPY_MAX];
+    const struct node *n = spec_is_global(t->def) ? state_node_numbered(s, t->slot) : NULL;
+    return stay_node(s, volume) || (n && stay_node(s, stay_copy(volume, n->name, key)));
+}
+
+static int check_swapped(const struct state *s, const struct task *t, const char *volume,
+                         struct err *why) {
+    const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
+    if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+    if (!snaps_swap_holds(w) && str_eq(w->app, t->service->app->name) && is_there_for(s, t, volume))
+        return 0;
+    return err_say(why, -ENODATA, "waits for the %s of app %s, which has locked volume %s",
+                   snaps_swap_word(w), tenant_bare(w->app), tenant_bare(volume));
+}
+
+int stay_check_volumes(const struct task *t, struct err *why) {
+    const struct state *s = t->service->app->state;
+    int r = 0;
+    for (size_t i = 0; !r && i < t->def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        if (volume) r = check_lost(s, t, volume, why);
+        if (volume && !r) r = check_swapped(s, t, volume, why);
+    }
+    return r;
+}
+
+/* Older releases have made such copies: one without a size may come while nobody can be at the limit of their number. */
+int stay_check_copies(const struct state *s, const struct spec *spec,
+                      const struct spec_service *def, uint32_t slot, const struct node *n,
+                      struct err *why) {
+    if (!*spec->app->tenant || s->rules < RULES_VOLUMES_ON_NODES || spec_is_global(def)) return 0;
+    for (size_t i = 0; i < def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(spec, def->def, slot, i, buf);
+        const char *home = volume ? stay_node(s, volume) : NULL;
+        if (!home || stay_is_on(s, volume, n->name)) continue;
+        const Orlop__Volume *v = spec_volume(spec, def->def->mounts[i]->source);
+        if (!v->external && (v->size_bytes || map_len(&s->homes) >= PART))
+            return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);
+    }
+    return 0;
+}
+
+static bool is_unheard(const struct state *s, const char *volume, uint64_t acked_idx) {
+    for (struct list *it = s->volumes_gone.prev; it != &s->volumes_gone; it = it->prev) {
+        const struct tomb *gone = list_entry(it, struct tomb, link);
+        if (gone->idx <= acked_idx) break;
+        if (str_eq(gone->name, volume)) return true;
+    }
+    return false;
+}
+
+int stay_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
+    const struct state *s = t->service->app->state;
+    for (size_t i = 0; tenant_len(t->service->app->name) && i < t->def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        if (volume && !stay_node(s, volume) && is_unheard(s, volume, acked_idx))
+            return err_say(why, -ENODATA, "waits until all nodes know that volume %s was removed",
+                           tenant_bare(volume));
+    }
+    return 0;
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "net_standalone.h"
+
+#include <errno.h>
+
+#include "net.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant.h"
+#include "proto/validate/check.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/features/tenants/state/shares.h"
+#include "tables.h"
+
+const Orlop__Network *net_definition(const struct network *n) {
+    return n->app ? spec_network(n->app->spec, n->key) : n->def;
+}
+
+/* --- who uses it ----------------------------------------------------------------------------- */
+
+static bool joins(const struct spec *p, const struct network *n) {
+    for (size_t i = 0; i < p->app->n_networks; i++)
+        if (p->app->networks[i]->external && str_eq(p->app->networks[i]->name, n->name))
+            return str_eq(p->app->tenant, n->tenant);
+    return false;
+}
+
+bool net_is_used(const struct network *n, const struct app *a) {
+    void *value;
+    if (!a->removing && joins(a->spec, n)) return true;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->update.good && joins(svc->update.good, n)) return true;
+        for (size_t k = 0; k < svc->n_vips; k++)
+            if (svc->vips[k].network == n->id)
+                return true; /* kept as long as its tasks are there */
+    }
+    return false;
+}
+
+const struct app *net_user(const struct state *s, const struct network *n, const struct app *but) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
+        if (value != but && net_is_used(n, value)) return value;
+    return NULL;
+}
+
+/* --- by hand --------------------------------------------------------------------------------- */
+
+void net_tell(struct state *s, enum change_kind kind, const struct network *n, const char *text) {
+    const struct change c = {.kind = kind,
+                             .idx = s->applied_idx,
+                             .time_ms = s->now_ms,
+                             .network = n,
+                             .tenant = n->tenant,
+                             .text = text};
+    if (s->observer) s->observer(s->observer_ctx, &c);
+}
+
+/* What counts against TENANT's next one. However many tenants have, they leave a part to the administrators. */
+static size_t count_standing(const struct state *s, const char *tenant) {
+    size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDING_MAX);
+    list_each (it, &s->standing) {
+        all++;
+        of_tenants += *list_entry(it, struct network, app_link)->tenant != 0;
+    }
+    if (*tenant || s->rules < RULES_SHARES_HOLD || of_tenants <= share) return all;
+    return all - of_tenants + share;
+}
+
+static int check_room(const struct state *s, const char *tenant, const Orlop__Network *def,
+                      struct err *why) {
+    uint32_t subnet, prefix_len;
+    struct quota_use use = {0};
+    size_t n = count_standing(s, tenant);
+    if (*tenant) quota_sum(s, tenant, NULL, &use);
+    if (*tenant && use.networks >= QUOTA_NETWORKS_MAX)
+        return err_say(why, -EDQUOT, "a tenant has at most %d networks", QUOTA_NETWORKS_MAX);
+    if (n >= NET_STANDING_MAX)
+        return err_say(why, -ENOSPC, "the limit of %zu standalone networks is reached", n);
+    if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0) return net_check_room(s, 1, why);
+    int r = net_check_pools(s, subnet, prefix_len, why);
+    if (r < 0) return err_wrap(why, r, "network %s", def->name);
+    return net_subnet_free(s, subnet, prefix_len, tenant, why);
+}
+
+static int check_new(const struct state *s, const char *tenant, const Orlop__Network *def,
+                     struct err *why) {
+    int r = check_network(def, why);
+    if (r < 0) return r;
+    if (def->external || protobuf_c_message_get_packed_size(&def->base) > NET_DEFINITION_BYTES)
+        return err_say(why, -EINVAL, "network %s: its labels and addresses take more than %d KiB",
+                       def->name, NET_DEFINITION_BYTES >> 10);
+    if (*tenant && *def->subnet)
+        return err_say(why, -EPERM, "tenant %s must not choose a subnet: leave it out", tenant);
+    const struct network *n = state_network_named(s, tenant, def->name);
+    if (n && !n->retired)
+        return err_say(why, -EEXIST, "network with name %s already exists%s%s", n->name,
+                       n->app ? ": it belongs to app " : "",
+                       n->app ? tenant_bare(n->app->name) : "");
+    return check_room(s, tenant, def, why);
+}
+
+int net_may_create(const struct state *s, const Orlop__NetworkCreateRequest *r, struct err *why) {
+    if (!r->network) return err_say(why, -EINVAL, "the request has no network");
+    Orlop__Network def = *r->network;
+    def.key = def.name;
+    return check_new(s, r->tenant, &def, why);
+}
+
+int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r, struct err *why) {
+    int e = net_may_create(s, r, why);
+    if (e < 0) return e;
+    Orlop__Network def = *r->network;
+    def.key = def.name;
+    struct network *n;
+    if (net_create(s, NULL, r->tenant, &def, &n, why) < 0 || net_define(n, &def, "") < 0)
+        return -ENOMEM;
+    net_tell(s, CHANGE_NETWORK_CREATED, n, NULL);
+    return 0;
+}
+
+static struct network *find(const struct state *s, const char *tenant, const char *name) {
+    list_each (it, &s->standing) {
+        struct network *n = list_entry(it, struct network, app_link);
+        if (str_eq(n->name, name) && str_eq(n->tenant, tenant)) return n;
+    }
+    return NULL;
+}
+
+int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, struct err *why) {
+    const struct network *n = find(s, r->tenant, r->name);
+    const struct network *other = n ? NULL : state_network_named(s, r->tenant, r->name);
+    if (other && other->app)
+        return err_say(why, -EBUSY, "network %s belongs to app %s, and is removed with it",
+                       other->name, tenant_bare(other->app->name));
+    if (!n) return err_say(why, -ENOENT, "network %.200s not found", r->name);
+    const struct app *user = net_user(s, n, NULL);
+    if (user)
+        return err_say(why, -EBUSY, "network %s is in use by app %s", n->name,
+                       tenant_bare(user->name));
+    /* A one-off that has waited is in the network that had the name when it was placed, without a VIP there. Retired, N would
+     * stay for it, and its app could take it back so. */
+    if (!n->n_users || s->rules < RULES_NETWORKS_IN_USE) return 0;
+    return err_say(why, -EBUSY, "network %s is in use by a container", n->name);
+}
+
+int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r, struct err *why) {
+    int e = net_may_remove(s, r, why);
+    if (e < 0) return e;
+    struct network *n = find(s, r->tenant, r->name);
+    net_tell(s, CHANGE_NETWORK_REMOVED, n, NULL);
+    return net_retire(s, n);
+}
+
+/* --- left by an app -------------------------------------------------------------------------- */
+
+static void move(struct state *s, struct network *n, struct list *to) {
+    list_del(&n->app_link);
+    list_add_tail(to, &n->app_link);
+    state__touch_network(s, n);
+}
+
+int net_leave(struct state *s, struct network *n) {
+    Orlop__Network bare = ORLOP__NETWORK__INIT; /* of one that no revision has any more */
+    bare.key = n->key;
+    bare.name = n->name;
+    int r = n->retired ? net_define(n, &bare, "")
+                       : net_define(n, net_definition(n), tenant_bare(n->app->name));
+    n->app = NULL;
+    move(s, n, &s->standing);
+    return r;
+}
+
+struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def) {
+    struct network *n = state_network_named(s, a->tenant, def->name);
+    bool its = n && !n->app && n->left_by && str_eq(n->left_by, a->name);
+    return its && str_eq(n->key, def->key) ? n : NULL;
+}
+
+void net_take_back(struct state *s, struct app *a, struct network *n) {
+    arena_fini(&n->arena);
+    mem_free(n->left_by);
+    n->def = NULL;
+    n->left_by = NULL;
+    n->app = a;
+    move(s, n, &a->networks);
+}
