@@ -15,10 +15,10 @@ struct agent {
     struct image_store *images;
     struct microvm_node microvm;
     struct net *net;
-    struct akernel *kernel;
+    struct net_thread *kernel;
     struct aview *view;
     struct afirewall *firewall;
-    struct aconns *conns;
+    struct conntrack_queue *conns;
     struct ports *ports;
     struct aroutes *routes;
     struct places *places;
@@ -31,7 +31,7 @@ struct agent {
     struct log_forwards *forwards;
     struct execs *execs;
     struct history *history;
-    struct list port_forwards; /* struct share */
+    struct list port_forwards; /* struct fair_share */
     struct asession *session;
     struct schedulers *schedulers;
     struct alease *lease;

@@ -108,7 +108,7 @@ static void begin_end(struct process *p) {
     asession_close(a->session);
     a->session = NULL;
     oom_close(a->oom);
-    places_close(a->places);
+    mount_helper_close(a->places);
     requests_close(a);
     void *t;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_release(t);
@@ -116,12 +116,12 @@ static void begin_end(struct process *p) {
     asnapshots_close(a->snapshots);
     klink_close(a->klink);
     ports_close(a->ports);
-    aconns_close(a->conns);
+    conntrack_queue_close(a->conns);
     afirewall_close(a->firewall);
     a->firewall = NULL;
     aview_close(a->view);
     aroutes_close(a->routes);
-    akernel_close(a->kernel);
+    net_thread_close(a->kernel);
     schedulers_close(a->schedulers);
     alease_close(a->lease);
     writer_close(a->core.writer);
@@ -155,7 +155,7 @@ static bool remove_all(struct process *p) {
         log_warn("halt.cgroup", "err=\"%s\" next=\"left as it is\"", err.text);
     }
     prepare_unmount_private(&a->core.paths);
-    change_limits(a, kernel_limits_give_back);
+    change_limits(a, kernel_limits_restore);
     log_info("agent.halted", "next=\"exit\"");
     return true;
 }
@@ -187,7 +187,7 @@ static void check_soon(struct process *p) {
 static void settled(void *ctx) {
     struct agent *a = ctx;
     actions_remove_volumes(a);
-    asession_look(a->session);
+    asession_poll(a->session);
     check_soon(container_of(a, struct process, agent));
 }
 
@@ -204,14 +204,14 @@ static void stop(struct process *p, enum core_stop how) {
     log_info("agent.stop", "how=%s", how == CORE_HALTS ? "halt" : "leave");
     asnapshots_cancel(a->snapshots);
     uv_timer_stop(&p->hurry);
-    if (how == CORE_LEAVES) hurry(p);
+    if (how == CORE_EXITS) hurry(p);
     if (how == CORE_HALTS) disk_rates_halt(a->disk_rates);
     core_event(&a->core,
                &(struct rec_event){.kind = how == CORE_HALTS ? REC_EV_HALT : REC_EV_TICK});
 }
 
 static void on_signal(uv_signal_t *s, int number) {
-    stop(s->data, number == SIGUSR1 ? CORE_HALTS : CORE_LEAVES);
+    stop(s->data, number == SIGUSR1 ? CORE_HALTS : CORE_EXITS);
 }
 
 /* ---- start ---- */
@@ -289,23 +289,23 @@ static void on_net_repair(void *ctx, const char *text) {
 
 /* These three: [net] */
 static void on_net_links(void *ctx) {
-    akernel_tell(((struct agent *) ctx)->kernel, AKERNEL_LINKS);
+    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_LINKS);
 }
 
 static void on_net_others(void *ctx) {
-    akernel_tell(((struct agent *) ctx)->kernel, AKERNEL_OTHERS);
+    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_OTHERS);
 }
 
 static void on_net_routes(void *ctx) {
-    akernel_tell(((struct agent *) ctx)->kernel, AKERNEL_ROUTES);
+    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_ROUTES);
 }
 
 static void heard_of_kernel(void *ctx, unsigned news) {
     struct agent *a = ctx;
     if (container_of(a, struct process, agent)->ending) return;
-    if (news & AKERNEL_LINKS) relink_look(&a->core, a->view);
-    if (news & AKERNEL_OTHERS) afirewall_changed(a->firewall);
-    if (news & AKERNEL_ROUTES) asession_reaches(a->session);
+    if (news & NET_THREAD_LINKS) relink_check(&a->core, a->view);
+    if (news & NET_THREAD_OTHERS) afirewall_changed(a->firewall);
+    if (news & NET_THREAD_ROUTES) asession_rescan(a->session);
 }
 
 static bool net_forwards(void *ctx, const Orlop__Port *port) {
@@ -356,7 +356,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
     int r = image_store_open(paths_state(&a->core.paths, "images", dir), &a->images, err);
     if (r == 0) r = prepare_mount_private(&a->core.paths, err);
     if (r < 0) return r;
-    cleanup_places(&a->core.paths);
+    cleanup_stale_mounts(&a->core.paths);
     change_limits(a, kernel_limits_raise);
     const struct pools *p = &astore_info(a->core.store)->pools;
     struct net_config cfg = {.task_pool = p->networks,
@@ -389,12 +389,12 @@ static void firewall_news(void *ctx) {
 
 static void heard_members(void *ctx, const Orlop__Members *m) {
     struct agent *a = ctx;
-    if (a->schedulers) schedulers_heard(a->schedulers, m);
+    if (a->schedulers) schedulers_set_members(a->schedulers, m);
 }
 
 static void heartbeat_answered(void *ctx, int64_t sent_ms, bool lease) {
     struct agent *a = ctx;
-    alease_answered(a->lease, sent_ms, lease);
+    alease_renew(a->lease, sent_ms, lease);
 }
 
 static void heard_of_tenants(void *ctx) {
@@ -431,14 +431,14 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r < 0) return r;
     r = ports_new(c, path, ports_answered, a, &a->ports);
     if (r == 0) r = afirewall_new(c, firewall_news, a, &a->firewall);
-    if (r == 0) r = akernel_new(c, a->net, heard_of_kernel, a, &a->kernel);
-    if (r == 0) r = parts_new(a, &session_ops);
+    if (r == 0) r = net_thread_new(c, a->net, heard_of_kernel, a, &a->kernel);
+    if (r == 0) r = wiring_new(a, &session_ops);
     if (r == 0) r = health_new(c, a->klink, &a->health);
     if (r == 0) r = asnapshots_new(c, a->klink, &a->volumes_going, &a->snapshots);
     if (r == 0) r = oom_new(c, &a->oom);
     if (r == 0) r = disk_rates_new(&c->paths, &a->disk_rates);
-    if (r == 0) r = places_new(c, &a->places);
-    if (r == 0) r = aconns_new(c, a->kernel, &a->conns);
+    if (r == 0) r = mount_helper_new(c, &a->places);
+    if (r == 0) r = conntrack_queue_new(c, a->kernel, &a->conns);
     if (r == 0) r = bus_new(c->loop, &a->bus);
     if (r == 0) r = requests_new(a);
     a->docker = (struct docker_sockets){.core = c, .bus = a->bus, .leader = leader, .ctx = a};
@@ -479,7 +479,7 @@ static int start(struct process *p, const char *node, struct err *err) {
     reserve_init(&a->core.paths);
     if (r == 0) reserve_draw(RESERVE_FOR_START);
     if (r == 0) r = check_last_run(p, err);
-    if (r == 0) r = fresh_begin(&a->core.paths, "agent", err);
+    if (r == 0) r = state_reset_apply(&a->core.paths, "agent", err);
     if (r == 0) r = load_identity(p, err);
     if (r == 0) r = open_store(a, *a->core.node ? a->core.node : node, err);
     if (r == 0) r = open_runtime(a, p->identity != NULL, err);
@@ -496,7 +496,7 @@ static int start(struct process *p, const char *node, struct err *err) {
                                            .address = &a->core.address,
                                            .port = DEFAULT_IMAGES_PORT};
     agent_images_set_paths(a->image_requests, &a->core.paths);
-    if (id) agent_images_meet(a->image_requests, &self);
+    if (id) agent_images_enable_peers(a->image_requests, &self);
     return schedulers_new(&a->core, a->bus, id, &schedulers_ops, a, &a->schedulers, err);
 }
 
@@ -545,8 +545,8 @@ static void free_all(struct process *p) {
 int agent_main(int argc, char **argv) {
     struct options o = {0};
     struct err err = {0};
-    mem_be_thrifty();
-    threads_make();
+    mem_tune_daemon();
+    workq_make();
     log_init("agent");
     struct process *p = mem_zalloc(sizeof *p);
     if (!p || parse(argc, argv, &o) < 0) {

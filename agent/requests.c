@@ -83,9 +83,9 @@ static void run(uv_work_t *w) {
                             : volumes_list(q->dir, q->asker, &q->list, &q->n, &q->err);
     for (size_t i = 0; q->sizes && i < q->n; i++) {
         char path[PATHS_FULL_MAX + VOLUMES_PATH_MAX];
-        struct written found = {0};
+        struct fs_diff found = {0};
         snprintf(path, sizeof path, "%s/%s/_data", q->dir, q->list[i].name);
-        written_look(path, &found);
+        fs_diff_scan(path, &found);
         q->list[i].bytes = found.bytes;
     }
 }
@@ -127,7 +127,7 @@ static void answer_list(struct volumes_request *q) {
         m.volumes[m.n_volumes++] = v;
     }
     if (m.n_volumes == q->n)
-        bus_answer_pb(q->stream, &m.base);
+        bus_respond_pb(q->stream, &m.base);
     else
         bus_fail(q->stream, ENOMEM, "out of memory");
     map_fini(&holders);
@@ -143,7 +143,7 @@ static void done(uv_work_t *w, int status) {
     if (q->stream && q->status < 0)
         bus_fail(q->stream, -q->status, "%s", q->err.text);
     else if (q->stream && (q->remove || q->create))
-        bus_answer_pb(q->stream, &empty.base);
+        bus_respond_pb(q->stream, &empty.base);
     else if (q->stream)
         answer_list(q);
     volumes_infos_free(q->list, q->n);
@@ -165,7 +165,7 @@ static bool wanted_by_a_task(const struct agent *a, const char *name) {
 
 static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct err *err) {
     if (!m || !volumes_name_ok(m->name)) return err_say(err, -EINVAL, "invalid volume name");
-    int r = *m->tenant ? threads_admit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
+    int r = *m->tenant ? workq_admit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
     if (r < 0) return r;
     if (wanted_by_a_task(a, m->name))
         return err_say(err, -EBUSY, "volume %s is in use by a container on this node", m->name);
@@ -207,7 +207,7 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
         if (q->sizes && !usage_has_room(&a->core, "", true))
             return err_say(err, -EAGAIN,
                            "too many concurrent disk usage requests on this node; retry");
-        return threads_admit(&a->core.threads[CORE_LOOKS], q->asker, err);
+        return workq_admit(&a->core.threads[CORE_QUERIES], q->asker, err);
     }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
     return check_create(a, q->create, err);
@@ -233,7 +233,7 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     paths_state(&a->core.paths, "volumes", q->dir);
     bus_stream_accept(s, &volumes_ops, q);
     const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
-    enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_LOOKS;
+    enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_QUERIES;
     core_queue(&a->core, kind, name, &q->work, run, done);
 }
 
@@ -501,7 +501,7 @@ static int recall_images(struct agent *a) {
         snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(spec->app), spec->app);
         r = add_pinned(&digests, &seen, spec->spec);
         for (size_t k = 0; r == 0 && k < digests.n; k++)
-            r = image_share_recall(a->images, tenant, digests.v[k], microvm_wanted(spec->spec));
+            r = image_quota_restore(a->images, tenant, digests.v[k], microvm_wanted(spec->spec));
         map_fini(&seen);
         strv_fini(&digests);
     }
@@ -549,13 +549,13 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         logs_open(a->logs, s, body, len);
         return;
     case ORLOP__METHOD__TASK_USAGE:
-        usage_answer(&a->core, a->images, s, body, len);
+        usage_serve(&a->core, a->images, s, body, len);
         return;
     case ORLOP__METHOD__USAGE_HISTORY:
         history_answer(a->history, s, body, len);
         return;
     case ORLOP__METHOD__NODE_COUNTERS:
-        counters_answer(&a->core, s, body, len);
+        counters_serve(&a->core, s, body, len);
         return;
     case ORLOP__METHOD__PORT_FORWARD:
         port_forward_open(&a->core, &a->port_forwards, s, body, len);
@@ -573,7 +573,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         if (asnapshots_request(a->snapshots, a->session ? asession_conn(a->session) : NULL, s,
                                method, body, len))
             return;
-        if (packs_request(a->snapshots, a->image_requests, s, method, body, len)) return;
+        if (snap_transfer_request(a->snapshots, a->image_requests, s, method, body, len)) return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
         bus_fail(s, ENOSYS, "this node does not support method %u", method);
     }

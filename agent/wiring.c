@@ -75,7 +75,7 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
                           .wait_status = e->wait_status,
                           .started_unix_ms = e->started_unix_ns / 1000000,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
-    if (e->resumed) prepare_memory_tell(&a->core.paths, e->task, NULL);
+    if (e->resumed) prepare_memory_record(&a->core.paths, e->task, NULL);
     /* A clean end is none by OOM, whatever happened to children of it. */
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
     if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
@@ -106,7 +106,7 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
     mem_free(list);
     forward_logs(a);
     actions_sweep(a);
-    relink_look(&a->core, a->view); /* deleted while no agent was there */
+    relink_check(&a->core, a->view); /* deleted while no agent was there */
 }
 
 static void on_lost(void *ctx, const struct err *why) {
@@ -120,7 +120,7 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
     note_disk_rate(a, m);
     struct rec_entry e = to_entry(a, m);
     struct task *t = in_machine(a, e.task);
-    if (!e.ended && t && machines_hold(&a->core, t, &e)) return;
+    if (!e.ended && t && vm_startup_watch(&a->core, t, &e)) return;
     core_entry_event(&a->core, REC_EV_STARTED, &e);
     if (e.ended) /* a repeated start of what has ended meanwhile */
         core_entry_event(&a->core, REC_EV_EXITED, &e);
@@ -129,7 +129,7 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
 static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
                             const Orlop__KeeperFailure *f) {
     struct agent *a = ctx;
-    if (str_eq(f->phase, CRIU_PHASE)) prepare_memory_tell(&a->core.paths, task, f->text);
+    if (str_eq(f->phase, CRIU_PHASE)) prepare_memory_record(&a->core.paths, task, f->text);
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
                                              .task = task,
                                              .attempt = attempt,
@@ -143,7 +143,7 @@ static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
     note_disk_rate(a, m);
     struct rec_entry e = to_entry(a, m);
     struct task *t = in_machine(a, e.task);
-    if (!t || !machines_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
+    if (!t || !vm_startup_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
 static void on_closed(void *ctx, const char *task) {
@@ -187,9 +187,10 @@ static const struct klink_ops klink_ops = {
 static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     afirewall_view(a->firewall);
-    amend_all(a);
+    live_update_all(a);
     relink_widen_all(&a->core, a->view);
-    if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
+    if (aview_has_rechecked(a->view))
+        core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
     aroutes_view(a->routes, idx);
 }
 
@@ -205,7 +206,7 @@ static void routes_news(void *ctx) {
 
 static const struct aroutes_ops routes_ops = {.applied = routes_applied, .news = routes_news};
 
-int parts_new(struct agent *a, const struct asession_ops *ops) {
+int wiring_new(struct agent *a, const struct asession_ops *ops) {
     char path[PATHS_FULL_MAX];
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);

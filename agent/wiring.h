@@ -7,6 +7,6 @@
 
 /* Creates the keeper client, view and session, with A as callback context. Needs core, network, ports and firewall. */
 struct asession_ops;
-must_use int parts_new(struct agent *a, const struct asession_ops *ops);
+must_use int wiring_new(struct agent *a, const struct asession_ops *ops);
 
 #endif

@@ -36,7 +36,8 @@ static int no_verb(const char *name) {
             return cli_fail(EXIT_USAGE, "unknown command '%s'; %s", name, elsewhere[i].instead);
     const char *names[VERBS_MAX];
     size_t n = 0;
-    for (const struct verb *v = cli_verbs; v->name && n < VERBS_MAX; v++) names[n++] = v->name;
+    for (const struct cli_command *v = cli_commands; v->name && n < VERBS_MAX; v++)
+        names[n++] = v->name;
     const char *near = nearest_name(name, names, n);
     if (near) return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", name, near);
     return cli_fail(EXIT_USAGE, "unknown command '%s'; see 'orlop --help'", name);
@@ -47,7 +48,7 @@ static int run_verb(struct cli *cli, const struct args *a) {
         help_print(cli, stderr);
         return EXIT_USAGE;
     }
-    for (const struct verb *v = cli_verbs; v->name; v++)
+    for (const struct cli_command *v = cli_commands; v->name; v++)
         if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, a->operands);
     return no_verb(a->operands[0]);
 }
@@ -93,7 +94,7 @@ static int run_cli(int argc, char **argv) {
     else if (r == 0)
         r = run_verb(&cli, &args);
     mem_free(args.operands);
-    compose_held_free(cli.held);
+    compose_frozen_free(cli.held);
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);
     strv_fini(&cli.project.profiles);

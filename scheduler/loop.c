@@ -32,7 +32,7 @@ enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000, PLAN_LONG_US = 5000 };
 static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **ret,
                   struct err *err) {
     *ret = NULL;
-    int r = s->seal ? seal_open(s->seal, *data, *len, ret, len, err) : 0;
+    int r = s->seal ? seal_decrypt(s->seal, *data, *len, ret, len, err) : 0;
     if (*ret) *data = *ret;
     return r;
 }
@@ -134,10 +134,10 @@ static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("out of memory for a plan");
-    int64_t now = sched_now_ms(s), began_ns = times_cpu_ns();
+    int64_t now = sched_now_ms(s), began_ns = cpu_budget_now_ns();
     plan_init(p, &s->state, now, s->acked_idx);
-    plan_rules(p);
-    turns_plan(s, p);
+    plan_state_version(p);
+    fairness_plan(s, p);
     if (p->n) {
         int r = sched_propose(s, p->entries, p->n, planned, s);
         s->planning = r == 0;
@@ -149,7 +149,7 @@ static void plan(struct sched *s) {
     if (!p->n && plan_is_over(p)) sched__soon(s); /* for the other apps */
     plan_fini(p);
     mem_free(p);
-    int64_t us = (times_cpu_ns() - began_ns) / 1000;
+    int64_t us = (cpu_budget_now_ns() - began_ns) / 1000;
     count_plan(&s->plans, us);
     if (us >= PLAN_LONG_US) log_info("plan.long", "cpu_us=%lld", (long long) us);
     set_timer(s, now);
@@ -162,7 +162,7 @@ static void on_turn(uv_idle_t *soon) {
     (void) uv_idle_stop(soon);
     if (s->closing) return;
     agents_push(s->agents, s->planning || has_plans(s, false));
-    turns_look(s);
+    fairness_run_waiters(s);
     if (!s->planning) look_at_acks(s);
     plan(s);
 }
@@ -198,15 +198,15 @@ static bool stays(void *ctx, const struct bus_peer *p) {
 
 /* Who has left while we did not hear of it: nobody is told name by name. */
 static void hang_up_removed(struct sched *s) {
-    if (s->bus) bus_hang_up_others(s->bus, stays, s);
+    if (s->bus) bus_disconnect_unless(s->bus, stays, s);
 }
 
 /* An entry may be of many apps: the time since its last change went into this one. */
 static void count_time(struct sched *s, const struct change *c) {
     int64_t before = s->applying_ns;
     if (!before) return;
-    s->applying_ns = times_cpu_ns();
-    if (c->app) times_take(s, c->app->name, TIMES_REQUESTS, s->applying_ns - before);
+    s->applying_ns = cpu_budget_now_ns();
+    if (c->app) cpu_budget_charge(s, c->app->name, CPU_BUDGET_REQUESTS, s->applying_ns - before);
 }
 
 static void observe(void *ctx, const struct change *c) {
@@ -224,7 +224,7 @@ static void observe(void *ctx, const struct change *c) {
         sched_plan_all(s);
         hang_up_removed(s);
     }
-    if (c->kind == CHANGE_PRINCIPAL_REMOVED && s->bus) bus_hang_up(s->bus, c->text);
+    if (c->kind == CHANGE_PRINCIPAL_REMOVED && s->bus) bus_disconnect(s->bus, c->text);
     note_deleted(s, c);
     problems_observe(s, c);
     events_note(s->events, c);
@@ -238,11 +238,11 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
         log_error("log.open", "idx=%lu error=\"%s\"", (unsigned long) idx, err.text);
         sched_die("cannot read a Raft log entry");
     }
-    s->applying_ns = s->ready && map_len(&s->state.tenants) ? times_cpu_ns() : 0;
+    s->applying_ns = s->ready && map_len(&s->state.tenants) ? cpu_budget_now_ns() : 0;
     uint32_t rules = s->state.rules;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("out of memory applying an entry");
     if (rules != s->state.rules) sched_plan_all(s); /* they say where things may run, too */
-    s->applied_ns = s->applying_ns ? times_cpu_ns() - s->applying_ns : 0;
+    s->applied_ns = s->applying_ns ? cpu_budget_now_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
     sched__soon(s);
 }
@@ -251,7 +251,7 @@ static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     struct sched *s = ctx;
     ProtobufCBinaryData journal = {0};
     int r = journal_pack_snapshot(&s->problems->journal, &journal);
-    if (!r) r = snapshot_encode_with_journal(&s->state, journal, ret, ret_len);
+    if (!r) r = state_encode_with_journal(&s->state, journal, ret, ret_len);
     mem_free(journal.data);
     if (r < 0 || (r = sched__seal(s, ret, ret_len)) == 0) return r;
     mem_free(*ret);
@@ -265,7 +265,7 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     state_fini(&s->state);
     int r = opened(s, &data, &len, &own, &err);
     ProtobufCBinaryData journal = {0};
-    if (!r) r = snapshot_decode_with_journal(&s->state, data, len, &journal, &err);
+    if (!r) r = state_decode_with_journal(&s->state, data, len, &journal, &err);
     if (!r) r = journal_restore(&s->problems->journal, journal);
     mem_free(journal.data);
     if (r < 0) log_error("snapshot.restore", "error=\"%s\"", err.text);
@@ -324,11 +324,11 @@ static size_t forget_members(const struct sched *s, Orlop__Entry *entries, Orlop
 
 /* In a log that begins: where this machine reaches nobody. */
 static void choose_pools(Orlop__Pools *ret) {
-    struct reaches r;
+    struct host_subnets r;
     struct pools p;
     struct err err = {0};
     char networks[POOLS_CIDR_MAX], vips[POOLS_CIDR_MAX];
-    if (reach_look(&r, &err) < 0) log_warn("pools.look", "error=\"%s\"", err.text);
+    if (host_subnets_scan(&r, &err) < 0) log_warn("pools.look", "error=\"%s\"", err.text);
     if (!pools_choose(&r, &p))
         log_warn("pools.choose", "what=\"this node has IP routes to all private address ranges\"");
     log_info("pools.choose", "networks=%s vips=%s",
@@ -362,7 +362,7 @@ static void propose_start(struct sched *s) {
         entries[n++].pools = &pools;
     }
     if (recovering) n += forget_members(s, entries + n, gone, members);
-    if (s->state.rules < RULES_NEWEST && plan_knows_rules(&s->state)) {
+    if (s->state.rules < RULES_NEWEST && plan_can_upgrade(&s->state)) {
         rules.rules = RULES_NEWEST;
         orlop__entry__init(&entries[n]);
         entries[n].what_case = ORLOP__ENTRY__WHAT_RULES;
@@ -417,9 +417,9 @@ void sched_fini(struct sched *s) {
     void *work;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &work);) mem_free(work);
     map_fini(&s->apps);
-    requests_fini(s);
-    times_fini(s);
-    image_given_fini(s);
+    request_limit_fini(s);
+    cpu_budget_fini(s);
+    image_access_fini(s);
     forget_deleted(s);
     agents_free(s->agents);
     problems_free(s->problems);

@@ -30,7 +30,7 @@
 struct program {
     struct sched sched;
     struct periodic periodic;
-    struct couriers couriers;
+    struct notifier couriers;
     struct certificates certificates;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
@@ -89,7 +89,7 @@ static int open_or_join(struct program *p, struct err *err) {
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
     if (r < 0) return err_set(err, r, "start the bus");
-    agents_on_disk_pressure(p->sched.agents, collect_on_node);
+    agents_on_disk_pressure(p->sched.agents, node_gc_start);
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);
@@ -99,7 +99,7 @@ static int listen_api(struct program *p, struct err *err) {
     char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
     snprintf(url, sizeof url, "ipc://%s", paths_run(&p->sched.paths, "api.sock", path));
     int r = bus_listen(p->sched.bus, url, &api_conn_ops, &p->sched, &p->sched.listener, err);
-    if (r == 0) group_let_in(&p->sched.paths);
+    if (r == 0) group_grant_access(&p->sched.paths);
     return r;
 }
 
@@ -125,7 +125,7 @@ static void handed_over(void *ctx) {
     http_port_close(steal_ptr(&p->sched.http));
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
-    couriers_close(&p->couriers);
+    notifier_close(&p->couriers);
     certificates_close(&p->certificates);
     sched_close(&p->sched);
     if (p->sched.bus)
@@ -163,11 +163,11 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     int r = uv_loop_init(&p->loop);
     if (r < 0) return err_set(err, r, "start the event loop");
     r = take_lock(p, paths, err);
-    if (!r) r = fresh_begin(paths, "scheduler", err);
-    if (!r && bystander_is(paths)) return bystander_run(&p->loop, paths, err);
+    if (!r) r = state_reset_apply(paths, "scheduler", err);
+    if (!r && worker_stub_needed(paths)) return worker_stub_run(&p->loop, paths, err);
     if (!r) r = sched_init(&p->sched, &p->loop, paths, err);
     if (!r) periodic_start(&p->periodic, &p->sched);
-    if (!r) couriers_start(&p->couriers, &p->sched);
+    if (!r) notifier_start(&p->couriers, &p->sched);
     if (!r) certificates_start(&p->certificates, &p->sched);
     if (!r) r = open_seal(p, err);
     if (!r) r = watch_signals(p);
@@ -193,7 +193,7 @@ int scheduler_main(int argc, char **argv) {
     static struct program p = {.lock = -1, .state_lock = -1}; /* large; one for a process */
     struct paths paths;
     struct err err = {0};
-    mem_be_thrifty();
+    mem_tune_daemon();
     log_init("scheduler");
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigaction(SIGPIPE, &ignore, NULL);

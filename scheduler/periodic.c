@@ -29,7 +29,7 @@ static size_t moments_for(struct periodic *x, const struct app *a) {
     struct sched *s = x->measure.sched;
     const char *tenant = a->spec->app->tenant;
     if (!*tenant || !a->spec->has_jobs) return SIZE_MAX;
-    if (times_wait_ms(s, a->name, TIMES_REQUESTS)) return 0;
+    if (cpu_budget_wait_ms(s, a->name, CPU_BUDGET_REQUESTS)) return 0;
     size_t left = quota_bytes_runs_left(&s->state, tenant);
     if (!left && x->measure.seconds % TELL_S == 0) tell_no_memory(s, tenant);
     return left < PERIODIC_TENANT_RUNS ? left : PERIODIC_TENANT_RUNS;
@@ -37,13 +37,15 @@ static size_t moments_for(struct periodic *x, const struct app *a) {
 
 static void plan_one(struct periodic *x, struct plan *p, const struct app *a, int64_t wall_ms) {
     struct sched *s = x->measure.sched;
-    struct times_work work;
-    if ((!a->spec->has_jobs && !a->spec->scales) || times_wait_ms(s, a->name, TIMES_PLANS)) return;
-    times_begin(&work, a->name);
-    if (due_plan_some(p, a, wall_ms, moments_for(x, a)) < 0 ||
-        scaling_plan(p, a, &x->measure.figures) < 0)
+    struct cpu_budget_work work;
+    if ((!a->spec->has_jobs && !a->spec->scales) ||
+        cpu_budget_wait_ms(s, a->name, CPU_BUDGET_PLANS))
+        return;
+    cpu_budget_begin(&work, a->name);
+    if (cron_plan_some(p, a, wall_ms, moments_for(x, a)) < 0 ||
+        autoscaler_plan(p, a, &x->measure.figures) < 0)
         sched_die("out of memory for a plan");
-    times_end(s, &work, TIMES_PLANS);
+    cpu_budget_end(s, &work, CPU_BUDGET_PLANS);
 }
 
 /* The apps at the places behind FROM, up to TO. */
@@ -100,9 +102,9 @@ static bool knows_nodes(struct periodic *x) {
 
 static void follow_clock(struct periodic *x) {
     struct sched *s = x->measure.sched;
-    if (s->ready) timekeeper_tick(s);
+    if (s->ready) clock_sync_tick(s);
     /* The time was set back: samples and trends have timestamps in the future. */
-    if (s->clock_offset_ms < x->clock_offset_ms) figures_fini(&x->measure.figures);
+    if (s->clock_offset_ms < x->clock_offset_ms) samples_fini(&x->measure.figures);
     x->clock_offset_ms = s->clock_offset_ms;
 }
 
@@ -115,9 +117,9 @@ static void on_second(uv_timer_t *t) {
     snapshots_tick(&x->snapshots, may_plan);
     if (x->measure.sched->ready) {
         if (!x->proposing && may_plan) plan(x);
-        measure_tick(&x->measure);
+        usage_poll_tick(&x->measure);
     } else {
-        figures_fini(&x->measure.figures);
+        samples_fini(&x->measure.figures);
     }
     problem_list_tick(x->measure.sched);
     uv_update_time(t->loop);
@@ -139,6 +141,6 @@ void periodic_close(struct periodic *x) {
 }
 
 void periodic_fini(struct periodic *x) {
-    measure_fini(&x->measure);
+    usage_poll_fini(&x->measure);
     snapshots_fini(&x->snapshots);
 }

@@ -26,7 +26,7 @@ static int only(json_t *obj, const char *const *known, struct err *err) {
 static int text(struct arena *a, json_t *obj, const char *key, const char *fallback,
                 const char **ret, struct err *err) {
     const char *s = NULL;
-    int r = image__doc_string(obj, key, &s, err);
+    int r = image__json_string(obj, key, &s, err);
     if (r < 0) return r;
     *ret = arena_strdup(a, s ? s : fallback);
     return *ret ? 0 : err_set(err, -ENOMEM, "CDI file");
@@ -44,7 +44,7 @@ static int path(struct arena *a, json_t *obj, const char *key, const char *fallb
 /* Untouched when absent. */
 static int number(json_t *obj, const char *key, uint32_t max, uint32_t *ret, struct err *err) {
     uint64_t v = 0;
-    int r = image__doc_u64(obj, key, &v, err);
+    int r = image__json_u64(obj, key, &v, err);
     if (r < 0 || !json_is_integer(json_object_get(obj, key))) return r;
     if (v > max) return err_say(err, -EINVAL, "\"%s\" must be at most %u", key, max);
     *ret = (uint32_t) v;
@@ -55,7 +55,7 @@ static int number(json_t *obj, const char *key, uint32_t max, uint32_t *ret, str
 static int texts(struct arena *a, json_t *obj, const char *key, size_t max, char ***ret,
                  size_t *ret_n, struct err *err) {
     json_t *list = NULL;
-    int r = image__doc_array(obj, key, &list, err);
+    int r = image__json_array(obj, key, &list, err);
     size_t n = json_array_size(list);
     if (r < 0) return r;
     if (n > max) return err_say(err, -EINVAL, "\"%s\" has more than %zu entries", key, max);
@@ -203,12 +203,12 @@ int cdi_file_edits(json_t *obj, struct arena *a, struct cdi_edits *ret, struct e
     const char *known[array_len(kinds) + 1] = {NULL};
     for (size_t i = 0; i < array_len(kinds); i++) known[i] = kinds[i].key;
     json_t *edits = NULL;
-    int r = image__doc_object(obj, "containerEdits", &edits, err);
+    int r = image__json_object(obj, "containerEdits", &edits, err);
     if (r < 0 || !edits) return r;
     r = only(edits, known, err);
     for (size_t k = 0; r == 0 && k < array_len(kinds); k++) {
         json_t *list = NULL;
-        r = image__doc_array(edits, kinds[k].key, &list, err);
+        r = image__json_array(edits, kinds[k].key, &list, err);
         for (size_t i = 0; r == 0 && i < json_array_size(list); i++) {
             if (*kinds[k].n == kinds[k].max)
                 return err_say(err, -EINVAL, "more than %zu %s", kinds[k].max, kinds[k].key);
@@ -224,7 +224,7 @@ int cdi_file_edits(json_t *obj, struct arena *a, struct cdi_edits *ret, struct e
 /* 0.3.0 is the first one with this form; later ones add keys, which are refused by name. */
 static int check_version(json_t *doc, struct err *err) {
     const char *s = NULL;
-    int r = image__doc_string(doc, "cdiVersion", &s, err);
+    int r = image__json_string(doc, "cdiVersion", &s, err);
     if (r < 0) return r;
     bool known = s && ((str_starts(s, "0.") && s[2] >= '3' && s[2] <= '9') || str_starts(s, "1."));
     return known ? 0
@@ -236,13 +236,13 @@ static int check_devices(json_t *doc, struct err *err) {
     static const char *const keys[] = {"name", "annotations", "containerEdits", NULL};
     auto_json json_t *names = json_object();
     json_t *list = NULL;
-    int r = image__doc_array(doc, "devices", &list, err);
+    int r = image__json_array(doc, "devices", &list, err);
     if (r == 0 && !json_array_size(list)) return err_say(err, -EINVAL, "it has no devices");
     for (size_t i = 0; r == 0 && i < json_array_size(list); i++) {
         json_t *d = json_array_get(list, i);
         const char *name = NULL;
         r = only(d, keys, err);
-        if (r == 0) r = image__doc_string(d, "name", &name, err);
+        if (r == 0) r = image__json_string(d, "name", &name, err);
         if (r == 0) r = value_device_name(name ? name : "", err);
         if (r == 0 && json_object_get(names, name))
             r = err_say(err, -EINVAL, "duplicate device \"%.60s\"", name);
@@ -260,7 +260,7 @@ static int check(json_t *doc, struct err *err) {
     int r = json_is_object(doc) ? check_version(doc, err)
                                 : err_say(err, -EINVAL, "it must be an object");
     if (r == 0) r = only(doc, keys, err);
-    if (r == 0) r = image__doc_string(doc, "kind", &kind, err);
+    if (r == 0) r = image__json_string(doc, "kind", &kind, err);
     if (r == 0) r = value_device_kind(kind ? kind : "", err);
     return r == 0 ? check_devices(doc, err) : r;
 }
@@ -268,7 +268,7 @@ static int check(json_t *doc, struct err *err) {
 int cdi_file_load(const char *name, const char *data, size_t n, json_t **ret, struct err *err) {
     auto_json json_t *doc = NULL;
     if (!str_ends(name, ".yaml")) {
-        int r = image__doc_load(data, n, name, &doc, err);
+        int r = image__json_load(data, n, name, &doc, err);
         if (r < 0) return r;
     }
     int r = doc ? 0 : cdi_yaml_load(data, n, &doc, err);

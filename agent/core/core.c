@@ -123,12 +123,12 @@ char *core_app_of(const struct core *c, const char *id) {
 }
 
 struct queued {
-    struct threads_job job;
+    struct workq_job job;
     uv_after_work_cb after;
 };
 
 static void queued_after(uv_work_t *w, int status) {
-    struct queued *q = container_of((struct threads_job *) w->data, struct queued, job);
+    struct queued *q = container_of((struct workq_job *) w->data, struct queued, job);
     uv_after_work_cb after = q->after;
     mem_free(q);
     after(w, status);
@@ -139,15 +139,15 @@ void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *
     struct queued *q = core_must(mem_zalloc(sizeof *q));
     q->after = after;
     c->jobs++;
-    threads_queue(&c->threads[kind], &q->job, of, w, run, queued_after);
+    workq_queue(&c->threads[kind], &q->job, of, w, run, queued_after);
 }
 
 void core_init_threads(struct core *c) {
     static const size_t places[] = {
-        [CORE_TASKS] = THREADS_TASKS,         [CORE_REMOVALS] = THREADS_REMOVALS,
-        [CORE_LOOKS] = THREADS_LOOKS,         [CORE_WALKS] = THREADS_WALKS,
-        [CORE_SNAPSHOTS] = THREADS_SNAPSHOTS, [CORE_MOMENTS] = THREADS_MOMENTS};
-    for (size_t i = 0; i < CORE_WORKS; i++) threads_init(&c->threads[i], c->loop, places[i]);
+        [CORE_TASKS] = WORKQ_TASKS,         [CORE_REMOVALS] = WORKQ_REMOVALS,
+        [CORE_QUERIES] = WORKQ_QUERIES,     [CORE_WALKS] = WORKQ_WALKS,
+        [CORE_SNAPSHOTS] = WORKQ_SNAPSHOTS, [CORE_FROZEN] = WORKQ_FROZEN};
+    for (size_t i = 0; i < CORE_WORKS; i++) workq_init(&c->threads[i], c->loop, places[i]);
 }
 
 /* ---- */

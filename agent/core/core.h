@@ -17,18 +17,18 @@
 
 enum core_stop {
     CORE_RUNS,
-    CORE_LEAVES, /* SIGTERM: only the agent exits */
-    CORE_HALTS,  /* SIGUSR1: stop containers and remove all kernel state */
+    CORE_EXITS, /* SIGTERM: only the agent exits */
+    CORE_HALTS, /* SIGUSR1: stop containers and remove all kernel state */
 };
 
 /* Thread pool classes; see work_queue.h. */
 enum core_work {
     CORE_TASKS,
     CORE_REMOVALS,
-    CORE_LOOKS,
+    CORE_QUERIES,
     CORE_WALKS,
     CORE_SNAPSHOTS,
-    CORE_MOMENTS,
+    CORE_FROZEN,
     CORE_WORKS
 };
 
@@ -52,7 +52,7 @@ struct core {
 
     struct rec rec;
     size_t jobs; /* pool jobs in progress */
-    struct threads threads[CORE_WORKS];
+    struct workq threads[CORE_WORKS];
     enum core_stop stop;
 
     const struct core_ops *ops;

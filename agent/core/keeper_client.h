@@ -78,7 +78,7 @@ struct klink_exec_ops {
     void (*no_program)(void *ctx, int status, const struct err *err);
 };
 /* True if STATUS means that the keeper was lost or busy, so the exec can be retried. */
-static inline bool klink_exec_had_no_place(int status) {
+static inline bool klink_exec_is_retryable(int status) {
     return status == -ECONNRESET || status == -EBUSY;
 }
 must_use int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_fds,

@@ -13,55 +13,54 @@
 
 /* Threads per class for tenants; non-tenants get the same number. */
 enum {
-    THREADS_TASKS = 4,     /* task setup and cleanup */
-    THREADS_REMOVALS = 2,  /* removing files and volumes */
-    THREADS_IMAGES = 2,    /* image changes and transfers; may block on the store */
-    THREADS_LOGS = 2,      /* opening logs and finding their tails */
-    THREADS_LOOKS = 2,     /* short queries */
-    THREADS_WALKS = 2,     /* directory walks for sizes and diffs */
-    THREADS_SNAPSHOTS = 2, /* captures and restores */
-    THREADS_MOMENTS = 2,   /* snapshot work while containers are frozen */
+    WORKQ_TASKS = 4,     /* task setup and cleanup */
+    WORKQ_REMOVALS = 2,  /* removing files and volumes */
+    WORKQ_IMAGES = 2,    /* image changes and transfers; may block on the store */
+    WORKQ_LOGS = 2,      /* opening logs and finding their tails */
+    WORKQ_QUERIES = 2,   /* short queries */
+    WORKQ_WALKS = 2,     /* directory walks for sizes and diffs */
+    WORKQ_SNAPSHOTS = 2, /* captures and restores */
+    WORKQ_FROZEN = 2,    /* snapshot work while containers are frozen */
 
-    THREADS_IMAGE_LOOKS = 2, /* image list and inspect */
-    THREADS_IMAGE_WALKS = 1, /* image sizes; not available to tenants */
-    THREADS_ALL =
-        2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS + THREADS_LOOKS +
-             THREADS_WALKS + THREADS_SNAPSHOTS + THREADS_MOMENTS + THREADS_IMAGE_LOOKS) +
-        THREADS_IMAGE_WALKS
+    WORKQ_IMAGE_QUERIES = 2, /* image list and inspect */
+    WORKQ_IMAGE_WALKS = 1,   /* image sizes; not available to tenants */
+    WORKQ_ALL = 2 * (WORKQ_TASKS + WORKQ_REMOVALS + WORKQ_IMAGES + WORKQ_LOGS + WORKQ_QUERIES +
+                     WORKQ_WALKS + WORKQ_SNAPSHOTS + WORKQ_FROZEN + WORKQ_IMAGE_QUERIES) +
+                WORKQ_IMAGE_WALKS
 };
 
-/* Queue limits per class, for threads_admit: per tenant, and for all non-tenants together. */
-enum { THREADS_WAITING_MAX = 128, THREADS_OTHERS_WAITING_MAX = 2048 };
+/* Queue limits per class, for workq_admit: per tenant, and for all non-tenants together. */
+enum { WORKQ_WAITING_MAX = 128, WORKQ_OTHERS_WAITING_MAX = 2048 };
 
 /* The queue of one class. */
-struct threads {
+struct workq {
     uv_loop_t *loop;
     size_t most;         /* THREADS_... */
-    struct list waiting; /* struct threads_job */
-    struct list taken;   /* struct share */
+    struct list waiting; /* struct workq_job */
+    struct list taken;   /* struct fair_share */
 };
 
-struct threads_job {
+struct workq_job {
     struct list node;
-    struct share share;
-    struct threads *threads;
+    struct fair_share share;
+    struct workq *threads;
     uv_work_t *work;
     uv_work_cb run;
     uv_after_work_cb after;
 };
 
 /* Sets the size of libuv's pool. Call before the first job. */
-void threads_make(void);
+void workq_make(void);
 
-void threads_init(struct threads *t, uv_loop_t *loop, size_t most);
+void workq_init(struct workq *t, uv_loop_t *loop, size_t most);
 
 /* Admission check for a request's job. -EAGAIN: the queue limit for OF's tenant (or non-tenants) is reached. */
-must_use int threads_admit(const struct threads *t, const char *of, struct err *why);
+must_use int workq_admit(const struct workq *t, const char *of, struct err *why);
 
 /* OF is the full name (proto/model/tenant.h) of the object to charge, or "". Sets W's `data` to J. */
-void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,
-                   uv_work_cb run, uv_after_work_cb after);
+void workq_queue(struct workq *t, struct workq_job *j, const char *of, uv_work_t *w, uv_work_cb run,
+                 uv_after_work_cb after);
 /* Counts the queued jobs of OF's tenant. Non-tenants count as one group. */
-size_t threads_waiting(const struct threads *t, const char *of);
+size_t workq_waiting(const struct workq *t, const char *of);
 
 #endif

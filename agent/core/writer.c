@@ -16,7 +16,7 @@ struct waiter {
 
 struct writer {
     struct astore *store;
-    struct lane *lane;
+    struct work_thread *lane;
     uv_timer_t retry;
     struct astore_write write;
     struct list due, in_flight; /* waiters */
@@ -92,7 +92,7 @@ static void begin(struct writer *w) {
     w->busy = true;
     move_all(&w->due, &w->in_flight);
     astore_write_begin(w->store, &w->write);
-    lane_go(w->lane);
+    work_thread_run(w->lane);
 }
 
 int writer_kick(struct writer *w, writer_cb cb, void *ctx) {
@@ -113,7 +113,7 @@ int writer_new(uv_loop_t *loop, struct astore *s, writer_fatal_cb fatal, void *c
                struct writer **ret) {
     struct writer *w = mem_zalloc(sizeof *w);
     if (!w) return -ENOMEM;
-    int r = lane_new(loop, run, after, w, &w->lane);
+    int r = work_thread_new(loop, run, after, w, &w->lane);
     if (r < 0) {
         mem_free(w);
         return r;
@@ -146,6 +146,6 @@ static void on_retry_closed(uv_handle_t *h) {
 void writer_close(struct writer *w) {
     if (!w) return;
     ensure(!w->busy);
-    lane_close(w->lane);
+    work_thread_close(w->lane);
     uv_close((uv_handle_t *) &w->retry, on_retry_closed);
 }

@@ -21,7 +21,7 @@ static void maybe_closed(struct agent_dns *d) {
     void (*closed)(void *) = d->closed;
     void *arg = d->closed_arg;
     dns_table_free(d->table);
-    dns_kept_close(&d->kept);
+    dns_handover_close(&d->kept);
     mem_free(d);
     if (closed) closed(arg);
 }
@@ -117,7 +117,7 @@ static void leave_listeners(struct agent_dns *d) {
         ensure(uv_fileno((const uv_handle_t *) &l->udp, &fds[n++]) == 0);
         ensure(uv_fileno((const uv_handle_t *) &l->tcp, &fds[n++]) == 0);
     }
-    dns_kept_leave(&d->kept, fds, n);
+    dns_handover_save(&d->kept, fds, n);
 }
 
 /* --- interface --- */
@@ -134,14 +134,14 @@ int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char *keeper,
     d->loop = loop;
     d->handle_closed = maybe_closed;
     list_init(&d->listeners);
-    int r = dns_kept_open(&d->kept, keeper);
+    int r = dns_handover_open(&d->kept, keeper);
     if (r == 0) r = dns_upstream_new(loop, resolv_conf, is_own, d, &d->upstream);
     if (r < 0) {
-        dns_kept_close(&d->kept);
+        dns_handover_close(&d->kept);
         mem_free(d);
         return err_set(err, r, "nameserver");
     }
-    if (dns_kept_take(&d->kept, take_pair, d)) leave_listeners(d);
+    if (dns_handover_take(&d->kept, take_pair, d)) leave_listeners(d);
     *ret = d;
     return 0;
 }

@@ -12,18 +12,18 @@
 
 enum { KEEPER_MS = 2000, KEEPER_AGAIN_MS = 5, PACKET_FDS = LIMIT_PACKET_FDS / 2 * 2 /* pairs */ };
 
-int dns_kept_open(struct dns_kept *k, const char *keeper) {
-    *k = (struct dns_kept){.keeper = mem_strdup(keeper), .connection = -1};
+int dns_handover_open(struct dns_handover *k, const char *keeper) {
+    *k = (struct dns_handover){.keeper = mem_strdup(keeper), .connection = -1};
     return k->keeper ? 0 : -ENOMEM;
 }
 
-void dns_kept_close(struct dns_kept *k) {
+void dns_handover_close(struct dns_handover *k) {
     fd_close(&k->connection);
     mem_free(k->keeper);
 }
 
-static int say(const struct dns_kept *k, enum hold_op op) {
-    struct hold_record r = {.magic = HOLD_MAGIC, .op = op};
+static int say(const struct dns_handover *k, enum fdstore_op op) {
+    struct fdstore_record r = {.magic = FDSTORE_MAGIC, .op = op};
     auto_fd int fd = packet_connect(k->keeper);
     int e = fd < 0 ? fd : packet_send(fd, &r, sizeof r, NULL, 0);
     return e < 0 ? e : steal_fd(&fd);
@@ -39,11 +39,12 @@ static void take_all(int from, void (*each)(void *arg, int *udp, int *tcp), void
     }
 }
 
-static int take_over(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
-    struct hold_record r;
+static int take_over(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
+                     void *arg) {
+    struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
-    auto_fd int fd = say(k, HOLD_ASK);
+    auto_fd int fd = say(k, FDSTORE_ASK);
     if (fd < 0) return fd;
     struct pollfd answer = {.fd = fd, .events = POLLIN};
     if (poll(&answer, 1, KEEPER_MS) != 1) return -ETIMEDOUT;
@@ -57,7 +58,8 @@ static int take_over(struct dns_kept *k, void (*each)(void *arg, int *udp, int *
 }
 
 /* What is not taken over cannot be bound. A keeper that does not know this has no such socket. */
-bool dns_kept_take(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
+bool dns_handover_take(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
+                       void *arg) {
     int64_t end = clock_mono_ms() + KEEPER_MS;
     int r;
     while ((r = take_over(k, each, arg)) < 0 && r != -ENOENT && clock_mono_ms() < end)
@@ -65,14 +67,14 @@ bool dns_kept_take(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tc
     return r == 0;
 }
 
-static bool is_there(const struct dns_kept *k) {
+static bool is_there(const struct dns_handover *k) {
     char byte;
     int fds[LIMIT_PACKET_FDS];
     size_t n;
     return k->connection >= 0 && packet_receive(k->connection, &byte, 1, fds, &n) == -EAGAIN;
 }
 
-static int send_all(const struct dns_kept *k, const int *fds, size_t n) {
+static int send_all(const struct dns_handover *k, const int *fds, size_t n) {
     int r = 0;
     for (size_t i = 0, some; r == 0 && i < n; i += some) {
         some = n - i < PACKET_FDS ? n - i : PACKET_FDS;
@@ -81,10 +83,10 @@ static int send_all(const struct dns_kept *k, const int *fds, size_t n) {
     return r;
 }
 
-void dns_kept_leave(struct dns_kept *k, const int *fds, size_t n) {
+void dns_handover_save(struct dns_handover *k, const int *fds, size_t n) {
     if (!k->empty) {
         if (!k->changed && is_there(k)) return;
-        int fd = say(k, HOLD_HOLD);
+        int fd = say(k, FDSTORE_HOLD);
         fd_close(&k->connection);
         k->connection = fd < 0 ? -1 : fd;
     }

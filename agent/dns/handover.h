@@ -9,20 +9,21 @@
 
 #include "proto/base/err.h"
 
-struct dns_kept {
+struct dns_handover {
     char *keeper;   /* socket path */
     int connection; /* holds the duplicates; -1: none */
     bool empty;     /* no duplicates are queued yet */
     bool changed;   /* the set of sockets has changed */
 };
 
-must_use int dns_kept_open(struct dns_kept *k, const char *keeper);
-void dns_kept_close(struct dns_kept *k);
+must_use int dns_handover_open(struct dns_handover *k, const char *keeper);
+void dns_handover_close(struct dns_handover *k);
 
 /* Passes the previous agent's sockets to EACH, which takes one by setting it to -1. Blocks up to 2 s if the keeper
- * is being replaced. If it returns true, call dns_kept_leave() immediately. */
-bool dns_kept_take(struct dns_kept *k, void (*each)(void *arg, int *udp, int *tcp), void *arg);
+ * is being replaced. If it returns true, call dns_handover_save() immediately. */
+bool dns_handover_take(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
+                       void *arg);
 /* Saves FDS (UDP and TCP pairs) for the next agent. If the keeper is unreachable, the next call retries. */
-void dns_kept_leave(struct dns_kept *k, const int *fds, size_t n);
+void dns_handover_save(struct dns_handover *k, const int *fds, size_t n);
 
 #endif

@@ -42,7 +42,7 @@ struct job {
     struct client *client; /* NULL = UDP */
     struct sockaddr_in from;
     struct dns_query query;
-    struct dns_ask *ask;
+    struct dns_lookup *ask;
 };
 
 /* --- a tenant's share of the loop --- */
@@ -133,12 +133,12 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
     uint32_t address = asker_at(l, ntohl(from->sin_addr.s_addr));
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
-    const struct dns_asker asker = {.address = address,
-                                    .app = t.app,
-                                    .by_tcp = c != NULL,
-                                    .servers = t.servers,
-                                    .n_servers = t.n_servers};
-    int r = dns_upstream_ask(d->upstream, q, &asker, on_upstream, j, &j->ask);
+    const struct dns_requester asker = {.address = address,
+                                        .app = t.app,
+                                        .by_tcp = c != NULL,
+                                        .servers = t.servers,
+                                        .n_servers = t.n_servers};
+    int r = dns_upstream_query(d->upstream, q, &asker, on_upstream, j, &j->ask);
     if (r < 0) {
         mem_free(j);
         return r;

@@ -16,10 +16,10 @@ struct agent_dns {
     struct dns_table *table; /* NULL before the first apply */
     struct dns_upstream *upstream;
     struct list listeners;
-    struct dns_kept kept; /* their sockets */
+    struct dns_handover kept; /* their sockets */
     uint64_t asked;
-    int64_t paid_ns[TENANT_PLACES]; /* per-tenant rate limit: time is used up until then */
-    unsigned open_handles;          /* listeners' and clients' */
+    int64_t paid_ns[TENANT_INDEXES]; /* per-tenant rate limit: time is used up until then */
+    unsigned open_handles;           /* listeners' and clients' */
     void (*handle_closed)(struct agent_dns *d); /* called as each one closes; may free D */
     bool closing;
     agent_dns_task_cb task_at; /* NULL: the host's servers for all */

@@ -42,8 +42,8 @@ struct dns_upstream {
     struct servers host;
     int64_t read_mono_ms; /* resolv.conf; 0 = never */
     struct list asks;
-    int64_t paid_ms[TENANT_PLACES]; /* a tenant's tries have used up the time until then */
-    int netlink;                    /* hang_up's */
+    int64_t paid_ms[TENANT_INDEXES]; /* a tenant's tries have used up the time until then */
+    int netlink;                     /* hang_up's */
     unsigned open_handles;
     bool closing;
     void (*closed)(void *arg);
@@ -51,8 +51,8 @@ struct dns_upstream {
     uint8_t receive[DNS_MESSAGE_MAX]; /* of whichever UDP try is being read */
 };
 
-struct dns_ask {
-    struct share place; /* in U's asks */
+struct dns_lookup {
+    struct fair_share place; /* in U's asks */
     struct dns_upstream *u;
     struct dns_query query;
     uint32_t asker;
@@ -67,7 +67,7 @@ struct dns_ask {
 
 struct try {
     struct dns_upstream *u;
-    struct dns_ask *ask; /* NULL = given up */
+    struct dns_lookup *ask; /* NULL = given up */
     union {
         uv_handle_t handle;
         uv_udp_t udp;
@@ -150,7 +150,7 @@ static bool is_self(const struct sockaddr_storage *to) {
     return IN6_IS_ADDR_LOOPBACK(a) || IN6_IS_ADDR_UNSPECIFIED(a);
 }
 
-static void take_own(struct dns_ask *a, const struct dns_asker *asker) {
+static void take_own(struct dns_lookup *a, const struct dns_requester *asker) {
     for (size_t i = 0; i < asker->n_servers && a->own.n < DNS_SERVERS_MAX; i++) {
         struct sockaddr_storage *to = &a->own.v[a->own.n];
         if (!parse_server(asker->servers[i], to, a->u->own, a->u->own_arg)) continue;
@@ -161,7 +161,7 @@ static void take_own(struct dns_ask *a, const struct dns_asker *asker) {
     }
 }
 
-static const struct servers *servers_of(const struct dns_ask *a) {
+static const struct servers *servers_of(const struct dns_lookup *a) {
     return a->own.n ? &a->own : &a->u->host;
 }
 
@@ -186,7 +186,7 @@ static void on_try_closed(uv_handle_t *h) {
     maybe_closed(u);
 }
 
-static void try_drop(struct dns_ask *a) {
+static void try_drop(struct dns_lookup *a) {
     int fd;
     if (!a->try) return;
     if (tenant_len(a->place.app) && a->own.n && !a->by_tcp && uv_fileno(&a->try->handle, &fd) == 0)
@@ -197,21 +197,21 @@ static void try_drop(struct dns_ask *a) {
 }
 
 static void on_ask_closed(uv_handle_t *h) {
-    struct dns_ask *a = h->data;
+    struct dns_lookup *a = h->data;
     struct dns_upstream *u = a->u;
     mem_free(a);
     u->open_handles--;
     maybe_closed(u);
 }
 
-static void ask_close(struct dns_ask *a) {
+static void ask_close(struct dns_lookup *a) {
     a->cb = NULL;
     try_drop(a);
-    share_give(&a->place);
+    fair_share_release(&a->place);
     uv_close((uv_handle_t *) &a->timer, on_ask_closed);
 }
 
-static void ask_finish(struct dns_ask *a, uint8_t *message, size_t n) {
+static void ask_finish(struct dns_lookup *a, uint8_t *message, size_t n) {
     dns_answer_cb cb = a->cb;
     void *arg = a->arg;
     if (message) dns_put16(message, a->query.id);
@@ -220,7 +220,7 @@ static void ask_finish(struct dns_ask *a, uint8_t *message, size_t n) {
     ask_close(a);
 }
 
-void dns_upstream_cancel(struct dns_ask *a) {
+void dns_upstream_cancel(struct dns_lookup *a) {
     if (a && a->cb) ask_close(a);
 }
 
@@ -235,19 +235,19 @@ static int64_t *paid_ms(struct dns_upstream *u, const char *app) {
     return paid;
 }
 
-static void next_try(struct dns_ask *a);
+static void next_try(struct dns_lookup *a);
 
 static void on_timeout(uv_timer_t *timer) {
     next_try(timer->data);
 }
 
 /* Go on in a turn of its own, never from within the caller. */
-static void soon(struct dns_ask *a, uint64_t ms) {
+static void soon(struct dns_lookup *a, uint64_t ms) {
     if (uv_timer_start(&a->timer, on_timeout, ms, 0) < 0) ask_finish(a, NULL, 0);
 }
 
 /* What one server cannot answer another one may; the last one's word counts. */
-static void answered(struct dns_ask *a, uint8_t *message, size_t n) {
+static void answered(struct dns_lookup *a, uint8_t *message, size_t n) {
     if (dns_declines(message) && a->tries < servers_of(a)->n) {
         soon(a, 0);
         try_drop(a);
@@ -341,7 +341,7 @@ static int try_tcp(struct try *t, const struct sockaddr *server) {
     return uv_tcp_connect(&t->connect, &t->tcp, server, on_tcp_connected);
 }
 
-static int try_start(struct dns_ask *a, const struct sockaddr *server) {
+static int try_start(struct dns_lookup *a, const struct sockaddr *server) {
     struct dns_upstream *u = a->u;
     int64_t *paid = paid_ms(u, a->place.app);
     if (paid) *paid += a->by_tcp ? DNS_TCP_TRIES : 1;
@@ -363,7 +363,7 @@ static int try_start(struct dns_ask *a, const struct sockaddr *server) {
     return a->by_tcp ? try_tcp(t, server) : try_udp(t, server);
 }
 
-static void next_try(struct dns_ask *a) {
+static void next_try(struct dns_lookup *a) {
     const struct servers *s = servers_of(a);
     try_drop(a);
     size_t tries = s->n < TRIES_MIN ? TRIES_MIN : s->n;
@@ -399,28 +399,28 @@ int dns_upstream_new(uv_loop_t *loop, const char *resolv_conf, dns_own_cb own, v
 
 static unsigned asks_of(const struct dns_upstream *u, uint32_t asker) {
     unsigned n = 0;
-    list_each (it, &u->asks) n += list_entry(it, struct dns_ask, place.node)->asker == asker;
+    list_each (it, &u->asks) n += list_entry(it, struct dns_lookup, place.node)->asker == asker;
     return n;
 }
 
-int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
-                     const struct dns_asker *asker, dns_answer_cb cb, void *arg,
-                     struct dns_ask **ret) {
+int dns_upstream_query(struct dns_upstream *u, const struct dns_query *query,
+                       const struct dns_requester *asker, dns_answer_cb cb, void *arg,
+                       struct dns_lookup **ret) {
     refresh_servers(u);
     if (u->host.n == 0 && asker->n_servers == 0) return -ENOENT;
-    if (!share_is_free(&u->asks, asker->app, ASKS_MAX, ASKS_PER_TENANT_MAX) ||
+    if (!fair_share_is_free(&u->asks, asker->app, ASKS_MAX, ASKS_PER_TENANT_MAX) ||
         asks_of(u, asker->address) >= ASKS_PER_ASKER_MAX)
         return -EBUSY;
     const int64_t *paid = paid_ms(u, asker->app);
     if (paid && *paid - clock_mono_ms() >= DNS_TENANT_TRIES) return -EBUSY;
-    struct dns_ask *a = mem_zalloc(sizeof *a);
+    struct dns_lookup *a = mem_zalloc(sizeof *a);
     if (!a) return -ENOMEM;
-    *a = (struct dns_ask){.u = u,
-                          .query = *query,
-                          .asker = asker->address,
-                          .by_tcp = asker->by_tcp,
-                          .cb = cb,
-                          .arg = arg};
+    *a = (struct dns_lookup){.u = u,
+                             .query = *query,
+                             .asker = asker->address,
+                             .by_tcp = asker->by_tcp,
+                             .cb = cb,
+                             .arg = arg};
     take_own(a, asker);
     int r = servers_of(a)->n ? uv_timer_init(u->loop, &a->timer) : -ENOENT;
     if (r < 0) {
@@ -429,7 +429,7 @@ int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
     }
     a->timer.data = a;
     u->open_handles++;
-    share_take(&u->asks, &a->place, asker->app);
+    fair_share_take(&u->asks, &a->place, asker->app);
     *ret = a;
     r = try_start(a, (const struct sockaddr *) &servers_of(a)->v[a->tries++]);
     if (r < 0) try_drop(a);
@@ -443,7 +443,7 @@ void dns_upstream_close(struct dns_upstream *u, void (*cb)(void *arg), void *arg
     u->closed_arg = arg;
     u->closing = true;
     u->open_handles++; /* against an end within the loop */
-    list_each_safe (it, &u->asks) ask_close(list_entry(it, struct dns_ask, place.node));
+    list_each_safe (it, &u->asks) ask_close(list_entry(it, struct dns_lookup, place.node));
     u->open_handles--;
     maybe_closed(u);
 }

@@ -16,7 +16,7 @@ enum { DNS_SERVERS_MAX = 3, DNS_TRY_MS = 1500 };
 enum { DNS_TENANT_TRIES = 1000, DNS_TCP_TRIES = 10 };
 
 struct dns_upstream;
-struct dns_ask;
+struct dns_lookup;
 
 /* True if this server listens on ADDRESS, so that forwarding there would loop. */
 typedef bool (*dns_own_cb)(void *arg, uint32_t address);
@@ -28,7 +28,7 @@ must_use int dns_upstream_new(uv_loop_t *loop, const char *resolv_conf, dns_own_
 typedef void (*dns_answer_cb)(void *arg, uint8_t *message, size_t n);
 
 /* The client. SERVERS, if any, replace the host's. A loopback server means the client's address, not the node's. */
-struct dns_asker {
+struct dns_requester {
     uint32_t address;
     const char *app; /* "<tenant>@<app>"; "": not known */
     bool by_tcp;
@@ -37,10 +37,10 @@ struct dns_asker {
 };
 
 /* -ENOENT: the host has no nameserver; -EBUSY: too many queries; -ENOMEM. */
-must_use int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
-                              const struct dns_asker *asker, dns_answer_cb cb, void *arg,
-                              struct dns_ask **ret);
-void dns_upstream_cancel(struct dns_ask *a); /* suppresses the callback; A may be NULL */
+must_use int dns_upstream_query(struct dns_upstream *u, const struct dns_query *query,
+                                const struct dns_requester *asker, dns_answer_cb cb, void *arg,
+                                struct dns_lookup **ret);
+void dns_upstream_cancel(struct dns_lookup *a); /* suppresses the callback; A may be NULL */
 
 /* Cancels all queries, and calls CB once they are freed. */
 void dns_upstream_close(struct dns_upstream *u, void (*cb)(void *arg), void *arg);

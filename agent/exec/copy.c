@@ -17,7 +17,7 @@
 enum { COPIES_MAX = 16, COPIES_TENANT_MAX = 4, COPY_BUDGET = 64 << 10 };
 
 struct copy {
-    struct share place; /* in its execs' copies */
+    struct fair_share place; /* in its execs' copies */
     uv_thread_t thread;
     uv_async_t done;
     struct session *session;
@@ -66,7 +66,7 @@ static void work(void *arg) {
     if (c->files.root < 0) c->files.root = c->ops->open_root(&c->files, &c->err);
     c->status = c->files.root;
     if (c->status >= 0) c->status = copy_files(c);
-    if (c->status >= 0) tree_tell_left_out(c->left_out, c->notes);
+    if (c->status >= 0) tree_warn_skipped(c->left_out, c->notes);
     close_files(c);
     (void) uv_async_send(&c->done);
 }
@@ -83,7 +83,7 @@ static void on_closed(uv_handle_t *h) {
 
 static void end(struct copy *c) {
     struct session *x = c->session;
-    share_give(&c->place);
+    fair_share_release(&c->place);
     if (x->state != EXEC_OVER && c->status < 0) {
         session__fail(x, c->status, c->err.text);
     } else if (x->state != EXEC_OVER) {
@@ -145,7 +145,7 @@ static int start(struct session *x, struct copy *c) {
         c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
         c->notes = steal_fd(&p.fds[ERR]);
         x->handles++; /* the copy's own: session__released */
-        share_take(&e->copies, &c->place, x->place.app);
+        fair_share_take(&e->copies, &c->place, x->place.app);
         begin(c);
     }
     pipes__close(&p);
@@ -161,8 +161,8 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
         bus_fail(s, -EINVAL, "malformed copy request");
     else if (!c)
         bus_fail(s, -ENOMEM, "out of memory");
-    else if (!share_is_free(&e->copies, e->ops->app(e->ctx, c->request->task), COPIES_MAX,
-                            COPIES_TENANT_MAX))
+    else if (!fair_share_is_free(&e->copies, e->ops->app(e->ctx, c->request->task), COPIES_MAX,
+                                 COPIES_TENANT_MAX))
         bus_fail(s, -EBUSY, "too many copies in progress on the container's node; retry later");
     else
         x = session__new(e, s, c->request->task, false);

@@ -190,7 +190,7 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
 
 struct session *session__new(struct execs *e, struct bus_stream *s, const char *task, bool tty) {
     const char *app = e->ops->app(e->ctx, task);
-    if (e->closing || !share_is_free(&e->sessions, app, EXECS_MAX, EXECS_TENANT_MAX)) {
+    if (e->closing || !fair_share_is_free(&e->sessions, app, EXECS_MAX, EXECS_TENANT_MAX)) {
         bus_fail(s, -EBUSY, "too many exec and attach sessions on this node; retry later");
         return NULL;
     }
@@ -208,7 +208,7 @@ struct session *session__new(struct execs *e, struct bus_stream *s, const char *
         x->channels[i].session = x;
         x->channels[i].fd = -1;
     }
-    share_take(&e->sessions, &x->place, app);
+    fair_share_take(&e->sessions, &x->place, app);
     bus_stream_accept(s, &session__stream_ops, x);
     return x;
 }

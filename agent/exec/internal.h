@@ -27,7 +27,7 @@ struct channel { /* the agent's end of one stdio stream */
 enum { IN, OUT, ERR, CHANNELS };
 
 struct session {
-    struct share place; /* in its execs' sessions */
+    struct fair_share place; /* in its execs' sessions */
     struct execs *execs;
     struct bus_stream *stream; /* NULL: closed */
     int state;
@@ -56,7 +56,7 @@ struct execs {
     const struct execs_ops *ops;
     void *ctx;
     struct list sessions;
-    struct list copies; /* struct share */
+    struct list copies; /* struct fair_share */
     bool closing;
     uint8_t read[READ_BYTES];
 };

@@ -22,7 +22,7 @@ enum {
 static void maybe_free(struct session *x) {
     if (x->stream || x->handles || x->state != EXEC_OVER) return;
     struct execs *e = x->execs;
-    share_give(&x->place);
+    fair_share_release(&x->place);
     buf_fini(&x->input);
     mem_free(x->packed);
     mem_free(x->attached);

@@ -20,7 +20,7 @@
 enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_LOOK_MAX_MS = 100 };
 
 struct port_forward {
-    struct share share;
+    struct fair_share share;
     struct core *core;
     struct bus_stream *stream; /* NULL: over, or the tunnel's */
     char name[SPEC_NAME_MAX];
@@ -58,7 +58,7 @@ static void end_when_delivered(uv_timer_t *timer) {
         uv_timer_start(timer, end_when_delivered, FORWARD_LOOK_MAX_MS, 0);
         return;
     }
-    share_give(&f->share);
+    fair_share_release(&f->share);
     fd_close(&f->netns);
     fd_close(&f->fd);
     uv_close((uv_handle_t *) timer, on_timer_closed);
@@ -177,7 +177,7 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
     int all = tenant_len(app) ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
-    if (q->probe || share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
+    if (q->probe || fair_share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
     if (!tenant_len(app))
         return err_say(why, -EAGAIN, "the node is already forwarding %d connections", all);
     return err_say(why, -EAGAIN,
@@ -227,13 +227,13 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
     f->start_ticks = t->run.start_ticks;
     for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
         f->addresses[f->n++] = spec->addresses[i]->address;
-    share_take(places, &f->share, spec->app);
+    fair_share_take(places, &f->share, spec->app);
     uv_timer_init(c->loop, &f->timer);
     f->timer.data = f;
     bus_stream_accept(s, &ops, f);
     f->opening = tenant_len(spec->app) > 0; /* it could keep the loop waiting */
     if (f->opening) {
-        core_queue(c, CORE_LOOKS, spec->app, &f->work, open_network, network_opened);
+        core_queue(c, CORE_QUERIES, spec->app, &f->work, open_network, network_opened);
     } else {
         open_network(&f->work);
         begin_connect(f);
@@ -246,7 +246,7 @@ static void answer_probe(struct bus_stream *s, const struct task *t) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
     spec_known_name(t->st->spec, name);
     m.container = name;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,

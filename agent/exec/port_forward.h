@@ -12,7 +12,7 @@
 enum { FORWARDS_MAX = 256, FORWARDS_TENANTS_MAX = 128, FORWARDS_TENANT_MAX = 32 };
 enum { FORWARD_CONNECT_MS = 10000 };
 
-/* PLACES lists the open connections (struct share). */
+/* PLACES lists the open connections (struct fair_share). */
 void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
                        const uint8_t *body, size_t len);
 

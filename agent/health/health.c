@@ -21,7 +21,7 @@ struct health_watch {
     struct task *task;
     struct health *health;
     struct health_state state;
-    struct share turn; /* in one of the lists of struct health while it probes */
+    struct fair_share turn; /* in one of the lists of struct health while it probes */
     bool probing, excused;
     struct hooks_exec exec;
     int64_t deadline_ms;
@@ -31,8 +31,8 @@ struct health_watch {
 struct health {
     struct core *core;
     struct klink *klink;
-    struct list firsts, others;     /* probes under way: the only one of its app; more of them */
-    int64_t paid_ms[TENANT_PLACES]; /* a tenant's changes have used up the time until then */
+    struct list firsts, others;      /* probes under way: the only one of its app; more of them */
+    int64_t paid_ms[TENANT_INDEXES]; /* a tenant's changes have used up the time until then */
 };
 
 static void on_timer(uv_timer_t *t);
@@ -52,7 +52,7 @@ static void post(struct health_watch *w, const char *text) {
 
 static void probe_over(struct health_watch *w) {
     w->probing = w->excused = false;
-    share_give(&w->turn);
+    fair_share_release(&w->turn);
 }
 
 /* Not the workload's fault. */
@@ -92,12 +92,12 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
 
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
     struct health_watch *w = container_of((struct hooks_exec *) ctx, struct health_watch, exec);
-    if (klink_exec_had_no_place(status)) {
+    if (klink_exec_is_retryable(status)) {
         no_verdict(w);
         return;
     }
     bool ok = status == 0 && wait_status == 0;
-    finish(w, ok, status < 0 ? err->text : tail_say(w->exec.output, wait_status));
+    finish(w, ok, status < 0 ? err->text : tail_summary(w->exec.output, wait_status));
 }
 
 static const struct klink_exec_ops exec_ops = {.closed = on_closed};
@@ -115,9 +115,9 @@ static int probe(struct health_watch *w) {
 
 /* Where W's probe counts while it is under way. NULL: it has to wait. */
 static struct list *turn_of(struct health *h, const char *app) {
-    struct share_count n = share_count(&h->firsts, app);
+    struct share_count n = fair_share_count(&h->firsts, app);
     if (n.app == 0 && (!tenant_len(app) || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
-    bool is_free = share_is_free(&h->others, app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
+    bool is_free = fair_share_is_free(&h->others, app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
     return is_free ? &h->others : NULL;
 }
 
@@ -130,7 +130,7 @@ static void begin(struct health_watch *w) {
         return;
     }
     w->probing = true;
-    share_take(turn, &w->turn, w->task->st->spec->app);
+    fair_share_take(turn, &w->turn, w->task->st->spec->app);
     w->deadline_ms = health_state_begin(&w->state, clock_mono_ms());
     schedule(w);
 }
@@ -174,7 +174,7 @@ bool health_is_probing(const struct task *t) {
     return t->parts.health && t->parts.health->probing;
 }
 
-void health_excuse(struct task *t) {
+void health_ignore_failure(struct task *t) {
     if (health_is_probing(t)) t->parts.health->excused = true;
 }
 

@@ -19,8 +19,8 @@ enum {
     HEALTH_CHANGE_MS = 10, /* rate limit of a tenant's status changes, with this burst: */
     HEALTH_CHANGES_AT_ONCE = 100,
     HEALTH_OUTPUT_MAX = TAIL_MAX,
-    HEALTH_LOOK_MS = 100,       /* minimum interval of early probes */
-    HEALTH_LOOK_TAKES_MS = 1000 /* their timeout, or the task's uptime */
+    HEALTH_EARLY_MS = 100,         /* minimum interval of early probes */
+    HEALTH_EARLY_TIMEOUT_MS = 1000 /* their timeout, or the task's uptime */
 };
 
 /* ---- state machine (no I/O) ---- */
@@ -50,7 +50,7 @@ void health_free(struct health *h); /* unwatch all tasks first */
 /* T must be RUNNING and stay allocated until health_unwatch. A no-op if T is watched or not described yet. */
 void health_watch(struct health *h, struct task *t);
 /* Ignores a failure of the current probe, because T is briefly frozen. No probe starts while `parts.stilled`. */
-void health_excuse(struct task *t);
+void health_ignore_failure(struct task *t);
 bool health_is_probing(const struct task *t);
 void health_unwatch(struct task *t); /* kills a running probe; idempotent */
 

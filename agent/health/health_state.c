@@ -25,14 +25,15 @@ void health_state_init(struct health_state *s, const struct spec_health *spec, O
     *s = (struct health_state){.spec = spec, .health = health, .started_ms = now_ms};
     s->first_ms = s->next_ms = now_ms + pause_ms(s, now_ms);
     s->looks = looks && health == ORLOP__HEALTH__HEALTH_STARTING;
-    if (s->looks) s->next_ms = earlier(now_ms + HEALTH_LOOK_MS, s->first_ms);
+    if (s->looks) s->next_ms = earlier(now_ms + HEALTH_EARLY_MS, s->first_ms);
 }
 
 /* A look leaves the first probe its time, and others their turn: what it asks may not be back yet, and
  * say nothing. */
 static int64_t look_over_ms(const struct health_state *s, int64_t now_ms) {
     int64_t ran = now_ms - s->started_ms;
-    return earlier(now_ms + (ran < HEALTH_LOOK_TAKES_MS ? HEALTH_LOOK_TAKES_MS : ran), s->first_ms);
+    return earlier(now_ms + (ran < HEALTH_EARLY_TIMEOUT_MS ? HEALTH_EARLY_TIMEOUT_MS : ran),
+                   s->first_ms);
 }
 
 int64_t health_state_begin(struct health_state *s, int64_t now_ms) {
@@ -47,7 +48,7 @@ int64_t health_state_begin(struct health_state *s, int64_t now_ms) {
  * itself takes no more than a third either. */
 static int64_t next_look_ms(const struct health_state *s, int64_t now_ms) {
     int64_t pause = (now_ms - s->started_ms) / 2, took = now_ms - s->begun_ms;
-    if (pause < HEALTH_LOOK_MS) pause = HEALTH_LOOK_MS;
+    if (pause < HEALTH_EARLY_MS) pause = HEALTH_EARLY_MS;
     return earlier(now_ms + (pause < 2 * took ? 2 * took : pause), s->first_ms);
 }
 

@@ -105,12 +105,12 @@ static void on_closed(void *ctx, int status, int32_t wait_status, const struct e
     r->executing = false;
     if (status == -ESRCH || !hook_at_hand(r)) {
         over(r); /* the task has ended */
-    } else if (klink_exec_had_no_place(status)) {
+    } else if (klink_exec_is_retryable(status)) {
         uv_timer_start(&r->again, on_again, AGAIN_MS, 0);
     } else if (status == 0 && WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL) {
         uv_timer_start(&r->again, on_killed, AGAIN_MS, 0);
     } else if (status < 0 || wait_status != 0) {
-        failed(r, status < 0 ? err->text : tail_say(r->exec.output, wait_status));
+        failed(r, status < 0 ? err->text : tail_summary(r->exec.output, wait_status));
     } else {
         r->at++;
         advance(r);

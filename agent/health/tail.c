@@ -92,7 +92,7 @@ static char *first_character(struct tail *t) {
 }
 
 /* The status travels as protobuf text: it must be UTF-8 without NUL. */
-const char *tail_say(struct tail *t, int32_t wait_status) {
+const char *tail_summary(struct tail *t, int32_t wait_status) {
     read_pipe(t);
     while (t->n && (t->text[t->n - 1] == '\n' || t->text[t->n - 1] == ' ')) t->n--;
     t->text[t->n] = 0;

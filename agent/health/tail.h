@@ -17,6 +17,6 @@ void tail_free(struct tail *t);    /* in a later loop turn; NULL allowed */
 int tail_fd(const struct tail *t); /* where the process writes; borrowed */
 void tail_reset(struct tail *t);   /* call before the next process */
 /* Returns the output as one line of UTF-8, or "exit code N" if empty. T owns the string. */
-const char *tail_say(struct tail *t, int32_t wait_status);
+const char *tail_summary(struct tail *t, int32_t wait_status);
 
 #endif

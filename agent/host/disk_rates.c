@@ -105,7 +105,7 @@ static void find_waiters(const struct paths *p, struct waiters *ret) {
     if (we_wait() || keeper_waits(p))
         add_waiter("", ret);
     else
-        cgroup_each_ending(p->cgroup, add_waiter, ret);
+        cgroup_each_exiting(p->cgroup, add_waiter, ret);
 }
 
 /* A tenant's containers wait for each other: else it would end one whenever it wants to write faster. */

@@ -18,7 +18,7 @@ struct docker_socket {
     char task[TASK_ID_MAX];
     bool of_tenant;
     char tenant[TENANT_NAME_MAX];
-    struct desk *desk; /* NULL: it is closed, and freed with the last of its streams */
+    struct http_worker *desk; /* NULL: it is closed, and freed with the last of its streams */
     size_t streams;
 };
 
@@ -83,7 +83,7 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
         .cgroup = d->of_tenant ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
         .ops = &ops,
         .ctx = d};
-    int r = desk_open(&c, &d->desk, err);
+    int r = http_worker_open(&c, &d->desk, err);
     if (r == 0) t->parts.docker = steal_ptr(&d);
     return r;
 }
@@ -92,6 +92,6 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
 void docker_socket_close(struct task *t) {
     struct docker_socket *d = steal_ptr(&t->parts.docker);
     if (!d) return;
-    desk_close(steal_ptr(&d->desk), d->all->core->stop == CORE_LEAVES);
+    http_worker_close(steal_ptr(&d->desk), d->all->core->stop == CORE_EXITS);
     free_if_over(d);
 }

@@ -111,7 +111,7 @@ void kernel_limits_raise(int proc_sys, const char *record) {
         if (due[i]) said(i, write_limit(proc_sys, i, limits[i].value));
 }
 
-void kernel_limits_give_back(int proc_sys, const char *record) {
+void kernel_limits_restore(int proc_sys, const char *record) {
     struct raised all[array_len(limits)] = {0};
     uint64_t has;
     read_record(record, all);

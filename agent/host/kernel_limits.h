@@ -10,6 +10,6 @@
 void kernel_limits_raise(int proc_sys, const char *record);
 
 /* Restores each old value, unless the limit was changed again since. */
-void kernel_limits_give_back(int proc_sys, const char *record);
+void kernel_limits_restore(int proc_sys, const char *record);
 
 #endif

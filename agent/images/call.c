@@ -65,9 +65,9 @@ bool agent_images__is_among(const struct strv *sorted, const char *digest) {
     return sorted->n && bsearch(digest, sorted->v, sorted->n, sizeof *sorted->v, compare);
 }
 
-void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
-                        struct agent_images *a, struct bus_stream *s, struct threads *t,
-                        const char *of) {
+void agent_images__query(struct images_call *c, const struct images_call_ops *ops,
+                         struct agent_images *a, struct bus_stream *s, struct workq *t,
+                         const char *of) {
     static const struct bus_stream_ops stream_ops = {.data = agent_images__no_data,
                                                      .closed = on_closed};
     c->ops = ops;
@@ -76,12 +76,12 @@ void agent_images__look(struct images_call *c, const struct images_call_ops *ops
     a->refs++;
     bus_stream_accept(s, &stream_ops, c);
     c->working = true;
-    threads_queue(t, &c->job, of, &c->work, run, on_done);
+    workq_queue(t, &c->job, of, &c->work, run, on_done);
 }
 
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s) {
-    agent_images__look(c, ops, a, s, &a->threads, "");
+    agent_images__query(c, ops, a, s, &a->threads, "");
 }
 
 void agent_images__answer_removed(struct bus_stream *s, const struct image_removed *removed) {
@@ -91,5 +91,5 @@ void agent_images__answer_removed(struct bus_stream *s, const struct image_remov
     m.deleted = removed->deleted.v;
     m.n_deleted = removed->deleted.n;
     m.freed_bytes = removed->freed_bytes;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }

@@ -13,7 +13,7 @@ struct shed {
     bool again;
     uint64_t again_bytes;
     uv_work_t work;
-    struct threads_job job;
+    struct workq_job job;
     struct agent_images *owner;
     struct images_share share;
     uint64_t takes; /* at the second look */
@@ -39,7 +39,7 @@ static void on_over(uv_work_t *w, int status) {
         log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
     list_del(&h->link);
     h->share.of.bytes = h->again_bytes;
-    if (h->again) agent_images__shed(h->owner, &h->share.of);
+    if (h->again) agent_images__evict(h->owner, &h->share.of);
     image_removed_fini(&h->removed);
     strv_fini(&h->excess);
     strv_fini(&h->started);
@@ -53,7 +53,7 @@ static void remove_excess(uv_work_t *w) {
     struct image_store *s = h->owner->store;
     struct strv left = {0};
     const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
-    int r = image_share_give_up(s, &h->share.of, h->takes, &h->excess, &h->started, &left);
+    int r = image_quota_release(s, &h->share.of, h->takes, &h->excess, &h->started, &left);
     if (r < 0) (void) err_set(&h->err, r, "release the tenant's images");
     if (r == 0 && left.n) (void) !image_prune(s, &p, &h->removed, &h->err);
     strv_fini(&left);
@@ -70,16 +70,16 @@ static void on_measured(uv_work_t *w, int status) {
     a->in_use(a->ctx, h->share.tenant, &h->share.in_use);
     a->in_use(a->ctx, AGENT_IMAGES_STARTED, &h->started);
     h->takes = image_takes(a->store);
-    threads_queue(&a->threads, &h->job, h->share.tenant, w, remove_excess, on_over);
+    workq_queue(&a->threads, &h->job, h->share.tenant, w, remove_excess, on_over);
 }
 
 static void measure(uv_work_t *w) {
     struct shed *h = container_of(w, struct shed, work);
-    int r = image_share_excess(h->owner->store, &h->share.of, &h->excess);
+    int r = image_quota_excess(h->owner->store, &h->share.of, &h->excess);
     if (r < 0) (void) err_set(&h->err, r, "measure the tenant's images");
 }
 
-void agent_images__shed(struct agent_images *a, const struct image_share *share) {
+void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
     if (!share->tenant) return;
     list_each (it, &a->sheds) {
         struct shed *before = list_entry(it, struct shed, link);
@@ -94,12 +94,12 @@ void agent_images__shed(struct agent_images *a, const struct image_share *share)
     h->owner = a;
     a->refs++;
     agent_images__share_init(&h->share, a, share->tenant, share->bytes);
-    threads_queue(&a->threads, &h->job, h->share.tenant, &h->work, measure, on_measured);
+    workq_queue(&a->threads, &h->job, h->share.tenant, &h->work, measure, on_measured);
 }
 
 void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {
     char tenant[TENANT_NAME_MAX + 2];
     if (!a || !tenant_len(app) || !image_bytes) return;
     (void) snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(app), app);
-    agent_images__shed(a, &(struct image_share){.tenant = tenant, .bytes = image_bytes});
+    agent_images__evict(a, &(struct image_quota){.tenant = tenant, .bytes = image_bytes});
 }

@@ -35,9 +35,9 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store, agent_images_in
                                .refs = 1,
                                .turn_ms = AGENT_IMAGES_TURN_MS,
                                .failure_ms = AGENT_IMAGES_FAILURE_MS};
-    threads_init(&a->threads, loop, THREADS_IMAGES);
-    threads_init(&a->looks, loop, THREADS_IMAGE_LOOKS);
-    threads_init(&a->walks, loop, THREADS_IMAGE_WALKS);
+    workq_init(&a->threads, loop, WORKQ_IMAGES);
+    workq_init(&a->looks, loop, WORKQ_IMAGE_QUERIES);
+    workq_init(&a->walks, loop, WORKQ_IMAGE_WALKS);
     list_init(&a->imports);
     list_init(&a->pulls);
     list_init(&a->sheds);
@@ -48,7 +48,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store, agent_images_in
     return 0;
 }
 
-void agent_images_meet(struct agent_images *a, const struct agent_images_self *self) {
+void agent_images_enable_peers(struct agent_images *a, const struct agent_images_self *self) {
     a->self = *self;
 }
 
@@ -115,7 +115,7 @@ void agent_images__answer_info(struct bus_stream *s, int r, const struct err *er
     }
     Orlop__ImageInfo m;
     agent_images__fill_info(&m, info, in_use && strv_has(in_use, info->digest));
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 static void answer_list(struct job *j) {
@@ -134,7 +134,7 @@ static void answer_list(struct job *j) {
     }
     m.images = each;
     m.n_images = j->n;
-    bus_answer_pb(j->call.stream, &m.base);
+    bus_respond_pb(j->call.stream, &m.base);
 }
 
 static void answer_one(struct job *j) {
@@ -143,7 +143,7 @@ static void answer_one(struct job *j) {
     m.manifest = (ProtobufCBinaryData){j->manifest_len, (uint8_t *) j->manifest};
     m.origin =
         j->info.pulled ? ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY : ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
-    bus_answer_pb(j->call.stream, &m.base);
+    bus_respond_pb(j->call.stream, &m.base);
 }
 
 static void answer(struct images_call *call) {
@@ -174,7 +174,7 @@ static int inspect(struct job *j, bool with_config) {
     if (r == 0 && !with_config) mem_free(steal_ptr(&j->info.config_json));
     if (r == 0 && j->without_values && j->info.config_json) {
         auto_free char *whole = j->info.config_json;
-        j->info.config_json = blank_image_config(whole);
+        j->info.config_json = redact_image_config(whole);
         if (!j->info.config_json) r = err_set(&j->call.err, -ENOMEM, "config of %s", j->name);
     }
     if (r == 0 && j->foreign) { /* what others call it is not a tenant's to know */
@@ -220,8 +220,8 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
         (method == ORLOP__METHOD__IMAGE_RESOLVE && !j->foreign))
         agent_images__call(&j->call, &ops, a, s);
     else /* lists take turns with the rest */
-        agent_images__look(&j->call, &ops, a, s, &a->looks,
-                           ref ? tenant_full(ref->tenant, "", of) : "list");
+        agent_images__query(&j->call, &ops, a, s, &a->looks,
+                            ref ? tenant_full(ref->tenant, "", of) : "list");
 }
 
 static bool is_simple(uint32_t method) {
@@ -257,16 +257,16 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
         agent_images__offer(a, s, m);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
-        agent_images__keep(a, s, ref);
+        agent_images__replicate(a, s, ref);
     else if (method == ORLOP__METHOD__IMAGE_RESOLVE && ref->ask != ORLOP__IMAGE_REF__ASK__NEVER)
-        agent_images__ask(a, s, ref);
+        agent_images__resolve(a, s, ref);
     else
         start(a, s, method, ref);
 }
 
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,
                           const uint8_t *body, size_t len) {
-    if (agent_images__care(a, s, method, body, len)) return true;
+    if (agent_images__manage(a, s, method, body, len)) return true;
     const ProtobufCMessageDescriptor *request = request_of(method);
     if (!request) return false;
     if (method == ORLOP__METHOD__IMAGE_LIST) {

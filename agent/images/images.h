@@ -34,7 +34,7 @@ enum {
 struct agent_images;
 
 /* Adds the manifest digests that tasks use to RET. WHOSE selects the tasks: NULL for all, "<tenant>@", or
- * AGENT_IMAGES_STARTED for all except those awaiting the quota check (image_share_take). */
+ * AGENT_IMAGES_STARTED for all except those awaiting the quota check (image_quota_charge). */
 typedef void agent_images_in_use(void *ctx, const char *whose, struct strv *ret);
 #define AGENT_IMAGES_STARTED "(started)"
 
@@ -52,24 +52,24 @@ struct agent_images_self {
     const struct host_ip *address; /* advertised address; may change */
     uint16_t port;                 /* opened on the first offer; 0: any */
 };
-void agent_images_meet(struct agent_images *a, const struct agent_images_self *self);
+void agent_images_enable_peers(struct agent_images *a, const struct agent_images_self *self);
 
 struct bus *agent_images_bus(const struct agent_images *a); /* NULL on a standalone node */
 
 /* A peer that the scheduler has authorized to connect, for an image or snapshot transfer. */
 enum { AGENT_IMAGES_TICKET_LEN = 16 };
-struct agent_images_guest {
+struct agent_images_peer {
     struct list link;
     char node[CERT_NAME_MAX + 1];
     uint8_t ticket[AGENT_IMAGES_TICKET_LEN];
     /* Called when the peer presents its ticket. Must accept or fail S. */
-    void (*takes)(struct agent_images_guest *g, struct bus_stream *s, uint64_t from);
+    void (*takes)(struct agent_images_peer *g, struct bus_stream *s, uint64_t from);
 };
 /* G must have `takes` set and be unlinked. -EOPNOTSUPP: this node cannot listen. */
-must_use int agent_images_expect(struct agent_images *a, struct agent_images_guest *g,
+must_use int agent_images_expect(struct agent_images *a, struct agent_images_peer *g,
                                  const char *node, const ProtobufCBinaryData *ticket,
                                  uint32_t *ret_port, struct err *err);
-void agent_images_expect_no_more(struct agent_images_guest *g); /* safe if G was never registered */
+void agent_images_cancel_expect(struct agent_images_peer *g); /* safe if G was never registered */
 
 /* Serves a new stream. Returns false if METHOD is not an image method. */
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,

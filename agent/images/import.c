@@ -20,7 +20,7 @@ enum { PENDING_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 
 struct import {
     struct agent_images *owner;
-    struct share place;        /* in its owner's imports */
+    struct fair_share place;   /* in its owner's imports */
     struct bus_stream *stream; /* NULL: closed */
     char *name;
     uv_thread_t thread;
@@ -50,7 +50,7 @@ struct import {
 
 static void free_if_over(struct import *m) {
     if (m->handles || m->stream) return;
-    share_give(&m->place);
+    fair_share_release(&m->place);
     agent_images__unref(m->owner);
     fd_close(&m->write_fd);
     fd_close(&m->read_fd);
@@ -81,7 +81,7 @@ static bool is_whole(void *ctx) {
 }
 
 static void on_staged(void *ctx, int stage) {
-    arrival_staged(((struct import *) ctx)->arrival, stage);
+    incoming_staged(((struct import *) ctx)->arrival, stage);
 }
 
 static void run(void *ctx) {
@@ -207,10 +207,10 @@ static void tell_over(struct import *m) {
     bool broken = m->result < 0 && m->refused.code;
     int code = m->refused.code < 0 ? m->refused.code : -m->refused.code;
     source_end(m->source, m->result >= 0);
-    arrival_over(m->arrival);
+    incoming_over(m->arrival);
     m->source = NULL;
     m->arrival = NULL;
-    if (m->result >= 0 || m->result == -EAGAIN) agent_images__shed(m->owner, &m->share.of);
+    if (m->result >= 0 || m->result == -EAGAIN) agent_images__evict(m->owner, &m->share.of);
     m->over(m->ctx, broken ? code : m->result, broken ? &m->refused : &m->err);
     if (m->stream) bus_cancel(m->stream);
 }
@@ -266,15 +266,16 @@ static struct import *import_new(struct agent_images *a, const char *name, const
     m->write_fd = m->read_fd = -1;
     buf_init(&m->pending, PENDING_MAX);
     a->refs++;
-    share_take(&a->imports, &m->place, app);
+    fair_share_take(&a->imports, &m->place, app);
     return m;
 }
 
 /* A tenant's first one waits for no other tenant: each image that is missing begins here. */
 static bool has_place(const struct agent_images *a, const char *app) {
-    const struct share_count n = share_count(&a->imports, app);
+    const struct share_count n = fair_share_count(&a->imports, app);
     if (tenant_len(app) && !n.tenant) return n.group < AGENT_IMAGES_TENANTS_MAX;
-    return share_is_free(&a->imports, app, AGENT_IMAGES_IMPORTS_MAX, AGENT_IMAGES_TENANT_PULLS_MAX);
+    return fair_share_is_free(&a->imports, app, AGENT_IMAGES_IMPORTS_MAX,
+                              AGENT_IMAGES_TENANT_PULLS_MAX);
 }
 
 void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name) {
@@ -321,10 +322,10 @@ static struct import *fetched_new(struct agent_images *a, const char *digest, co
     struct import *m = import_new(a, "", app);
     if (!m) return NULL;
     snprintf(m->digest, sizeof m->digest, "%s", digest);
-    m->arrival = arrival_new(&a->arrivals, digest);
+    m->arrival = incoming_new(&a->arrivals, digest);
     m->source = m->arrival ? source_new(a, digest, &source_ops, m) : NULL;
     if (m->source) return m;
-    if (m->arrival) arrival_over(m->arrival);
+    if (m->arrival) incoming_over(m->arrival);
     free_if_over(m);
     return NULL;
 }
@@ -341,7 +342,7 @@ int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *
     int r = start(m);
     if (r < 0) {
         source_end(m->source, false);
-        arrival_over(m->arrival);
+        incoming_over(m->arrival);
         give_up(m);
         return err_set(err, r, "fetch an image");
     }

@@ -8,7 +8,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-struct arrival *arrival_new(struct list *all, const char *digest) {
+struct arrival *incoming_new(struct list *all, const char *digest) {
     struct arrival *v = mem_zalloc(sizeof *v);
     if (!v) return NULL;
     atomic_init(&v->stage, -1);
@@ -18,11 +18,11 @@ struct arrival *arrival_new(struct list *all, const char *digest) {
     return v;
 }
 
-void arrival_staged(struct arrival *v, int stage) {
+void incoming_staged(struct arrival *v, int stage) {
     atomic_store(&v->stage, fcntl(stage, F_DUPFD_CLOEXEC, 0)); /* -1: nobody reads along */
 }
 
-struct arrival *arrival_find(struct list *all, const char *digest) {
+struct arrival *incoming_find(struct list *all, const char *digest) {
     list_each (it, all) {
         struct arrival *v = list_entry(it, struct arrival, link);
         if (str_eq(v->digest, digest)) return v;
@@ -30,26 +30,26 @@ struct arrival *arrival_find(struct list *all, const char *digest) {
     return NULL;
 }
 
-void arrival_over(struct arrival *v) {
+void incoming_over(struct arrival *v) {
     v->over = true;
     list_del(&v->link);
-    arrival_unref(v);
+    incoming_unref(v);
 }
 
-void arrival_unref(struct arrival *v) {
+void incoming_unref(struct arrival *v) {
     if (!v || --v->refs) return;
     int stage = atomic_load(&v->stage);
     fd_close(&stage);
     mem_free(v);
 }
 
-int arrival_open(struct arrival *v) {
+int incoming_open(struct arrival *v) {
     int stage = atomic_load(&v->stage);
     int fd = stage < 0 ? -ENOENT : image_spool_open(stage);
     return fd == -ENOENT && !v->over ? -EAGAIN : fd;
 }
 
-int arrival_reached(const struct arrival *v, uint64_t at) {
+int incoming_reached(const struct arrival *v, uint64_t at) {
     if (v->whole && at >= v->bytes) return 1;
     return v->over ? -EPIPE : 0;
 }

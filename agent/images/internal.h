@@ -19,15 +19,15 @@ enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* how long a failed fetch is 
 
 struct agent_images {
     uv_loop_t *loop;
-    struct threads threads; /* of the pool */
+    struct workq threads; /* of the pool */
     /* Separate queues for read-only requests, which viewers and tenants can flood. */
-    struct threads looks, walks;
+    struct workq looks, walks;
     struct image_store *store;
     const struct paths *paths; /* NULL: the store is in no state directory */
     agent_images_in_use *in_use;
     void *ctx;
     unsigned refs;          /* the owner's, plus one per request */
-    struct list imports;    /* import.c: struct share */
+    struct list imports;    /* import.c: struct fair_share */
     struct list sendings;   /* send.c */
     struct list pulls;      /* pull.c; the oldest is first */
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, except in tests */
@@ -50,7 +50,7 @@ void agent_images__unref(struct agent_images *a);
 
 /* The quota of the tenant that receives an image. Self-referential, so do not move it. The owner frees IN_USE. */
 struct images_share {
-    struct image_share of;
+    struct image_quota of;
     char tenant[TENANT_NAME_MAX + 1];
     struct strv in_use;
 };
@@ -58,7 +58,7 @@ struct images_share {
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes);
 /* Schedules eviction of the images that exceed SHARE. */
-void agent_images__shed(struct agent_images *a, const struct image_share *share);
+void agent_images__evict(struct agent_images *a, const struct image_quota *share);
 
 void agent_images__forget_use(struct agent_images *a);
 
@@ -71,7 +71,7 @@ struct images_call_ops {
 };
 struct images_call {
     uv_work_t work;
-    struct threads_job job;
+    struct workq_job job;
     const struct images_call_ops *ops;
     struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
@@ -90,10 +90,10 @@ bool agent_images__is_among(const struct strv *sorted, const char *digest);
 /* Takes ownership of C. */
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s);
-/* The same for a read-only call, queued on T for OF (threads_queue). Skipped if the client has disconnected. */
-void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
-                        struct agent_images *a, struct bus_stream *s, struct threads *t,
-                        const char *of);
+/* The same for a read-only call, queued on T for OF (workq_queue). Skipped if the client has disconnected. */
+void agent_images__query(struct images_call *c, const struct images_call_ops *ops,
+                         struct agent_images *a, struct bus_stream *s, struct workq *t,
+                         const char *of);
 /* Completes C. An `answer` callback that sets WORKING must call this again later. */
 void agent_images__called(struct images_call *c);
 /* Data callback that fails streams which accept no data. */
@@ -109,10 +109,11 @@ void agent_images__fill_info(Orlop__ImageInfo *m, const struct image_info *i, bo
 /* registry.c */
 void agent_images__pull(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePullRequest *m);
-void agent_images__ask(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
+void agent_images__resolve(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
 /* replicate.c: IMAGE_KEEP. */
-void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
+void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
+                             const Orlop__ImageRef *m);
 
 /* offer.c: IMAGE_OFFER. */
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
@@ -134,8 +135,8 @@ void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
 void agent_images__collect(struct agent_images *a, struct bus_conn *c);
 
 /* IMAGE_TAG, _PRUNE, _USAGE, _SAVE. False: METHOD is none of these. */
-bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
-                        const uint8_t *body, size_t len);
+bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t method,
+                          const uint8_t *body, size_t len);
 
 /* Fetches DIGEST through scheduler connection C. If this returns 0, OVER is called once, asynchronously. Uses only
  * W's app and image_bytes. */

@@ -126,7 +126,7 @@ static void answer_usage(struct care *c) {
     m.bytes = c->bytes;
     m.nodes = &c->state;
     m.n_nodes = c->state ? 1 : 0;
-    bus_answer_pb(c->call.stream, &m.base);
+    bus_respond_pb(c->call.stream, &m.base);
 }
 
 static void answer(struct images_call *call) {
@@ -134,7 +134,7 @@ static void answer(struct images_call *call) {
     Orlop__ImageTagAnswer tagged = ORLOP__IMAGE_TAG_ANSWER__INIT;
     tagged.digest = c->digest;
     if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
-        bus_answer_pb(call->stream, &tagged.base);
+        bus_respond_pb(call->stream, &tagged.base);
     else if (c->method == ORLOP__METHOD__IMAGE_PRUNE)
         agent_images__answer_removed(call->stream, &c->removed);
     else
@@ -158,8 +158,8 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
     }
 }
 
-bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
-                        const uint8_t *body, size_t len) {
+bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t method,
+                          const uint8_t *body, size_t len) {
     static const struct images_call_ops ops = {run, answer, care_free};
     const ProtobufCMessageDescriptor *desc = request_of(method);
     if (!desc) return false;
@@ -173,7 +173,7 @@ bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t m
     c->request = arena_unpack(&c->arena, desc, body, len);
     const Orlop__ImageSaveRequest *save = c->request;
     if (c->request && method == ORLOP__METHOD__IMAGE_USAGE) {
-        agent_images__look(&c->call, &ops, a, s, &a->walks, "");
+        agent_images__query(&c->call, &ops, a, s, &a->walks, "");
         return true;
     }
     if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {

@@ -18,14 +18,14 @@ enum {
 
 struct offer {
     struct images_call call;
-    struct agent_images_guest guest;
+    struct agent_images_peer guest;
     char digest[IMAGE_DIGEST_MAX];
     bool missing;
 };
 
 /* ---- who comes ---- */
 
-static bool is_ticket(const struct agent_images_guest *o, const ProtobufCBinaryData *t) {
+static bool is_ticket(const struct agent_images_peer *o, const ProtobufCBinaryData *t) {
     uint8_t differs = 0;
     if (t->len != TICKET_LEN) return false;
     for (size_t i = 0; i < TICKET_LEN; i++) differs |= t->data[i] ^ o->ticket[i];
@@ -33,12 +33,12 @@ static bool is_ticket(const struct agent_images_guest *o, const ProtobufCBinaryD
 }
 
 /* TICKET NULL: any one of that node. */
-static struct agent_images_guest *offer_for(const struct agent_images *a, const struct bus_conn *c,
-                                            const ProtobufCBinaryData *ticket) {
+static struct agent_images_peer *offer_for(const struct agent_images *a, const struct bus_conn *c,
+                                           const ProtobufCBinaryData *ticket) {
     struct bus_peer peer = bus_conn_peer(c);
     if (peer.role != ROLE_NODE && peer.role != ROLE_SCHEDULER) return NULL;
     list_each (it, &a->offers) {
-        struct agent_images_guest *o = list_entry(it, struct agent_images_guest, link);
+        struct agent_images_peer *o = list_entry(it, struct agent_images_peer, link);
         if (str_eq(o->node, peer.name) && (!ticket || is_ticket(o, ticket))) return o;
     }
     return NULL;
@@ -78,7 +78,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         method == ORLOP__IMAGES_METHOD__IMAGE_TAKE
             ? arena_unpack(&arena, &orlop__image_take__descriptor, body, len)
             : NULL;
-    struct agent_images_guest *o = m ? offer_for(a, c, &m->ticket) : NULL;
+    struct agent_images_peer *o = m ? offer_for(a, c, &m->ticket) : NULL;
     if (o)
         o->takes(o, s, m->from);
     else
@@ -100,7 +100,7 @@ static int open_port(struct agent_images *a, struct err *err) {
 
 /* ---- the scheduler's word ---- */
 
-static int name_guest(struct agent_images_guest *g, const char *node,
+static int name_guest(struct agent_images_peer *g, const char *node,
                       const ProtobufCBinaryData *ticket, struct err *err) {
     if (ticket->len != TICKET_LEN || strlen(node) > CERT_NAME_MAX)
         return err_say(err, -EBADMSG, "the offer is malformed");
@@ -113,7 +113,7 @@ struct bus *agent_images_bus(const struct agent_images *a) {
     return a->self.bus;
 }
 
-int agent_images_expect(struct agent_images *a, struct agent_images_guest *g, const char *node,
+int agent_images_expect(struct agent_images *a, struct agent_images_peer *g, const char *node,
                         const ProtobufCBinaryData *ticket, uint32_t *ret_port, struct err *err) {
     int r = open_port(a, err);
     if (r == 0) r = name_guest(g, node, ticket, err);
@@ -123,11 +123,11 @@ int agent_images_expect(struct agent_images *a, struct agent_images_guest *g, co
     return 0;
 }
 
-void agent_images_expect_no_more(struct agent_images_guest *g) {
+void agent_images_cancel_expect(struct agent_images_peer *g) {
     list_del(&g->link);
 }
 
-static void on_image_taken(struct agent_images_guest *g, struct bus_stream *s, uint64_t from) {
+static void on_image_taken(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
     const struct offer *o = container_of(g, struct offer, guest);
     agent_images__send(o->call.owner, s, g->node, o->digest, from);
 }
@@ -145,7 +145,7 @@ static void answer(struct images_call *call) {
     struct agent_images *a = call->owner;
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
     m.port = (uint32_t) bus_listener_port(a->listener);
-    if (o->missing && !arrival_find(&a->arrivals, o->digest)) {
+    if (o->missing && !incoming_find(&a->arrivals, o->digest)) {
         bus_fail(call->stream, ENOENT, "no such image: %s", o->digest);
     } else if (!agent_images__may_send(a, o->guest.node)) {
         bus_fail(call->stream, EBUSY, "this node is already sending %d images",
@@ -164,7 +164,7 @@ static void offer_free(struct images_call *call) {
 
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m) {
     static const struct images_call_ops ops = {run, answer, offer_free};
-    struct agent_images_guest guest = {.takes = on_image_taken};
+    struct agent_images_peer guest = {.takes = on_image_taken};
     struct err err = {0};
     int r = open_port(a, &err);
     if (r == 0) r = name_guest(&guest, m->node, &m->ticket, &err);

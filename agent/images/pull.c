@@ -20,7 +20,7 @@ struct layer {
 
 struct pull {
     struct agent_images *owner;
-    struct share place; /* in its owner's pulls */
+    struct fair_share place; /* in its owner's pulls */
     const struct pull_ops *ops;
     void *ctx;
     uv_thread_t thread;
@@ -59,7 +59,7 @@ static struct layer *layer_of(struct pull *p, const char *id) {
     return l;
 }
 
-static void on_news(void *ctx, const struct image_pull_news *n) {
+static void on_news(void *ctx, const struct image_pull_event *n) {
     struct pull *p = ctx;
     uv_mutex_lock(&p->mutex);
     struct layer *l = *n->layer.id ? layer_of(p, n->layer.id) : NULL;
@@ -108,7 +108,7 @@ static int ask(struct pull *p) {
     if (r < 0 && r != -ENOENT) return r;
     if (!is_good_enough(p, r == 0, digest)) {
         p->err = (struct err){0};
-        r = image_ask(p->owner->store, &p->request, digest, &p->err);
+        r = image_resolve_remote(p->owner->store, &p->request, digest, &p->err);
     }
     return r < 0 ? r : describe(p, digest);
 }
@@ -149,7 +149,7 @@ static void pull_free(struct pull *p) {
     image_info_fini(&p->info);
     strv_fini(&p->share.in_use);
     uv_mutex_destroy(&p->mutex);
-    share_give(&p->place);
+    fair_share_release(&p->place);
     agent_images__unref(p->owner);
     mem_free(p);
 }
@@ -169,7 +169,7 @@ static void on_wake(uv_async_t *h) {
             &p->err, -EAGAIN,
             "the pull took too long while other tenants were waiting; pull again to resume it");
     if ((p->result >= 0 || p->result == -EAGAIN) && !p->ask && !p->try_login)
-        agent_images__shed(p->owner, &p->share.of);
+        agent_images__evict(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
     uv_close((uv_handle_t *) h, on_wake_closed);
 }
@@ -209,7 +209,7 @@ static int start(struct pull *p, struct err *err) {
 /* The tenant who has pulled longest has had his turn: what has come of it stays for the next one. */
 static void end_a_turn(const struct agent_images *a) {
     list_each (it, &a->pulls) {
-        struct pull *p = container_of(list_entry(it, struct share, node), struct pull, place);
+        struct pull *p = container_of(list_entry(it, struct fair_share, node), struct pull, place);
         if (!tenant_len(p->place.app)) continue;
         p->gives_way |= clock_mono_ms() - p->began_ms >= a->turn_ms;
         if (p->gives_way) pull_stop(p);
@@ -219,7 +219,7 @@ static void end_a_turn(const struct agent_images *a) {
 
 /* A registry may take as long as it likes: what a tenant pulls is in nobody else's way. */
 static int check_share(const struct agent_images *a, const char *owner, struct err *err) {
-    const struct share_count n = share_count(&a->pulls, owner);
+    const struct share_count n = fair_share_count(&a->pulls, owner);
     bool first = tenant_len(owner) && !n.tenant;
     if (first && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
     if (first) end_a_turn(a);
@@ -254,7 +254,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     arena_init(&p->arena, AGENT_IMAGES_REQUEST_MAX * 2);
     uv_mutex_init(&p->mutex); /* cannot fail with default attributes */
     a->refs++;
-    share_take(&a->pulls, &p->place, owner);
+    fair_share_take(&a->pulls, &p->place, owner);
     if (!copy(p, o)) {
         pull_free(p);
         return err_set(err, -ENOMEM, "pull an image");

@@ -22,9 +22,9 @@ static bool blank_variables(json_t *env) {
     return ok;
 }
 
-char *blank_image_config(const char *config_json) {
+char *redact_image_config(const char *config_json) {
     auto_json json_t *doc = NULL;
-    if (image__doc_load(config_json, strlen(config_json), "config", &doc, NULL) < 0) return NULL;
+    if (image__json_load(config_json, strlen(config_json), "config", &doc, NULL) < 0) return NULL;
     json_t *config = json_object_get(doc, "config"), *history = json_object_get(doc, "history");
     /* -1: it was not there. */
     (void) json_object_del(doc, "container_config");
@@ -36,5 +36,5 @@ char *blank_image_config(const char *config_json) {
               blank_words(json_object_get(config, "Entrypoint"), 1) &&
               blank_words(json_object_get(config, "Cmd"), 0) &&
               blank_words(json_object_get(json_object_get(config, "Healthcheck"), "Test"), 1);
-    return ok ? image__doc_text(doc) : NULL;
+    return ok ? image__json_text(doc) : NULL;
 }

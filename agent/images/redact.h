@@ -5,6 +5,6 @@
 #define ORLOP_AGENT_IMAGES_REDACT_H
 
 /* Free the result with mem_free. Returns NULL for invalid JSON or when out of memory. */
-char *blank_image_config(const char *config_json);
+char *redact_image_config(const char *config_json);
 
 #endif

@@ -34,7 +34,7 @@ static void answer_pull(const struct call *c, Orlop__ImageInfo *image) {
     m.what_case = ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE;
     m.image = image;
     m.was_here = pull_was_here(c->pull);
-    bus_answer_pb(c->stream, &m.base);
+    bus_respond_pb(c->stream, &m.base);
 }
 
 static void finish(void *ctx, int result, const struct err *err, const struct image_info *info,
@@ -49,7 +49,7 @@ static void finish(void *ctx, int result, const struct err *err, const struct im
         if (pulls)
             answer_pull(c, &m);
         else
-            bus_answer_pb(c->stream, &m.base);
+            bus_respond_pb(c->stream, &m.base);
     }
     c->pull = NULL;
     free_if_over(c);
@@ -111,7 +111,7 @@ void agent_images__pull(struct agent_images *a, struct bus_stream *s,
                                .owner = tenant_full(m->tenant, "", owner)});
 }
 
-void agent_images__ask(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m) {
+void agent_images__resolve(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m) {
     char owner[TENANT_FULL_MAX];
     begin(a, s,
           &(struct pull_order){.name = m->name,

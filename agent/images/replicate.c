@@ -44,7 +44,7 @@ static void answer(struct images_call *call) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     struct err err = {0};
     if (!k->missing) {
-        bus_answer_pb(call->stream, &empty.base);
+        bus_respond_pb(call->stream, &empty.base);
         return;
     }
     k->missing = false;
@@ -61,7 +61,8 @@ static void keep_free(struct images_call *call) {
     mem_free(container_of(call, struct keep, call));
 }
 
-void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m) {
+void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
+                             const Orlop__ImageRef *m) {
     static const struct images_call_ops ops = {run, answer, keep_free};
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};

@@ -28,7 +28,7 @@ struct sending {
     int64_t ahead_ms;        /* since then nothing more has come of it; 0: it has */
     uv_timer_t timer;        /* AHEAD_MS, STALL_MS */
     uv_work_t work;
-    struct threads_job job;
+    struct workq_job job;
     bool working;
     ssize_t n; /* of the piece; not sent yet */
     struct err err;
@@ -39,7 +39,7 @@ static void on_timer_closed(uv_handle_t *h) {
     struct sending *s = container_of((uv_timer_t *) h, struct sending, timer);
     list_del(&s->link);
     agent_images__unref(s->owner);
-    arrival_unref(s->arrival);
+    incoming_unref(s->arrival);
     fd_close(&s->spool);
     strv_fini(&s->names);
     mem_free(s);
@@ -58,7 +58,7 @@ static void close_done(uv_work_t *w, int status) {
 static void end(struct sending *s) {
     s->working = true;
     (void) uv_timer_stop(&s->timer);
-    threads_queue(&s->owner->threads, &s->job, "", &s->work, close_run, close_done);
+    workq_queue(&s->owner->threads, &s->job, "", &s->work, close_run, close_done);
 }
 
 static int open_images(struct sending *s) {
@@ -124,7 +124,7 @@ static void look_again(struct sending *s) {
 }
 
 static void no_more(struct sending *s) {
-    int r = s->arrival ? arrival_reached(s->arrival, s->at) : 1;
+    int r = s->arrival ? incoming_reached(s->arrival, s->at) : 1;
     if (r < 0)
         bus_fail(s->stream, r, "the source node's own download of the image failed");
     else if (r == 0)
@@ -148,7 +148,7 @@ static void done(uv_work_t *w, int status) {
 }
 
 static void next(struct sending *s) {
-    int fd = s->arrival && s->spool < 0 ? arrival_open(s->arrival) : s->spool;
+    int fd = s->arrival && s->spool < 0 ? incoming_open(s->arrival) : s->spool;
     if (fd == -EAGAIN) {
         look_again(s);
     } else if (s->arrival && fd < 0) {
@@ -156,7 +156,7 @@ static void next(struct sending *s) {
     } else {
         s->spool = fd;
         s->working = true;
-        threads_queue(&s->owner->threads, &s->job, "", &s->work, run, done);
+        workq_queue(&s->owner->threads, &s->job, "", &s->work, run, done);
     }
 }
 
@@ -213,7 +213,7 @@ void agent_images__send(struct agent_images *a, struct bus_stream *stream, const
     if (!s) return;
     snprintf(s->digest, sizeof s->digest, "%s", digest);
     s->at = from;
-    s->arrival = arrival_find(&a->arrivals, digest);
+    s->arrival = incoming_find(&a->arrivals, digest);
     if (s->arrival) s->arrival->refs++;
     next(s);
 }

@@ -68,9 +68,7 @@ static void visit_volume(struct survey *s, int dir, const char *name) {
 }
 
 static void visit_task_part(struct survey *s, int dir, const char *name) {
-    enum type t = str_eq(name, "log")              ? LOGS
-                  : str_eq(name, ANONYMOUS_FOLDER) ? VOLUMES
-                                                   : CONTAINERS;
+    enum type t = str_eq(name, "log") ? LOGS : str_eq(name, ANONYMOUS_DIR) ? VOLUMES : CONTAINERS;
     disk_usage_add(dir, name, &s->of[t]);
 }
 

@@ -5,7 +5,7 @@
 
 struct images_use {
     uv_work_t work;
-    struct threads_job job;
+    struct workq_job job;
     struct agent_images *owner;
     bool measuring; /* MEASURED and RESULT are the pool's */
     struct image_taken measured;
@@ -60,7 +60,7 @@ Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) 
         u->changes = changes;
         u->measuring = true;
         a->refs++;
-        threads_queue(&a->walks, &u->job, "", &u->work, measure, on_measured);
+        workq_queue(&a->walks, &u->job, "", &u->work, measure, on_measured);
     }
     *ret_serial = u->serial;
     return u->told;

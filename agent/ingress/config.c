@@ -46,9 +46,9 @@ static const char find_route[] =
 /* The answer is the challenge and the account's thumbprint (RFC 8555, 8.3). */
 static const char challenge[] =
     "  http-request return status 200 content-type text/plain lf-string "
-    "'%[path,field(-1,/)].%[str(" STEPS_THUMBPRINT "),map_beg(routes)]' "
+    "'%[path,field(-1,/)].%[str(" ROUTE_DIFF_THUMBPRINT "),map_beg(routes)]' "
     "if { path -m reg '^/\\.well-known/acme-challenge/[-_0-9A-Za-z]+$' } "
-    "{ str(" STEPS_THUMBPRINT "),map_beg(routes) -m found }\n";
+    "{ str(" ROUTE_DIFF_THUMBPRINT "),map_beg(routes) -m found }\n";
 
 /* To CGI, WSGI and PHP a "_" in the name of a header is a "-". */
 static const char pass_on[] = "  http-request del-header forwarded\n"
@@ -62,9 +62,9 @@ static const char pass_on[] = "  http-request del-header forwarded\n"
                               "  use_backend %[var(txn.route),field(1,:)]\n";
 
 /* Who comes before the first commands is not told that there is no such page. */
-static const char no_route[] =
-    "backend none\n"
-    "  http-request deny deny_status 404 if { str(" STEPS_READY "),map_beg(routes) -m found }\n";
+static const char no_route[] = "backend none\n"
+                               "  http-request deny deny_status 404 if { str(" ROUTE_DIFF_READY
+                               "),map_beg(routes) -m found }\n";
 
 static void write_binds(struct buf *out, const int fds[static 2], const char *options) {
     for (size_t i = 0; i < 2; i++)
@@ -116,7 +116,7 @@ void config_write(const struct config *c, struct buf *out) {
     write_https(c, out);
     buf_puts(out, no_route);
     buf_puts(out, "backend crowd\n  stick-table type ipv6 size 32k expire 1m store conn_cur\n");
-    for (int i = 0; i < STEPS_BACKENDS; i++) buf_printf(out, "backend b%d\n", i);
+    for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++) buf_printf(out, "backend b%d\n", i);
 }
 
 void config_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {

@@ -9,18 +9,18 @@
 
 enum { STEPS_BYTES = 128 << 20, STEPS_WORDS = 7, SERVER_KEY_MAX = 64, VALUE_MAX = 16 };
 
-const char *const steps_questions[STEPS_QUESTIONS] = {
+const char *const route_diff_queries[ROUTE_DIFF_QUERIES] = {
     "show map routes", "show servers state", "show ssl cert", "show ssl crt-list certificates"};
 
 /* What the proxy has. Values of the maps point into its answers. */
 struct planner {
     const struct route_table *t;
-    struct steps *out;
+    struct route_diff *out;
     struct map entries; /* key -> value */
     struct map
         servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
     struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
-    bool busy[STEPS_BACKENDS], wanted[STEPS_BACKENDS];
+    bool busy[ROUTE_DIFF_BACKENDS], wanted[ROUTE_DIFF_BACKENDS];
     bool full; /* a route has found no backend */
     size_t next_free;
     int error;
@@ -39,42 +39,42 @@ static int next_words(char **text, char *ret[static STEPS_WORDS]) {
     return n;
 }
 
-/* Of "b7", "b7:tls", "b7/<server>"; STEPS_BACKENDS: none. */
+/* Of "b7", "b7:tls", "b7/<server>"; ROUTE_DIFF_BACKENDS: none. */
 static uint32_t backend_of(const char *text) {
     char digits[VALUE_MAX];
-    uint32_t n = STEPS_BACKENDS;
+    uint32_t n = ROUTE_DIFF_BACKENDS;
     if (!text || *text != 'b') return n;
     snprintf(digits, sizeof digits, "%.*s", (int) strcspn(text + 1, ":/"), text + 1);
-    return str_to_u32(digits, STEPS_BACKENDS - 1, &n) == 0 ? n : STEPS_BACKENDS;
+    return str_to_u32(digits, ROUTE_DIFF_BACKENDS - 1, &n) == 0 ? n : ROUTE_DIFF_BACKENDS;
 }
 
 static void note_busy(struct planner *p, const char *backend) {
     uint32_t n = backend_of(backend);
-    if (n < STEPS_BACKENDS) p->busy[n] = true;
+    if (n < ROUTE_DIFF_BACKENDS) p->busy[n] = true;
 }
 
 static void keep_word(struct planner *p, struct map *m, const char *key, char *value) {
     if (map_set(m, key, value) < 0) p->error = -ENOMEM;
 }
 
-static void read_answers(struct planner *p, char *const answers[static STEPS_QUESTIONS]) {
-    char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[STEPS_MAP];
+static void read_answers(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
+    char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[ROUTE_DIFF_MAP];
     for (int n; (n = next_words(&at, w)) >= 0;) {
         if (n != 3) continue;
         keep_word(p, &p->entries, w[1], w[2]);
         if (*w[1] != '?') note_busy(p, w[2]);
     }
-    at = answers[STEPS_SERVERS];
+    at = answers[ROUTE_DIFF_SERVERS];
     for (int n; (n = next_words(&at, w)) >= 0;) {
         if (n < STEPS_WORDS) continue;
         snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
         keep_word(p, &p->servers, key, w[6]);
         note_busy(p, w[1]);
     }
-    at = answers[STEPS_STORED];
+    at = answers[ROUTE_DIFF_STORED];
     for (int n; (n = next_words(&at, w)) >= 0;)
         if (n == 1) keep_word(p, &p->stored, w[0], w[0]);
-    at = answers[STEPS_LISTED];
+    at = answers[ROUTE_DIFF_LISTED];
     for (int n; (n = next_words(&at, w)) >= 0;)
         if (n >= 2) keep_word(p, &p->listed, w[0], w[n - 1]);
 }
@@ -105,9 +105,9 @@ static void put_server(struct planner *p, uint32_t backend, const struct table_s
 static void put_route(struct planner *p, const char *key, const struct table_route *r) {
     char value[VALUE_MAX];
     uint32_t backend = backend_of(map_get(&p->entries, key));
-    while (backend == STEPS_BACKENDS && p->next_free < STEPS_BACKENDS)
+    while (backend == ROUTE_DIFF_BACKENDS && p->next_free < ROUTE_DIFF_BACKENDS)
         if (!p->busy[p->next_free++]) backend = (uint32_t) p->next_free - 1;
-    if (backend == STEPS_BACKENDS) {
+    if (backend == ROUTE_DIFF_BACKENDS) {
         p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
                        "no free backend for %.100s: removed routes still have open connections",
@@ -128,7 +128,7 @@ static void put_certificate(struct planner *p, const char *host,
     struct buf pem;
     if (map_get(&p->listed, c->name)) return;
     buf_init(&pem, ROUTE_PEM_MAX + (ROUTE_PEM_MAX >> 3));
-    int r = site_read(c->pem.data, c->pem.len, host, &times, &pem, &why);
+    int r = route_cert_read(c->pem.data, c->pem.len, host, &times, &pem, &why);
     if (r < 0) {
         (void) err_say(&p->out->fault, r, "the certificate of %.100s: %s", host, why.text);
     } else {
@@ -146,7 +146,8 @@ static void put_certificate(struct planner *p, const char *host,
 static void drop_entries(struct planner *p) {
     const char *key;
     for (size_t i = 0; map_next(&p->entries, &i, &key, NULL);) {
-        bool own = str_eq(key, STEPS_READY) || (str_eq(key, STEPS_THUMBPRINT) && *p->t->thumbprint);
+        bool own = str_eq(key, ROUTE_DIFF_READY) ||
+                   (str_eq(key, ROUTE_DIFF_THUMBPRINT) && *p->t->thumbprint);
         if (!own && !map_get(&p->t->routes, key)) NEED(p, "del map routes %s", key);
     }
 }
@@ -168,13 +169,13 @@ static bool is_on_lost_node(const struct route_table *t, const char *key) {
 /* Else one tenant, who changes its routes and keeps a connection to each, would have all backends. */
 static bool is_in_the_way(const struct planner *p, const char *key) {
     uint32_t backend = backend_of(key);
-    return p->full && backend < STEPS_BACKENDS && !p->wanted[backend];
+    return p->full && backend < ROUTE_DIFF_BACKENDS && !p->wanted[backend];
 }
 
 /* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour.
  * A tenant can keep tens of thousands, and views wait for a turn: so each turn tries a part of them. */
 static void drop_servers(struct planner *p) {
-    size_t parts = (map_len(&p->servers) + STEPS_DELETIONS - 1) / STEPS_DELETIONS;
+    size_t parts = (map_len(&p->servers) + ROUTE_DIFF_DELETIONS - 1) / ROUTE_DIFF_DELETIONS;
     const char *key;
     void *state;
     for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
@@ -208,20 +209,20 @@ static void plan_all(struct planner *p) {
     void *value;
     for (size_t i = 0; map_next(&p->stored, &i, &key, NULL);)
         if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1); /* there is one change at a time */
-    if (*p->t->thumbprint) put_entry(p, STEPS_THUMBPRINT, p->t->thumbprint);
+    if (*p->t->thumbprint) put_entry(p, ROUTE_DIFF_THUMBPRINT, p->t->thumbprint);
     for (size_t i = 0; map_next(&p->t->routes, &i, &key, &value);) put_route(p, key, value);
     drop_entries(p);
     drop_servers(p);
     for (size_t i = 0; map_next(&p->t->certificates, &i, &key, &value);)
         put_certificate(p, key, value);
     drop_certificates(p);
-    put_entry(p, STEPS_READY, "yes");
+    put_entry(p, ROUTE_DIFF_READY, "yes");
 }
 
-int steps_plan(const struct route_table *t, char *const answers[static STEPS_QUESTIONS],
-               struct steps *ret) {
+int route_diff_plan(const struct route_table *t, char *const answers[static ROUTE_DIFF_QUERIES],
+                    struct route_diff *ret) {
     struct planner p = {.t = t, .out = ret};
-    *ret = (struct steps){0};
+    *ret = (struct route_diff){0};
     buf_init(&ret->commands, STEPS_BYTES);
     read_answers(&p, answers);
     if (!p.error) plan_all(&p);
@@ -232,7 +233,7 @@ int steps_plan(const struct route_table *t, char *const answers[static STEPS_QUE
     return p.error ? p.error : buf_error(&ret->commands);
 }
 
-void steps_fini(struct steps *s) {
+void route_diff_fini(struct route_diff *s) {
     if (s->commands.data) explicit_bzero(s->commands.data, s->commands.len);
     buf_fini(&s->commands);
 }

@@ -9,26 +9,33 @@
 #include "proto/base/buf.h"
 
 /* HAProxy cannot add backends at run time. The spare ones cover removed routes that still have connections. */
-enum { STEPS_BACKENDS = ROUTES_MAX + 250 };
+enum { ROUTE_DIFF_BACKENDS = ROUTES_MAX + 250 };
 /* Deletions of draining servers attempted per round. */
-enum { STEPS_DELETIONS = 512 };
+enum { ROUTE_DIFF_DELETIONS = 512 };
 
 /* Map keys that no request can match. */
-#define STEPS_READY "?ready"
-#define STEPS_THUMBPRINT "?thumbprint"
+#define ROUTE_DIFF_READY "?ready"
+#define ROUTE_DIFF_THUMBPRINT "?thumbprint"
 
-enum steps_question { STEPS_MAP, STEPS_SERVERS, STEPS_STORED, STEPS_LISTED, STEPS_QUESTIONS };
-extern const char *const steps_questions[STEPS_QUESTIONS];
+enum route_diff_query {
+    ROUTE_DIFF_MAP,
+    ROUTE_DIFF_SERVERS,
+    ROUTE_DIFF_STORED,
+    ROUTE_DIFF_LISTED,
+    ROUTE_DIFF_QUERIES
+};
+extern const char *const route_diff_queries[ROUTE_DIFF_QUERIES];
 
-struct steps {
-    struct buf commands; /* NUL-terminated; steps_fini wipes the private keys in them */
+struct route_diff {
+    struct buf commands; /* NUL-terminated; route_diff_fini wipes the private keys in them */
     size_t needed;       /* how many are required to serve the table */
     struct err fault;    /* why part of the table cannot be applied */
 };
 
-/* ANSWERS are the responses to steps_questions, and are modified. Call steps_fini even after -ENOMEM. */
-must_use int steps_plan(const struct route_table *t, char *const answers[static STEPS_QUESTIONS],
-                        struct steps *ret);
-void steps_fini(struct steps *s);
+/* ANSWERS are the responses to route_diff_queries, and are modified. Call route_diff_fini even after -ENOMEM. */
+must_use int route_diff_plan(const struct route_table *t,
+                             char *const answers[static ROUTE_DIFF_QUERIES],
+                             struct route_diff *ret);
+void route_diff_fini(struct route_diff *s);
 
 #endif

@@ -85,7 +85,8 @@ static int dial_proxy(const struct haproxy *h) {
     return steal_fd(&fd);
 }
 
-int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer, struct err *err) {
+int haproxy_command(const struct haproxy *h, const char *command, struct buf *answer,
+                    struct err *err) {
     char piece[8192];
     auto_fd int fd = dial_proxy(h);
     int r = fd < 0 ? fd : fd_write_all(fd, command, strlen(command));
@@ -146,9 +147,9 @@ static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
 
 static int say_taken(uint32_t port, struct err *err) {
     char holder[PORTS_HOLDER_MAX] = "", at[PORTS_AT_MAX];
-    struct portholders all = {0};
-    (void) portholder_find(&all, IPPROTO_TCP, "", port, holder, at);
-    portholders_fini(&all);
+    struct port_owners all = {0};
+    (void) port_owner_find(&all, IPPROTO_TCP, "", port, holder, at);
+    port_owners_fini(&all);
     if (str_starts(holder, "orlop-")) snprintf(holder, sizeof holder, "an app that publishes it");
     return err_say(err, -EADDRINUSE,
                    "port %u is taken by %s: stop it, or choose other ports with `orlop route set`",
@@ -228,7 +229,7 @@ static int await_proxy(struct haproxy *h, struct err *err) {
     buf_init(&answer, HAPROXY_FILE_MAX);
     for (int64_t until = clock_mono_ms() + HAPROXY_START_MS;
          !answers && clock_mono_ms() < until && !ends_within(h->pidfd, HAPROXY_LOOK_MS);)
-        answers = haproxy_ask(h, "show version", &answer, NULL) == 0 && answer.len;
+        answers = haproxy_command(h, "show version", &answer, NULL) == 0 && answer.len;
     buf_fini(&answer);
     if (answers) return 0;
     end_process(&h->pidfd);

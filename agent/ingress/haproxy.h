@@ -34,7 +34,7 @@ void haproxy_retire(struct haproxy *h);
 void haproxy_kill(struct haproxy *h);
 
 /* Sends COMMAND and replaces ANSWER with the response. */
-must_use int haproxy_ask(const struct haproxy *h, const char *command, struct buf *answer,
-                         struct err *err);
+must_use int haproxy_command(const struct haproxy *h, const char *command, struct buf *answer,
+                             struct err *err);
 
 #endif

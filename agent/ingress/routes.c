@@ -31,7 +31,7 @@ struct aroutes {
     const struct aroutes_ops *ops;
     void *ctx;
     uv_timer_t timer;
-    struct lane *lane; /* NULL: this node has never run one */
+    struct work_thread *lane; /* NULL: this node has never run one */
     uint64_t view_idx;
     bool behind; /* a view has come while the lane was busy */
     bool owed;   /* the lane has a view that is not told as applied yet */
@@ -52,12 +52,12 @@ struct aroutes {
 /* ---- [lane] ---- */
 
 /* REFUSAL: the first words of the proxy that are no "done". */
-static int take_steps(struct aroutes *r, const struct steps *s, struct buf *answer,
+static int take_steps(struct aroutes *r, const struct route_diff *s, struct buf *answer,
                       struct err *refusal) {
     int e = 0;
     for (size_t at = 0; !e && at < s->commands.len; at += strlen(s->commands.data + at) + 1) {
         const char *command = s->commands.data + at;
-        e = haproxy_ask(&r->haproxy, command, answer, &r->outcome);
+        e = haproxy_command(&r->haproxy, command, answer, &r->outcome);
         const char *said = buf_str(answer);
         bool fine = strlen(said) < 2 || strstr(said, "Success") || str_starts(said, "New ") ||
                     str_starts(said, "Transaction ") || str_starts(command, "del ");
@@ -69,16 +69,16 @@ static int take_steps(struct aroutes *r, const struct steps *s, struct buf *answ
 }
 
 static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf *answer,
-                      struct steps *ret) {
-    char *answers[STEPS_QUESTIONS] = {0};
+                      struct route_diff *ret) {
+    char *answers[ROUTE_DIFF_QUERIES] = {0};
     int e = 0;
-    *ret = (struct steps){0};
-    for (size_t i = 0; !e && i < STEPS_QUESTIONS; i++) {
-        e = haproxy_ask(&r->haproxy, steps_questions[i], answer, &r->outcome);
+    *ret = (struct route_diff){0};
+    for (size_t i = 0; !e && i < ROUTE_DIFF_QUERIES; i++) {
+        e = haproxy_command(&r->haproxy, route_diff_queries[i], answer, &r->outcome);
         if (!e) answers[i] = core_must(mem_strdup(buf_str(answer)));
     }
-    if (!e && (e = steps_plan(t, answers, ret)) < 0) (void) err_set(&r->outcome, e, "routes");
-    for (size_t i = 0; i < STEPS_QUESTIONS; i++) mem_free(answers[i]);
+    if (!e && (e = route_diff_plan(t, answers, ret)) < 0) (void) err_set(&r->outcome, e, "routes");
+    for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) mem_free(answers[i]);
     return e;
 }
 
@@ -90,13 +90,13 @@ static void serve_table(struct aroutes *r, const struct route_table *t) {
     int e = 0;
     buf_init(&answer, ROUTES_ANSWER_MAX);
     for (int pass = 0; !e && !done && pass < ROUTES_PASSES; pass++) {
-        struct steps s;
+        struct route_diff s;
         e = plan_steps(r, t, &answer, &s);
         done = !s.needed;
         r->untidy = s.commands.len > 0;
         if (!e && (!pass || !done)) e = take_steps(r, &s, &answer, &refusal);
         if (!e) r->outcome = s.fault;
-        steps_fini(&s);
+        route_diff_fini(&s);
     }
     buf_fini(&answer);
     r->serves = !e;
@@ -190,7 +190,7 @@ static void go_tend(struct aroutes *r) {
     r->busy = true;
     r->core->jobs++;
     r->wish_idx = r->view_idx;
-    lane_go(r->lane);
+    work_thread_run(r->lane);
 }
 
 /* The store may be ahead of the kernel, as the proxy then is: who connects too early tries again. */
@@ -238,7 +238,7 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
         tell_applied(r, idx);
         return;
     }
-    if (!r->lane && lane_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
+    if (!r->lane && work_thread_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
         core_fatal("cannot start the ingress thread", -ENOMEM);
     if ((wanted || left) && !uv_is_active((uv_handle_t *) &r->timer))
         uv_timer_start(&r->timer, on_routes_look, ROUTES_LOOK_MS, ROUTES_LOOK_MS);
@@ -279,7 +279,7 @@ static void on_routes_closed(uv_handle_t *h) {
 
 void aroutes_close(struct aroutes *r) {
     ensure(!r->busy);
-    lane_close(r->lane);
+    work_thread_close(r->lane);
     wish_fini(&r->wish);
     haproxy_fini(&r->haproxy);
     uv_close((uv_handle_t *) &r->timer, on_routes_closed);

@@ -211,7 +211,7 @@ static void failed(struct log_forward *f, const struct err *why) {
  * no sooner than a tick later: by then a refused datagram has come back. */
 static void on_settle(uv_timer_t *t) {
     struct log_forward *f = container_of(t, struct log_forward, timer);
-    int64_t under_way = log_socket_under_way(f->socket);
+    int64_t under_way = log_socket_unacked(f->socket);
     if (under_way < 0) {
         struct err err = {0};
         err_say(&err, (int) under_way, "%s", err_text((int) under_way));
@@ -270,7 +270,7 @@ static int next_line(struct log_forward *f, bool live, struct err *err) {
 /* Nothing can be done just now: lines that are held for long cost little, or are read again. */
 static void rest(struct log_forward *f) {
     if (!f->reader) return;
-    size_t held = log_reader_rest(f->reader, f->has_line ? &f->line : NULL);
+    size_t held = log_reader_trim(f->reader, f->has_line ? &f->line : NULL);
     if (held <= FORWARD_HELD_BYTES) return;
     log_reader_free(f->reader);
     f->reader = NULL;
@@ -337,7 +337,7 @@ static void on_writable(void *ctx) {
 static void on_broken(void *ctx, const struct err *why) {
     struct log_forward *f = ctx;
     bool in_order = why->code == -EPIPE && f->connected;
-    if (in_order && log_socket_under_way(f->socket) == 0 && !same_place(&f->next, &f->settled))
+    if (in_order && log_socket_unacked(f->socket) == 0 && !same_place(&f->next, &f->settled))
         settle(f, &f->next);
     failed(f, why);
 }
@@ -442,8 +442,8 @@ static void begin(struct log_forwards *l, struct log_forward **member, const Orl
     *member = f;
 }
 
-void log_forward_look(struct log_forwards *l, struct log_forward **member,
-                      const Orlop__TaskSpec *task, const char *name) {
+void log_forward_update(struct log_forwards *l, struct log_forward **member,
+                        const Orlop__TaskSpec *task, const char *name) {
     const Orlop__Logging *logging = task->spec->logging;
     if (l->closing || !logging || !logging_sends(logging->driver)) return;
     struct err err = {0};
@@ -462,7 +462,7 @@ static void on_deadline(uv_timer_t *t) {
     finish(f);
 }
 
-bool log_forward_last(struct log_forward *f) {
+bool log_forward_flush(struct log_forward *f) {
     if (!f) return false;
     f->last = true;
     uv_timer_start(&f->deadline, on_deadline, FORWARD_LAST_MS, 0);
@@ -514,7 +514,7 @@ void log_forwards_close(struct log_forwards *l) {
     l->closing = true;
     while (!list_empty(&l->forwards)) {
         struct log_forward *f = list_entry(l->forwards.next, struct log_forward, in_all);
-        bool arrived = f->connected && log_socket_under_way(f->socket) == 0;
+        bool arrived = f->connected && log_socket_unacked(f->socket) == 0;
         if (arrived && !same_place(&f->next, &f->settled)) {
             f->settled = f->next;
             save(f);

@@ -27,7 +27,7 @@ struct log_forward_ops {
     bool (*may_write)(void *ctx, const char *task); /* it is running or will restart */
     /* Reports a delivery failure once. WHY is "" on recovery. */
     void (*trouble)(void *ctx, const char *task, const char *why);
-    void (*last_sent)(void *ctx, const char *task); /* completes log_forward_last */
+    void (*last_sent)(void *ctx, const char *task); /* completes log_forward_flush */
 };
 
 struct log_forward; /* of one task */
@@ -40,12 +40,12 @@ must_use int log_forwards_new(uv_loop_t *loop, const char *state_dir,
 
 /* Call when TASK (display name NAME) appears or changes state; a no-op for local log drivers. *MEMBER starts as
  * NULL, is set while lines may need sending, and must stay valid for that long. */
-void log_forward_look(struct log_forwards *l, struct log_forward **member,
-                      const Orlop__TaskSpec *task, const char *name);
+void log_forward_update(struct log_forwards *l, struct log_forward **member,
+                        const Orlop__TaskSpec *task, const char *name);
 
 /* Flushes an exited task's log before its removal. Returns false if nothing is pending; otherwise last_sent()
  * follows within FORWARD_LAST_MS. */
-must_use bool log_forward_last(struct log_forward *f);
+must_use bool log_forward_flush(struct log_forward *f);
 
 /* True while data is being sent to a reachable server. */
 bool log_forwards_busy(const struct log_forwards *l);

@@ -68,7 +68,7 @@ struct request {
     bool finished;
     size_t handles;
     uv_work_t work;
-    struct threads_job job;
+    struct workq_job job;
     uv_timer_t timer; /* logs that have not appeared yet */
     bool timing;
     struct err err;
@@ -76,7 +76,7 @@ struct request {
 
 struct logs {
     uv_loop_t *loop;
-    struct threads threads; /* of the pool */
+    struct workq threads; /* of the pool */
     const struct logs_ops *ops;
     void *ctx;
     char state[PATHS_MAX];
@@ -138,7 +138,7 @@ static void rest_source(struct source *s) {
     struct request *q = s->request;
     q->held -= s->held;
     q->logs->held -= s->held;
-    s->held = s->reader ? log_reader_rest(s->reader, s->has_head ? &s->head : NULL) : 0;
+    s->held = s->reader ? log_reader_trim(s->reader, s->has_head ? &s->head : NULL) : 0;
     q->held += s->held;
     q->logs->held += s->held;
 }
@@ -205,7 +205,7 @@ static int open_reader(struct source *s, int64_t tail, struct err *err) {
     snprintf(dir, sizeof dir, "%s/tasks/%s/log", q->logs->state, s->task);
     int r = log_reader_open(dir, q->since, tail, &s->reader, err);
     if (r == 0 && !q->follow) log_reader_stop_here(s->reader);
-    if (r == 0) (void) log_reader_rest(s->reader, NULL);
+    if (r == 0) (void) log_reader_trim(s->reader, NULL);
     return r == -ENOENT ? 0 : r;
 }
 
@@ -234,7 +234,7 @@ static void share_tails(const struct request *q) {
 static int find_first(struct source *s, struct err *err) {
     int r = s->reader ? log_reader_next(s->reader, false, &s->head, err) : 0;
     s->has_head = r == 1;
-    if (s->reader) (void) log_reader_rest(s->reader, s->has_head ? &s->head : NULL);
+    if (s->reader) (void) log_reader_trim(s->reader, s->has_head ? &s->head : NULL);
     return r < 0 ? r : 0;
 }
 
@@ -557,8 +557,8 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     l->n_readers += q->n_sources;
     bus_stream_accept(s, &stream_ops, q);
     q->opening = true;
-    threads_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "",
-                  &q->work, open_all, on_opened);
+    workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", &q->work,
+                open_all, on_opened);
     if (tenant_len(q->job.share.app) && !uv_is_active((uv_handle_t *) &l->look))
         uv_timer_start(&l->look, on_look, REMOVED_LOOK_MS, REMOVED_LOOK_MS);
 }
@@ -626,7 +626,7 @@ int logs_new(uv_loop_t *loop, const char *state_dir, const struct logs_ops *ops,
     l->ops = ops;
     l->ctx = ctx;
     snprintf(l->state, sizeof l->state, "%s", state_dir);
-    threads_init(&l->threads, loop, THREADS_LOGS);
+    workq_init(&l->threads, loop, WORKQ_LOGS);
     list_init(&l->requests);
     list_init(&l->ready);
     int r = logwatch_new(loop, &l->watch);

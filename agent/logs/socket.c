@@ -174,7 +174,7 @@ int64_t log_socket_send(struct log_socket *s, const void *data, size_t len) {
     return -EAGAIN;
 }
 
-int64_t log_socket_under_way(const struct log_socket *s) {
+int64_t log_socket_unacked(const struct log_socket *s) {
     int n = 0, r = error_of(s);
     if (r < 0) return r;
     return ioctl(s->fd, SIOCOUTQ, &n) < 0 ? -errno : n;

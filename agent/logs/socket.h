@@ -27,7 +27,7 @@ bool log_socket_is_stream(const struct log_socket *s); /* from the first writabl
 /* Returns the bytes sent, or -EAGAIN (wait for writable()). Other errors are permanent. */
 must_use int64_t log_socket_send(struct log_socket *s, const void *data, size_t len);
 /* Returns an upper bound of the unacknowledged bytes, or a negative errno if the connection failed. */
-must_use int64_t log_socket_under_way(const struct log_socket *s);
+must_use int64_t log_socket_unacked(const struct log_socket *s);
 void log_socket_close(struct log_socket *s); /* no callback comes any more; NULL allowed */
 
 #endif

@@ -25,9 +25,9 @@ struct wishes {
     bool counts; /* one is a drain check */
 };
 
-struct aconns {
+struct conntrack_queue {
     struct core *core;
-    struct akernel *kernel;
+    struct net_thread *kernel;
     struct wishes wishes, patient; /* the latter: tenants' drain checks */
     uv_timer_t timer;
     int64_t patient_ms; /* not before */
@@ -35,7 +35,7 @@ struct aconns {
     bool closing;
 
     /* A walk, until `walked`. */
-    struct akernel_job job;
+    struct net_thread_job job;
     struct wishes asked;
     struct net_connections *found;
     size_t n_found;
@@ -44,7 +44,7 @@ struct aconns {
 
 static void on_timer(uv_timer_t *t);
 
-static void arm(struct aconns *c) {
+static void arm(struct conntrack_queue *c) {
     if (c->found || (!c->wishes.n && !c->patient.n)) return;
     int64_t due_ms = c->wishes.n || c->patient_ms < c->next_ms ? c->next_ms : c->patient_ms;
     int64_t wait = due_ms - clock_mono_ms();
@@ -60,7 +60,8 @@ static void put(struct wishes *w, const struct wish *wish) {
     w->counts |= wish->check;
 }
 
-static void add(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget forget, bool check) {
+static void add(struct conntrack_queue *c, const Orlop__TaskSpec *task, enum net_forget forget,
+                bool check) {
     if (c->closing) return;
     for (size_t i = 0; i < task->n_addresses; i++) {
         struct wish new = {
@@ -71,11 +72,12 @@ static void add(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget f
     arm(c);
 }
 
-void aconns_forget(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget what) {
+void conntrack_queue_flush(struct conntrack_queue *c, const Orlop__TaskSpec *task,
+                           enum net_forget what) {
     add(c, task, what, false);
 }
 
-void aconns_drain_check(struct aconns *c, const Orlop__TaskSpec *task) {
+void conntrack_queue_drain_check(struct conntrack_queue *c, const Orlop__TaskSpec *task) {
     if (task->n_addresses == 0) {
         core_task_event(c->core, REC_EV_DRAINED, task->task);
         return;
@@ -113,8 +115,8 @@ static int open_connections(const struct net_connections *v, size_t n, uint32_t 
 }
 
 /* Each once: it has asked again and again while it waited, and an event is a look at all tasks. */
-static void tell_drained(struct aconns *c, const struct wishes *w, const struct net_connections *v,
-                         size_t n) {
+static void tell_drained(struct conntrack_queue *c, const struct wishes *w,
+                         const struct net_connections *v, size_t n) {
     struct map told = {0};
     for (size_t i = 0, after; i < w->n; i = after) {
         const struct wish *first = &w->v[i];
@@ -130,8 +132,8 @@ static void tell_drained(struct aconns *c, const struct wishes *w, const struct 
     map_fini(&told);
 }
 
-static void walk(struct akernel_job *j, struct net *net) {
-    struct aconns *c = container_of(j, struct aconns, job);
+static void walk(struct net_thread_job *j, struct net *net) {
+    struct conntrack_queue *c = container_of(j, struct conntrack_queue, job);
     struct err err = {0};
     int64_t began_ms = clock_mono_ms();
     if ((c->asked.counts ? net_connections : net_forget)(net, c->found, c->n_found, &err) < 0) {
@@ -142,17 +144,18 @@ static void walk(struct akernel_job *j, struct net *net) {
     c->took_ms = clock_mono_ms() - began_ms;
 }
 
-static void walked(struct akernel_job *j) {
-    struct aconns *c = container_of(j, struct aconns, job);
+static void walked(struct net_thread_job *j) {
+    struct conntrack_queue *c = container_of(j, struct conntrack_queue, job);
     struct wishes w = c->asked; /* what is told may bring new ones */
     struct net_connections *found = c->found;
     c->asked = (struct wishes){0};
     c->found = NULL;
-    c->next_ms = clock_mono_ms() + c->took_ms * CONNS_REST;
+    c->next_ms = clock_mono_ms() + c->took_ms * CONNTRACK_QUEUE_REST;
     if (w.counts) {
-        int64_t rest_ms = c->took_ms * CONNS_TENANTS_REST;
+        int64_t rest_ms = c->took_ms * CONNTRACK_QUEUE_TENANTS_REST;
         c->patient_ms =
-            clock_mono_ms() + (rest_ms < CONNS_TENANTS_MAX_MS ? rest_ms : CONNS_TENANTS_MAX_MS);
+            clock_mono_ms() +
+            (rest_ms < CONNTRACK_QUEUE_TENANTS_MAX_MS ? rest_ms : CONNTRACK_QUEUE_TENANTS_MAX_MS);
     }
     arm(c);
     tell_drained(c, &w, found, c->n_found);
@@ -161,7 +164,7 @@ static void walked(struct akernel_job *j) {
 }
 
 static void on_timer(uv_timer_t *t) {
-    struct aconns *c = container_of(t, struct aconns, timer);
+    struct conntrack_queue *c = container_of(t, struct conntrack_queue, timer);
     c->asked = c->wishes;
     c->wishes = (struct wishes){0};
     /* With nothing else to do the timer was theirs, even if it is a little early. */
@@ -171,15 +174,17 @@ static void on_timer(uv_timer_t *t) {
     }
     c->found = core_must(mem_array(c->asked.n, sizeof *c->found));
     c->n_found = unite(c->found, &c->asked);
-    akernel_do(c->kernel, &c->job);
+    net_thread_queue(c->kernel, &c->job);
 }
 
 /* ---- */
 
-int aconns_new(struct core *core, struct akernel *kernel, struct aconns **ret) {
-    struct aconns *c = mem_zalloc(sizeof *c);
+int conntrack_queue_new(struct core *core, struct net_thread *kernel,
+                        struct conntrack_queue **ret) {
+    struct conntrack_queue *c = mem_zalloc(sizeof *c);
     if (!c) return -ENOMEM;
-    *c = (struct aconns){.core = core, .kernel = kernel, .job = {.run = walk, .after = walked}};
+    *c = (struct conntrack_queue){
+        .core = core, .kernel = kernel, .job = {.run = walk, .after = walked}};
     int r = uv_timer_init(core->loop, &c->timer);
     if (r < 0) {
         mem_free(c);
@@ -190,13 +195,13 @@ int aconns_new(struct core *core, struct akernel *kernel, struct aconns **ret) {
 }
 
 static void on_closed(uv_handle_t *h) {
-    struct aconns *c = container_of((uv_timer_t *) h, struct aconns, timer);
+    struct conntrack_queue *c = container_of((uv_timer_t *) h, struct conntrack_queue, timer);
     mem_free(c->wishes.v);
     mem_free(c->patient.v);
     mem_free(c);
 }
 
-void aconns_close(struct aconns *c) {
+void conntrack_queue_close(struct conntrack_queue *c) {
     if (!c || c->closing) return;
     c->closing = true;
     uv_close((uv_handle_t *) &c->timer, on_closed);

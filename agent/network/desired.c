@@ -23,7 +23,7 @@ static size_t hold_all(struct wanted *w, const struct map *m, void **v) {
     return n;
 }
 
-const Orlop__ViewNetwork *wanted_network(const struct astore *s, uint32_t id) {
+const Orlop__ViewNetwork *desired_net_network(const struct astore *s, uint32_t id) {
     char key[16];
     snprintf(key, sizeof key, "%" PRIu32, id);
     const struct astore_object *o = map_get(astore_networks(s), key);
@@ -45,7 +45,7 @@ static void add_local(struct wanted *w, const struct astore *s, const struct ast
     if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return;
     size_t first = w->n_local, asks = SIZE_MAX; /* by the default route: prepare_task_links */
     for (size_t i = 0; i < t->spec->n_addresses; i++) {
-        const Orlop__ViewNetwork *n = wanted_network(s, t->spec->addresses[i]->network);
+        const Orlop__ViewNetwork *n = desired_net_network(s, t->spec->addresses[i]->network);
         if (!n) continue; /* its network is gone from the view, and so is it soon */
         if (!n->internal && asks == SIZE_MAX) asks = w->n_local;
         char *id = w->ids[w->n_local];
@@ -77,7 +77,7 @@ static int note_forwarded(struct wanted *w, const struct ports *p) {
     return 0;
 }
 
-bool wanted_forwards(const struct wanted *w, const Orlop__Port *port) {
+bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port) {
     return w->n_forwarded &&
            bsearch(&port, w->forwarded, w->n_forwarded, sizeof port, by_place) != NULL;
 }
@@ -90,7 +90,7 @@ static struct wanted begin(const struct astore *s, bool whole) {
         .idx = i->idx, .whole = whole, .pools = i->pools, .own = {i->number, i->address}};
 }
 
-int wanted_all(struct wanted *ret, const struct astore *s, const struct ports *p) {
+int desired_net_all(struct wanted *ret, const struct astore *s, const struct ports *p) {
     const struct map *networks = astore_networks(s), *services = astore_services(s);
     const struct map *peers = astore_peers(s);
     size_t addresses = count_addresses(astore_tasks(s));
@@ -127,8 +127,8 @@ static void add_services(struct wanted *w, const struct astore *s, const struct 
     }
 }
 
-int wanted_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
-                   const struct store_changes *c) {
+int desired_net_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
+                        const struct store_changes *c) {
     *ret = begin(s, false);
     ret->ports = c->ports;
     ret->services = mem_array(c->n_services, sizeof *ret->services);
@@ -149,7 +149,7 @@ int wanted_changes(struct wanted *ret, const struct astore *s, const struct port
     return note_forwarded(ret, p);
 }
 
-void wanted_fini(struct wanted *w) {
+void desired_net_fini(struct wanted *w) {
     for (size_t i = 0; i < w->n_held; i++) astore_release(w->held[i]);
     mem_free(w->networks);
     mem_free(w->services);

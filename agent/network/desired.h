@@ -30,14 +30,14 @@ struct wanted {
     char (*ids)[TASK_ID_MAX]; /* of LOCAL */
 };
 
-/* Call wanted_fini on RET even after -ENOMEM. */
-must_use int wanted_all(struct wanted *ret, const struct astore *s, const struct ports *p);
-must_use int wanted_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
-                            const struct store_changes *c);
-void wanted_fini(struct wanted *w);
+/* Call desired_net_fini on RET even after -ENOMEM. */
+must_use int desired_net_all(struct wanted *ret, const struct astore *s, const struct ports *p);
+must_use int desired_net_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
+                                 const struct store_changes *c);
+void desired_net_fini(struct wanted *w);
 /* True if this node forwards PORT to tasks. */
-bool wanted_forwards(const struct wanted *w, const Orlop__Port *port);
+bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port);
 
-const Orlop__ViewNetwork *wanted_network(const struct astore *s, uint32_t id);
+const Orlop__ViewNetwork *desired_net_network(const struct astore *s, uint32_t id);
 
 #endif

@@ -21,7 +21,8 @@ static bool has_address(const struct astore_task *t, uint32_t address) {
 }
 
 /* For each question, of which a tenant sends as many as it likes: so first where the task was last time. */
-const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, uint32_t address) {
+const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *places,
+                                       uint32_t address) {
     char key[STR_IPV4_MAX];
     void *t;
     size_t at = (uintptr_t) map_get(places, str_from_ipv4(address, key));
@@ -37,7 +38,7 @@ const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, u
 }
 
 static bool is_in(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
-    return value_subnets_meet(address, 32, subnet, prefix_len);
+    return value_subnets_overlap(address, 32, subnet, prefix_len);
 }
 
 static bool is_on(const Orlop__TaskSpec *task, uint32_t network) {
@@ -73,8 +74,8 @@ static bool reaches_by_ipv6(const char *server) {
            (IN6_IS_ADDR_LOOPBACK(&a) || a.s6_addr[0] >> 5 == 1 /* 2000::/3 */);
 }
 
-size_t asker_servers(const Orlop__TaskSpec *task, const struct map *networks,
-                     const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]) {
+size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *networks,
+                          const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]) {
     const Orlop__Service *s = task->spec;
     uint32_t address;
     size_t n = 0;

@@ -115,7 +115,7 @@ static void note_closer(struct afirewall *f, const struct firewall *seen) {
     for (; f->n_open < seen->n_open; f->n_open++) f->open[f->n_open] = seen->open[f->n_open];
 }
 
-void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret) {
+void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     orlop__firewall__init(ret);
     if (!f) return; /* an agent whose network is simulated */
     ret->name = f->closer.name;
@@ -124,7 +124,7 @@ void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret) {
     ret->n_open = f->n_open;
 }
 
-static void plan(const struct firewall_chain *c, enum firewall_wish wish,
+static void plan(const struct firewall_chain *c, enum firewall_mode wish,
                  char ret[static FIREWALL_TEXT_MAX]) {
     struct buf text;
     buf_init(&text, FIREWALL_TEXT_MAX - 1);
@@ -145,12 +145,12 @@ static void tell_closed(struct afirewall *f, bool closed) {
 }
 
 /* What is missing, or what is there of ours. */
-static void look(struct afirewall *f, enum firewall_wish wish) {
+static void look(struct afirewall *f, enum firewall_mode wish) {
     static struct firewall seen; /* [loop] */
     struct err err = {0};
     f->n = 0;
     f->cut_off = false;
-    int r = firewall_look(&seen, &err);
+    int r = firewall_scan(&seen, &err);
     if (r < 0) log_warn("firewall.look", "err=\"%s\" next=\"retry on the next change\"", err.text);
     if (r == 0) note_closer(f, &seen);
     for (size_t i = 0; r == 0 && i < seen.n; i++) {
@@ -184,7 +184,7 @@ static void report(struct afirewall *f) {
 
 /* ---- when ---- */
 
-static enum firewall_wish wish(struct afirewall *f) {
+static enum firewall_mode wish(struct afirewall *f) {
     f->others = astore_info(f->core->store)->number != 0;
     return f->others ? FIREWALL_CLUSTER : FIREWALL_ALONE;
 }
@@ -221,13 +221,14 @@ static void done(uv_work_t *w, int status) {
 
 /* How long to wait before what is missing is put back; 0 = not at all. Where ours only lost their place
  * they wait for the end of it: a start of Docker's is many changes. And who else wants to be first in
- * a chain, and looks as often as we do, gets no more than AFIREWALL_MENDS and what is regained. */
+ * a chain, and looks as often as we do, gets no more than AFIREWALL_REPAIRS and what is regained. */
 static int64_t wait_ms(struct afirewall *f, int64_t now) {
     if (f->settled_mono_ms == 0) f->settled_mono_ms = f->cut_off ? now : now + SETTLE_MS;
     if (!f->cut_off && now < f->settled_mono_ms) return f->settled_mono_ms - now;
     int64_t regained = (now - f->mends_since_mono_ms) / AFIREWALL_PAUSE_MS;
     f->mends_since_mono_ms += regained * AFIREWALL_PAUSE_MS;
-    f->mends = regained < AFIREWALL_MENDS - f->mends ? f->mends + (int) regained : AFIREWALL_MENDS;
+    f->mends =
+        regained < AFIREWALL_REPAIRS - f->mends ? f->mends + (int) regained : AFIREWALL_REPAIRS;
     if (f->mends == 0) return f->mends_since_mono_ms + AFIREWALL_PAUSE_MS - now;
     f->mends--;
     f->settled_mono_ms = 0;
@@ -301,7 +302,7 @@ int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct 
     f->news = news;
     f->ctx = ctx;
     f->legacy_fd = -1;
-    f->mends = AFIREWALL_MENDS;
+    f->mends = AFIREWALL_REPAIRS;
     f->mends_since_mono_ms = clock_mono_ms();
     f->open_handles = 1;
     uv_timer_init(core->loop, &f->timer);

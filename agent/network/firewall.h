@@ -4,7 +4,7 @@
  * retries failures with back-off. It owns the rules whose comment starts with "orlop:", and the interface "ol+" in
  * firewalld's zone `trusted`.
  * Call on the event loop; one pool job runs the tools. Another program may compete for the head of a chain, so
- * repairs are limited to a burst of AFIREWALL_MENDS, then one per AFIREWALL_PAUSE_MS. */
+ * repairs are limited to a burst of AFIREWALL_REPAIRS, then one per AFIREWALL_PAUSE_MS. */
 #ifndef ORLOP_AGENT_NETWORK_FIREWALL_H
 #define ORLOP_AGENT_NETWORK_FIREWALL_H
 
@@ -12,7 +12,7 @@
 
 struct afirewall;
 
-enum { AFIREWALL_MENDS = 8, AFIREWALL_PAUSE_MS = 10000 };
+enum { AFIREWALL_REPAIRS = 8, AFIREWALL_PAUSE_MS = 10000 };
 
 /* Completes the first check before it returns. NEWS is called when the status changes. */
 must_use int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx,
@@ -22,7 +22,7 @@ void afirewall_changed(struct afirewall *f);
 /* Call after applying a view, since nodes may have joined or left. */
 void afirewall_view(struct afirewall *f);
 /* Reports which firewall blocks published ports. RET borrows from F. */
-void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret);
+void afirewall_status(struct afirewall *f, Orlop__Firewall *ret);
 void afirewall_remove(struct afirewall *f); /* our rules; blocks */
 void afirewall_close(struct afirewall *f);
 

@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "runtime/net/listeners.h"
 
-struct silent_watch {
+struct listen_check {
     struct core *core;
     struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
@@ -40,7 +40,7 @@ static void add_heard(struct task_ports *p, uint32_t port) {
 }
 
 /* What else listens on loopback is the container's own affair. */
-void silent__hear(struct task_ports *p, uint32_t port, bool loopback) {
+void listen_check__found(struct task_ports *p, uint32_t port, bool loopback) {
     size_t at = find(p->silent, p->n_silent, port);
     bool silent = at < p->n_silent;
     if (!loopback || silent) add_heard(p, port);
@@ -50,31 +50,31 @@ void silent__hear(struct task_ports *p, uint32_t port, bool loopback) {
 }
 
 static void on_listener(const struct listener *l, void *arg) {
-    silent__hear(arg, l->port, l->loopback);
+    listen_check__found(arg, l->port, l->loopback);
 }
 
 /* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
  * seen in the namespace of another that has its number now goes with it. */
 static void look(uv_work_t *work) {
-    struct silent_watch *w = container_of(work, struct silent_watch, work);
+    struct listen_check *w = container_of(work, struct listen_check, work);
     char path[64];
     struct task_ports now = w->ports;
     memset(now.heard, 0, sizeof now.heard);
     now.n_heard = 0;
     snprintf(path, sizeof path, "/proc/%d/ns/net", w->pid);
     auto_fd int netns = open(path, O_RDONLY | O_CLOEXEC);
-    if (netns < 0 || listeners_look(netns, on_listener, &now, &w->err) < 0) return;
+    if (netns < 0 || listeners_list(netns, on_listener, &now, &w->err) < 0) return;
     w->ports = now.n_silent ? now : (struct task_ports){0};
 }
 
 static void on_timer_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct silent_watch, timer));
+    mem_free(container_of((uv_timer_t *) h, struct listen_check, timer));
 }
 
 static void on_timer(uv_timer_t *timer);
 
 static void looked(uv_work_t *work, int status) {
-    struct silent_watch *w = container_of(work, struct silent_watch, work);
+    struct listen_check *w = container_of(work, struct listen_check, work);
     struct task *t = w->task;
     int r = w->err.code;
     (void) status;
@@ -94,36 +94,37 @@ static void looked(uv_work_t *work, int status) {
     struct rec_event ev = {
         .kind = REC_EV_PORTS, .task = t->id, .attempt = t->attempt, .ports = w->ports};
     if (w->ports.n_silent) {
-        w->pause_ms = w->pause_ms * 2 < SILENT_PAUSE_MAX_MS ? w->pause_ms * 2 : SILENT_PAUSE_MAX_MS;
+        w->pause_ms = w->pause_ms * 2 < LISTEN_CHECK_PAUSE_MAX_MS ? w->pause_ms * 2
+                                                                  : LISTEN_CHECK_PAUSE_MAX_MS;
         uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
     } else {
-        silent_unwatch(t);
+        listen_check_unwatch(t);
     }
     core_event(w->core, &ev);
 }
 
 static void on_timer(uv_timer_t *timer) {
-    struct silent_watch *w = container_of(timer, struct silent_watch, timer);
+    struct listen_check *w = container_of(timer, struct listen_check, timer);
     ensure(w->task->state == TASK_RUNNING); /* else it is not watched */
     w->pid = w->task->run.pid;
     w->err = (struct err){0};
     w->looking = true;
-    core_queue(w->core, CORE_LOOKS, w->task->st->spec->app, &w->work, look, looked);
+    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, &w->work, look, looked);
 }
 
-void silent_watch(struct core *core, struct task *t) {
+void listen_check_watch(struct core *core, struct task *t) {
     struct task_ports ports;
     task_published_ports(t, &ports);
     if (!ports.n_silent) return;
-    struct silent_watch *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
-    *w =
-        (struct silent_watch){.core = core, .task = t, .ports = ports, .pause_ms = SILENT_FIRST_MS};
+    struct listen_check *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
+    *w = (struct listen_check){
+        .core = core, .task = t, .ports = ports, .pause_ms = LISTEN_CHECK_FIRST_MS};
     uv_timer_init(core->loop, &w->timer);
     uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
 }
 
-void silent_unwatch(struct task *t) {
-    struct silent_watch *w = steal_ptr(&t->parts.silent);
+void listen_check_unwatch(struct task *t) {
+    struct listen_check *w = steal_ptr(&t->parts.silent);
     if (w) w->task = NULL;
     if (w && !w->looking) uv_close((uv_handle_t *) &w->timer, on_timer_closed);
 }

@@ -7,15 +7,15 @@
 #include "proto/base/mem.h"
 #include "runtime/linux/work_thread.h"
 
-struct akernel {
+struct net_thread {
     struct core *core;
     struct net *net;
-    struct lane *lane;
+    struct work_thread *lane;
     struct list waiting;
-    struct akernel_job *running; /* the thread has it, and all of the next three lines */
+    struct net_thread_job *running; /* the thread has it, and all of the next three lines */
     unsigned news;
     int wait_ms; /* until the network library wants its turn; -1: never */
-    struct akernel_job dispatch;
+    struct net_thread_job dispatch;
     bool dispatching, closing;
     void (*heard)(void *ctx, unsigned news);
     void *ctx;
@@ -25,31 +25,31 @@ struct akernel {
 };
 
 static void run(void *ctx) {
-    struct akernel *k = ctx;
+    struct net_thread *k = ctx;
     k->running->run(k->running, k->net);
     k->wait_ms = net_timeout_ms(k->net, clock_mono_ms());
 }
 
-static void go_on(struct akernel *k) {
+static void go_on(struct net_thread *k) {
     if (k->running || list_empty(&k->waiting)) return;
-    k->running = list_entry(k->waiting.next, struct akernel_job, node);
+    k->running = list_entry(k->waiting.next, struct net_thread_job, node);
     list_del(&k->running->node);
-    lane_go(k->lane);
+    work_thread_run(k->lane);
 }
 
 /* ---- the network library's own events ---- */
 
-static void dispatch(struct akernel_job *j, struct net *n) {
+static void dispatch(struct net_thread_job *j, struct net *n) {
     (void) j;
     net_dispatch(n);
 }
 
-static void begin_dispatch(struct akernel *k) {
+static void begin_dispatch(struct net_thread *k) {
     if (k->dispatching || k->closing) return;
     k->dispatching = true;
     for (int i = 0; i < k->n_polls; i++)
         uv_poll_stop(&k->polls[i]); /* they stay readable until then */
-    akernel_do(k, &k->dispatch);
+    net_thread_queue(k, &k->dispatch);
 }
 
 static void on_readable(uv_poll_t *h, int status, int events) {
@@ -58,21 +58,21 @@ static void on_readable(uv_poll_t *h, int status, int events) {
     begin_dispatch(h->data);
 }
 
-static void listen_again(struct akernel *k) {
+static void listen_again(struct net_thread *k) {
     for (int i = 0; i < k->n_polls; i++) uv_poll_start(&k->polls[i], UV_READABLE, on_readable);
 }
 
-static void dispatched(struct akernel_job *j) {
-    struct akernel *k = container_of(j, struct akernel, dispatch);
+static void dispatched(struct net_thread_job *j) {
+    struct net_thread *k = container_of(j, struct net_thread, dispatch);
     k->dispatching = false;
     if (!k->closing) listen_again(k);
 }
 
 static void on_step(uv_timer_t *t) {
-    begin_dispatch(container_of(t, struct akernel, step));
+    begin_dispatch(container_of(t, struct net_thread, step));
 }
 
-static void arm_step(struct akernel *k) {
+static void arm_step(struct net_thread *k) {
     if (k->wait_ms < 0)
         uv_timer_stop(&k->step);
     else
@@ -82,8 +82,8 @@ static void arm_step(struct akernel *k) {
 /* ---- */
 
 static void after(void *ctx) {
-    struct akernel *k = ctx;
-    struct akernel_job *j = k->running;
+    struct net_thread *k = ctx;
+    struct net_thread_job *j = k->running;
     unsigned news = k->news;
     k->running = NULL;
     k->news = 0;
@@ -94,28 +94,28 @@ static void after(void *ctx) {
     if (news && k->heard) k->heard(k->ctx, news);
 }
 
-void akernel_do(struct akernel *k, struct akernel_job *j) {
+void net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
     k->core->jobs++;
     list_add_tail(&k->waiting, &j->node);
     go_on(k);
 }
 
-void akernel_tell(struct akernel *k, enum akernel_news what) {
+void net_thread_notify(struct net_thread *k, enum net_thread_event what) {
     k->news |= what;
 }
 
-int akernel_new(struct core *core, struct net *net, void (*heard)(void *ctx, unsigned news),
-                void *ctx, struct akernel **ret) {
-    struct akernel *k = mem_zalloc(sizeof *k);
+int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, unsigned news),
+                   void *ctx, struct net_thread **ret) {
+    struct net_thread *k = mem_zalloc(sizeof *k);
     if (!k) return -ENOMEM;
-    *k = (struct akernel){.core = core,
-                          .net = net,
-                          .wait_ms = -1,
-                          .dispatch = {.run = dispatch, .after = dispatched},
-                          .heard = heard,
-                          .ctx = ctx};
+    *k = (struct net_thread){.core = core,
+                             .net = net,
+                             .wait_ms = -1,
+                             .dispatch = {.run = dispatch, .after = dispatched},
+                             .heard = heard,
+                             .ctx = ctx};
     list_init(&k->waiting);
-    int r = lane_new(core->loop, run, after, k, &k->lane);
+    int r = work_thread_new(core->loop, run, after, k, &k->lane);
     if (r < 0) {
         mem_free(k);
         return r;
@@ -134,15 +134,15 @@ int akernel_new(struct core *core, struct net *net, void (*heard)(void *ctx, uns
 }
 
 static void on_closed(uv_handle_t *h) {
-    struct akernel *k = h->data;
+    struct net_thread *k = h->data;
     if (--k->open_handles == 0) mem_free(k);
 }
 
-void akernel_close(struct akernel *k) {
+void net_thread_close(struct net_thread *k) {
     if (!k || k->closing) return;
     ensure(!k->running);
     k->closing = true;
-    lane_close(k->lane);
+    work_thread_close(k->lane);
     k->open_handles = k->n_polls + 1;
     k->step.data = k;
     for (int i = 0; i < k->n_polls; i++) uv_close((uv_handle_t *) &k->polls[i], on_closed);

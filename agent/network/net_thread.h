@@ -8,26 +8,27 @@
 #include "agent/core/core.h"
 #include "runtime/net/net.h"
 
-struct akernel;
+struct net_thread;
 
-struct akernel_job {
-    void (*run)(struct akernel_job *j, struct net *n); /* [net] */
-    void (*after)(struct akernel_job *j);              /* never inside akernel_do */
+struct net_thread_job {
+    void (*run)(struct net_thread_job *j, struct net *n); /* [net] */
+    void (*after)(struct net_thread_job *j);              /* never inside net_thread_queue */
     struct list node;
 };
 
-enum akernel_news {
-    AKERNEL_LINKS = 1 << 0,  /* container interfaces were deleted */
-    AKERNEL_OTHERS = 1 << 1, /* another program changed its own rules */
-    AKERNEL_ROUTES = 1 << 2, /* host addresses or IP routes changed */
+enum net_thread_event {
+    NET_THREAD_LINKS = 1 << 0,  /* container interfaces were deleted */
+    NET_THREAD_OTHERS = 1 << 1, /* another program changed its own rules */
+    NET_THREAD_ROUTES = 1 << 2, /* host addresses or IP routes changed */
 };
 
 /* HEARD (optional) receives the events since the last job. */
-must_use int akernel_new(struct core *core, struct net *net,
-                         void (*heard)(void *ctx, unsigned news), void *ctx, struct akernel **ret);
+must_use int net_thread_new(struct core *core, struct net *net,
+                            void (*heard)(void *ctx, unsigned news), void *ctx,
+                            struct net_thread **ret);
 /* Counts in core.jobs. While that is 0, the loop may use NET directly. */
-void akernel_do(struct akernel *k, struct akernel_job *j);
-void akernel_tell(struct akernel *k, enum akernel_news what); /* [net] */
-void akernel_close(struct akernel *k);                        /* K must be idle, or NULL */
+void net_thread_queue(struct net_thread *k, struct net_thread_job *j);
+void net_thread_notify(struct net_thread *k, enum net_thread_event what); /* [net] */
+void net_thread_close(struct net_thread *k); /* K must be idle, or NULL */
 
 #endif

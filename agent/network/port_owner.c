@@ -47,14 +47,14 @@ static bool conflicts(const char *have, const char *want) {
     return strlen(have) == strlen(want) && (is_every(want) || str_eq(have, want));
 }
 
-bool portholder_meets(const char *at, const char *host_ip) {
+bool port_owner_conflicts(const char *at, const char *host_ip) {
     char address[PORTS_AT_MAX];
     address_text(host_ip, address);
     return conflicts(at, address);
 }
 
-static bool add(struct portholder_table *t, const struct portholder_socket *s) {
-    struct portholder_socket *more = mem_resize(t->v, t->n + 1, sizeof *more);
+static bool add(struct port_owner_table *t, const struct port_owner_socket *s) {
+    struct port_owner_socket *more = mem_resize(t->v, t->n + 1, sizeof *more);
     if (!more) return false;
     t->v = more;
     t->v[t->n++] = *s;
@@ -62,13 +62,13 @@ static bool add(struct portholder_table *t, const struct portholder_socket *s) {
 }
 
 /* Anybody makes as many connections as he likes. They come behind the listeners, and are not read. */
-bool portholder__read(struct portholder_table *t, const char *file, unsigned state) {
+bool port_owner__read(struct port_owner_table *t, const char *file, unsigned state) {
     char line[LINE_BYTES];
     bool whole = true;
     FILE *f = fopen(file, "re");
     if (!f) return errno == ENOENT; /* without IPv6 it has no table */
     while (whole && fgets(line, sizeof line, f)) {
-        struct portholder_socket s = {0};
+        struct port_owner_socket s = {0};
         unsigned st;
         int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %*u %*u %" SCNu64,
                        s.at, &s.port, &st, &s.inode);
@@ -80,12 +80,12 @@ bool portholder__read(struct portholder_table *t, const char *file, unsigned sta
     return whole;
 }
 
-static struct portholder_table *table_of(struct portholders *all, bool tcp) {
-    struct portholder_table *t = tcp ? &all->tcp : &all->udp;
+static struct port_owner_table *table_of(struct port_owners *all, bool tcp) {
+    struct port_owner_table *t = tcp ? &all->tcp : &all->udp;
     unsigned state = tcp ? TCP_LISTENING : UDP_UNCONNECTED;
     if (!t->read)
-        t->whole = portholder__read(t, tcp ? "/proc/net/tcp" : "/proc/net/udp", state) &&
-                   portholder__read(t, tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state);
+        t->whole = port_owner__read(t, tcp ? "/proc/net/tcp" : "/proc/net/udp", state) &&
+                   port_owner__read(t, tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state);
     t->read = true;
     return t;
 }
@@ -143,14 +143,14 @@ static void find_process(uint64_t inode, char ret[static PORTS_HOLDER_MAX]) {
     closedir(d);
 }
 
-bool portholder_find(struct portholders *all, uint32_t protocol, const char *host_ip, uint32_t port,
+bool port_owner_find(struct port_owners *all, uint32_t protocol, const char *host_ip, uint32_t port,
                      char ret[static PORTS_HOLDER_MAX], char at[static PORTS_AT_MAX]) {
     char address[PORTS_AT_MAX];
-    struct portholder_table *t = table_of(all, protocol == IPPROTO_TCP);
+    struct port_owner_table *t = table_of(all, protocol == IPPROTO_TCP);
     address_text(host_ip, address);
     *ret = *at = 0;
     for (size_t i = 0; i < t->n; i++) {
-        struct portholder_socket *s = &t->v[i];
+        struct port_owner_socket *s = &t->v[i];
         if (s->port != port || !conflicts(s->at, address)) continue;
         if (!s->searched) find_process(s->inode, s->holder);
         s->searched = true;
@@ -161,22 +161,22 @@ bool portholder_find(struct portholders *all, uint32_t protocol, const char *hos
     return !t->whole;
 }
 
-void portholders_read(struct portholders *all) {
+void port_owners_read(struct port_owners *all) {
     (void) table_of(all, true);
     (void) table_of(all, false);
 }
 
-void portholders_drop(struct portholders *all, uint32_t protocol, const char *host_ip,
+void port_owners_drop(struct port_owners *all, uint32_t protocol, const char *host_ip,
                       uint32_t port) {
     char address[PORTS_AT_MAX];
-    struct portholder_table *t = protocol == IPPROTO_TCP ? &all->tcp : &all->udp;
+    struct port_owner_table *t = protocol == IPPROTO_TCP ? &all->tcp : &all->udp;
     address_text(host_ip, address);
     for (size_t i = t->n; i-- > 0;)
         if (t->v[i].port == port && conflicts(t->v[i].at, address)) t->v[i] = t->v[--t->n];
 }
 
-void portholders_fini(struct portholders *all) {
+void port_owners_fini(struct port_owners *all) {
     mem_free(all->tcp.v);
     mem_free(all->udp.v);
-    *all = (struct portholders){0};
+    *all = (struct port_owners){0};
 }

@@ -9,38 +9,38 @@
 
 enum { PORTS_HOLDER_MAX = 96, PORTS_AT_MAX = 33 };
 
-struct portholder_socket {
+struct port_owner_socket {
     uint64_t inode;
     unsigned port;
     bool searched; /* for its holder */
     char at[PORTS_AT_MAX], holder[PORTS_HOLDER_MAX];
 };
 
-struct portholder_table {
+struct port_owner_table {
     bool read, whole;
-    struct portholder_socket *v;
+    struct port_owner_socket *v;
     size_t n;
 };
 
 /* Zero-initialized cache of listeners, filled on first use. Reading them costs time for every socket on the node,
  * and a tenant can publish hundreds of ports. */
-struct portholders {
-    struct portholder_table tcp, udp;
+struct port_owners {
+    struct port_owner_table tcp, udp;
 };
-void portholders_fini(struct portholders *all);
-void portholders_read(struct portholders *all); /* [pool] Both tables. */
+void port_owners_fini(struct port_owners *all);
+void port_owners_read(struct port_owners *all); /* [pool] Both tables. */
 /* [any] Removes the cached listeners that conflict with HOST_IP and PORT. */
-void portholders_drop(struct portholders *all, uint32_t protocol, const char *host_ip,
+void port_owners_drop(struct port_owners *all, uint32_t protocol, const char *host_ip,
                       uint32_t port);
 
 /* [pool] True if a process listens on PORT at HOST_IP ("" = any). Sets RET, as in "nginx (pid 123)", and AT, the
  * address in /proc/net format. Each is "" if unknown. */
-bool portholder_find(struct portholders *all, uint32_t protocol, const char *host_ip, uint32_t port,
+bool port_owner_find(struct port_owners *all, uint32_t protocol, const char *host_ip, uint32_t port,
                      char ret[static PORTS_HOLDER_MAX], char at[static PORTS_AT_MAX]);
 /* [any] True if a listener on address AT conflicts with binding HOST_IP. */
-bool portholder_meets(const char *at, const char *host_ip);
+bool port_owner_conflicts(const char *at, const char *host_ip);
 
 /* Adds the sockets in STATE from FILE, a table in /proc/net. Returns false if incomplete. */
-bool portholder__read(struct portholder_table *t, const char *file, unsigned state);
+bool port_owner__read(struct port_owner_table *t, const char *file, unsigned state);
 
 #endif

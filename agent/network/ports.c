@@ -57,11 +57,11 @@ struct ports {
     uv_work_t search;
     struct port found[LIMIT_PORTS]; /* in the pool: those refused or left out; for a survey, all */
     size_t n_found;
-    struct portholders seen; /* by a survey */
+    struct port_owners seen; /* by a survey */
     int64_t survey_mono_ms;  /* of the next */
-    struct kept_ports kept;
+    struct reserved_ports kept;
     char file[PATHS_FULL_MAX]; /* has them, too: */
-    char saved[KEPT_PORTS_TEXT_MAX];
+    char saved[RESERVED_PORTS_TEXT_MAX];
     bool unsaved;
 };
 
@@ -115,15 +115,15 @@ static struct port *find_port(const struct ports *p, const Orlop__Port *port) {
 static void load_kept(struct ports *p) {
     auto_free char *text = NULL;
     paths_state(&p->core->paths, "ports", p->file);
-    if (fd_read_file(AT_FDCWD, p->file, KEPT_PORTS_TEXT_MAX, &text, NULL) < 0) return;
-    kept_ports_read(&p->kept, text, clock_mono_ms());
-    kept_ports_write(&p->kept, p->saved);
+    if (fd_read_file(AT_FDCWD, p->file, RESERVED_PORTS_TEXT_MAX, &text, NULL) < 0) return;
+    reserved_ports_read(&p->kept, text, clock_mono_ms());
+    reserved_ports_write(&p->kept, p->saved);
 }
 
 /* The next search writes them down. */
 static void note_kept(struct ports *p) {
-    static char text[KEPT_PORTS_TEXT_MAX]; /* [loop] */
-    kept_ports_write(&p->kept, text);
+    static char text[RESERVED_PORTS_TEXT_MAX]; /* [loop] */
+    reserved_ports_write(&p->kept, text);
     if (str_eq(text, p->saved)) return;
     memcpy(p->saved, text, strlen(text) + 1);
     p->unsaved = true;
@@ -148,7 +148,7 @@ static void leave_out(struct ports *p) {
         for (size_t k = 0; tenant_len(s->app) && k < s->n_ports; k++) {
             struct port *x = find_port(p, s->ports[k]);
             if (x && leads_somewhere(p, s, s->ports[k]))
-                x->left_out = kept_ports_has(&p->kept, x->protocol, x->number, x->host_ip, now);
+                x->left_out = reserved_ports_has(&p->kept, x->protocol, x->number, x->host_ip, now);
         }
     }
 }
@@ -156,12 +156,12 @@ static void leave_out(struct ports *p) {
 /* The proxy's sockets are no program's. Where one has a wanted port, the search finds it. */
 static void drop_wanted(struct ports *p, const struct port *v, size_t n) {
     for (size_t i = 0; i < n; i++)
-        portholders_drop(&p->seen, v[i].protocol, v[i].host_ip, v[i].number);
+        port_owners_drop(&p->seen, v[i].protocol, v[i].host_ip, v[i].number);
 }
 
 static void survey(uv_work_t *w) {
     struct ports *p = container_of(w, struct ports, search);
-    portholders_read(&p->seen);
+    port_owners_read(&p->seen);
     drop_wanted(p, p->found, p->n_found);
 }
 
@@ -179,12 +179,12 @@ static void saved(uv_work_t *w, int status) {
 static void survey_done(uv_work_t *w, int status) {
     struct ports *p = container_of(w, struct ports, search);
     drop_wanted(p, p->list, p->n); /* those that have come meanwhile */
-    kept_ports_note_all(&p->kept, &p->seen, clock_mono_ms());
-    portholders_fini(&p->seen);
+    reserved_ports_note_all(&p->kept, &p->seen, clock_mono_ms());
+    port_owners_fini(&p->seen);
     note_kept(p);
     (void) status;
     p->core->jobs--;
-    core_queue(p->core, CORE_LOOKS, "(ports)", w, save, saved);
+    core_queue(p->core, CORE_QUERIES, "(ports)", w, save, saved);
 }
 
 void ports_survey(struct ports *p, int64_t now_mono_ms) {
@@ -194,20 +194,20 @@ void ports_survey(struct ports *p, int64_t now_mono_ms) {
     p->n_found = p->n;
     memcpy(p->found, p->list, p->n * sizeof *p->list);
     p->searching = true;
-    core_queue(p->core, CORE_LOOKS, "(ports)", &p->search, survey, survey_done);
+    core_queue(p->core, CORE_QUERIES, "(ports)", &p->search, survey, survey_done);
 }
 
 /* ---- the answer ---- */
 
 static void search(uv_work_t *w) {
     struct ports *p = container_of(w, struct ports, search);
-    struct portholders all = {0};
+    struct port_owners all = {0};
     save_kept(p);
     for (size_t i = 0; i < p->n_found; i++)
         p->found[i].listens =
-            portholder_find(&all, p->found[i].protocol, p->found[i].host_ip, p->found[i].number,
+            port_owner_find(&all, p->found[i].protocol, p->found[i].host_ip, p->found[i].number,
                             p->found[i].holder, p->found[i].at);
-    portholders_fini(&all);
+    port_owners_fini(&all);
 }
 
 static void take_refusals(struct ports *p, const Orlop__ProxyReply *r) {
@@ -264,7 +264,7 @@ static void take_answer(struct ports *p) {
         if (refusal_of(p, x)) continue;
         x->answer = PORTS_HELD;
         changed |= settle(x, true);
-        kept_ports_taken(&p->kept, x->protocol, x->number, x->host_ip, now);
+        reserved_ports_taken(&p->kept, x->protocol, x->number, x->host_ip, now);
     }
     note_kept(p);
     if (changed) note_changed(p);
@@ -294,7 +294,7 @@ static void search_done(uv_work_t *w, int status) {
     p->core->jobs--;
     for (size_t i = 0; i < p->n_found; i++) {
         const struct port *x = &p->found[i];
-        if (x->listens) kept_ports_note(&p->kept, x->protocol, x->number, x->at, now);
+        if (x->listens) reserved_ports_note(&p->kept, x->protocol, x->number, x->at, now);
     }
     note_kept(p);
     leave_out(p);
@@ -315,7 +315,7 @@ static void on_reply(struct ports *p, const Orlop__ProxyReply *r) {
     if (p->n_found || p->unsaved) {
         p->searching = true;
         /* Starts wait for it: by a name of its own it is not behind what viewers ask. */
-        core_queue(p->core, CORE_LOOKS, "(ports)", &p->search, search, search_done);
+        core_queue(p->core, CORE_QUERIES, "(ports)", &p->search, search, search_done);
         again_in(p, PORTS_RETRY_MS);
     }
     p->answered(p->ctx);
@@ -589,7 +589,7 @@ bool ports_settled(const struct ports *p) {
     return !p->unsettled;
 }
 
-bool ports_asking(const struct ports *p) {
+bool ports_pending(const struct ports *p) {
     return p->unsettled && p->conn;
 }
 
@@ -598,9 +598,9 @@ bool ports_forwards(const struct ports *p, const Orlop__Port *port) {
     return x && x->ours;
 }
 
-size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD]) {
+size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
     size_t n = 0;
-    for (size_t i = 0; i < p->n && n < PORTS_TOLD; i++) {
+    for (size_t i = 0; i < p->n && n < PORTS_REPORTED_MAX; i++) {
         const struct port *x = &p->list[i];
         if (x->answer != PORTS_REFUSED || x->ours) continue;
         orlop__taken_port__init(&ret[n]);
@@ -616,7 +616,7 @@ static void say_refused(const struct port *x, size_t n, char text[static ERR_TEX
         snprintf(
             why, sizeof why,
             "was recently used by %s: tenants can publish it once it has been free for %d minutes",
-            *x->holder ? x->holder : "a host process", KEPT_PORTS_MINUTES);
+            *x->holder ? x->holder : "a host process", RESERVED_PORTS_MINUTES);
     else if (x->error == ENOSPC)
         snprintf(why, sizeof why, "cannot be published: this node already publishes %zu ports", n);
     else if (x->error != EADDRINUSE)
@@ -639,8 +639,8 @@ static struct port look_up(const struct ports *p, const Orlop__ViewService *s,
     return x;
 }
 
-enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
-                            char text[static ERR_TEXT_MAX]) {
+enum ports_answer ports_task_status(const struct ports *p, const Orlop__TaskSpec *task,
+                                    char text[static ERR_TEXT_MAX]) {
     enum ports_answer worst = PORTS_HELD;
     const char *key;
     void *value;

@@ -16,7 +16,7 @@ enum { PORTS_RETRY_MS = 2000, PORTS_SURVEY_MS = 15000 };
 
 enum ports_answer { PORTS_HELD, PORTS_UNKNOWN, PORTS_REFUSED };
 
-/* ANSWERED is called when the result of ports_ask() may have changed. */
+/* ANSWERED is called when the result of ports_task_status() may have changed. */
 must_use int ports_new(struct core *core, const char *socket, void (*answered)(void *ctx),
                        void *ctx, struct ports **ret);
 void ports_close(struct ports *p);
@@ -32,12 +32,12 @@ bool ports_forwards(const struct ports *p, const Orlop__Port *port);
 /* True if the proxy has the latest list, and so connects to no removed task. */
 bool ports_settled(const struct ports *p);
 /* True if the proxy is connected and its response is pending. */
-bool ports_asking(const struct ports *p);
-/* Lists up to PORTS_TOLD published ports that host processes hold, and returns their count. */
-enum { PORTS_TOLD = 32 };
-size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD]);
+bool ports_pending(const struct ports *p);
+/* Lists up to PORTS_REPORTED_MAX published ports that host processes hold, and returns their count. */
+enum { PORTS_REPORTED_MAX = 32 };
+size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]);
 /* Returns the combined status of TASK's ports. If refused, TEXT names the port and, except to tenants, its owner. */
-enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
-                            char text[static ERR_TEXT_MAX]);
+enum ports_answer ports_task_status(const struct ports *p, const Orlop__TaskSpec *task,
+                                    char text[static ERR_TEXT_MAX]);
 
 #endif

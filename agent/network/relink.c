@@ -141,7 +141,7 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
     core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run, done);
 }
 
-void relink_look(struct core *core, const struct aview *view) {
+void relink_check(struct core *core, const struct aview *view) {
     void *value;
     for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) look(core, view, value);
 }
@@ -164,9 +164,9 @@ static uint64_t count_large(const struct core *core, const struct task *t) {
     const Orlop__TaskSpec *spec = t->st->spec;
     uint64_t sum = 0;
     for (size_t i = 0; i < spec->n_addresses; i++) {
-        const Orlop__ViewNetwork *n = wanted_network(core->store, spec->addresses[i]->network);
+        const Orlop__ViewNetwork *n = desired_net_network(core->store, spec->addresses[i]->network);
         if (n && n->prefix_len < POOLS_SUBNET_PREFIX && (n->internal || spec->n_addresses > 1) &&
-            value_subnets_meet(n->subnet, n->prefix_len, p->networks, p->networks_len))
+            value_subnets_overlap(n->subnet, n->prefix_len, p->networks, p->networks_len))
             sum += UINT64_C(1) << (32 - n->prefix_len);
     }
     return sum;

@@ -10,7 +10,7 @@
 struct aview;
 
 /* Checks all running tasks after interfaces were deleted. */
-void relink_look(struct core *core, const struct aview *view);
+void relink_check(struct core *core, const struct aview *view);
 
 /* Call the first when T starts running, the second after applying a view. */
 void relink_widen(struct core *core, const struct aview *view, struct task *t);

@@ -8,79 +8,81 @@
 
 #include "proto/base/str.h"
 
-static bool is_recent(const struct kept_port *x, int64_t now_mono_ms) {
-    return now_mono_ms - x->seen_mono_ms < KEPT_PORTS_MS;
+static bool is_recent(const struct reserved_port *x, int64_t now_mono_ms) {
+    return now_mono_ms - x->seen_mono_ms < RESERVED_PORTS_MS;
 }
 
-static bool is_port(const struct kept_port *x, uint32_t protocol, uint32_t number) {
+static bool is_port(const struct reserved_port *x, uint32_t protocol, uint32_t number) {
     return x->protocol == protocol && x->number == number;
 }
 
-static struct kept_port *place_for(struct kept_ports *k, uint32_t protocol, uint32_t number,
-                                   const char *at) {
-    struct kept_port *oldest = &k->v[0];
+static struct reserved_port *place_for(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                                       const char *at) {
+    struct reserved_port *oldest = &k->v[0];
     for (size_t i = 0; i < k->n; i++) {
         if (is_port(&k->v[i], protocol, number) && str_eq(k->v[i].at, at)) return &k->v[i];
         if (k->v[i].seen_mono_ms < oldest->seen_mono_ms) oldest = &k->v[i];
     }
-    return k->n < KEPT_PORTS_MAX ? &k->v[k->n++] : oldest;
+    return k->n < RESERVED_PORTS_MAX ? &k->v[k->n++] : oldest;
 }
 
-void kept_ports_note(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *at,
-                     int64_t now_mono_ms) {
-    struct kept_port *x = place_for(k, protocol, number, at);
-    *x = (struct kept_port){.protocol = protocol, .number = number, .seen_mono_ms = now_mono_ms};
+void reserved_ports_note(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                         const char *at, int64_t now_mono_ms) {
+    struct reserved_port *x = place_for(k, protocol, number, at);
+    *x =
+        (struct reserved_port){.protocol = protocol, .number = number, .seen_mono_ms = now_mono_ms};
     snprintf(x->at, sizeof x->at, "%s", at);
 }
 
 /* No tenant gets those below, and the nameserver has two sockets for each network there. */
-static void note_table(struct kept_ports *k, uint32_t protocol, const struct portholder_table *t,
-                       int64_t now_mono_ms) {
+static void note_table(struct reserved_ports *k, uint32_t protocol,
+                       const struct port_owner_table *t, int64_t now_mono_ms) {
     for (size_t i = 0; i < t->n; i++)
         if (t->v[i].port >= IPPORT_RESERVED)
-            kept_ports_note(k, protocol, t->v[i].port, t->v[i].at, now_mono_ms);
+            reserved_ports_note(k, protocol, t->v[i].port, t->v[i].at, now_mono_ms);
 }
 
-void kept_ports_note_all(struct kept_ports *k, const struct portholders *seen,
-                         int64_t now_mono_ms) {
+void reserved_ports_note_all(struct reserved_ports *k, const struct port_owners *seen,
+                             int64_t now_mono_ms) {
     for (size_t i = k->n; i-- > 0;)
         if (!is_recent(&k->v[i], now_mono_ms)) k->v[i] = k->v[--k->n];
     note_table(k, IPPROTO_TCP, &seen->tcp, now_mono_ms);
     note_table(k, IPPROTO_UDP, &seen->udp, now_mono_ms);
 }
 
-bool kept_ports_has(const struct kept_ports *k, uint32_t protocol, uint32_t number,
-                    const char *host_ip, int64_t now_mono_ms) {
+bool reserved_ports_has(const struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                        const char *host_ip, int64_t now_mono_ms) {
     for (size_t i = 0; i < k->n; i++)
         if (is_port(&k->v[i], protocol, number) && is_recent(&k->v[i], now_mono_ms) &&
-            portholder_meets(k->v[i].at, host_ip))
+            port_owner_conflicts(k->v[i].at, host_ip))
             return true;
     return false;
 }
 
-void kept_ports_taken(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *host_ip,
-                      int64_t now_mono_ms) {
+void reserved_ports_taken(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                          const char *host_ip, int64_t now_mono_ms) {
     for (size_t i = k->n; i-- > 0;)
         if (is_port(&k->v[i], protocol, number) && !is_recent(&k->v[i], now_mono_ms) &&
-            portholder_meets(k->v[i].at, host_ip))
+            port_owner_conflicts(k->v[i].at, host_ip))
             k->v[i] = k->v[--k->n];
 }
 
 /* A line each: protocol, port, address. */
-void kept_ports_write(const struct kept_ports *k, char ret[static KEPT_PORTS_TEXT_MAX]) {
+void reserved_ports_write(const struct reserved_ports *k,
+                          char ret[static RESERVED_PORTS_TEXT_MAX]) {
     size_t n = 0;
     *ret = 0;
     for (size_t i = 0; i < k->n; i++)
-        n += (size_t) snprintf(ret + n, KEPT_PORTS_TEXT_MAX - n, "%" PRIu32 " %" PRIu32 " %s\n",
+        n += (size_t) snprintf(ret + n, RESERVED_PORTS_TEXT_MAX - n, "%" PRIu32 " %" PRIu32 " %s\n",
                                k->v[i].protocol, k->v[i].number, k->v[i].at);
 }
 
-void kept_ports_read(struct kept_ports *k, char *text, int64_t now_mono_ms) {
+void reserved_ports_read(struct reserved_ports *k, char *text, int64_t now_mono_ms) {
     char *save = NULL;
     for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
         uint32_t protocol, number;
         char at[PORTS_AT_MAX];
         if (sscanf(line, "%3" SCNu32 " %5" SCNu32 " %32[0-9A-F]", &protocol, &number, at) == 3)
-            kept_ports_note(k, protocol, number, at, now_mono_ms);
+            reserved_ports_note(k, protocol, number, at, now_mono_ms);
     }
 }

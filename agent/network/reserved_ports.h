@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Reserves host processes' ports against tenants until they have been free for KEPT_PORTS_MS, so that a restarting
+/* Reserves host processes' ports against tenants until they have been free for RESERVED_PORTS_MS, so that a restarting
  * process gets its port back. The list is saved as text, since Orlop may start first after a reboot.
- * No I/O or locking. Above KEPT_PORTS_MAX, the least recently seen port is dropped. */
+ * No I/O or locking. Above RESERVED_PORTS_MAX, the least recently seen port is dropped. */
 #ifndef ORLOP_AGENT_NETWORK_RESERVED_PORTS_H
 #define ORLOP_AGENT_NETWORK_RESERVED_PORTS_H
 
@@ -12,37 +12,38 @@
 #include "agent/network/port_owner.h"
 
 enum {
-    KEPT_PORTS_MINUTES = 10,
-    KEPT_PORTS_MS = KEPT_PORTS_MINUTES * 60000,
-    KEPT_PORTS_MAX = 1024,
-    KEPT_PORTS_TEXT_MAX = KEPT_PORTS_MAX * (PORTS_AT_MAX + 16)
+    RESERVED_PORTS_MINUTES = 10,
+    RESERVED_PORTS_MS = RESERVED_PORTS_MINUTES * 60000,
+    RESERVED_PORTS_MAX = 1024,
+    RESERVED_PORTS_TEXT_MAX = RESERVED_PORTS_MAX * (PORTS_AT_MAX + 16)
 };
 
-struct kept_port {
+struct reserved_port {
     uint32_t protocol, number;
     char at[PORTS_AT_MAX]; /* listen address, in /proc/net format */
     int64_t seen_mono_ms;
 };
 
-struct kept_ports {
-    struct kept_port v[KEPT_PORTS_MAX];
+struct reserved_ports {
+    struct reserved_port v[RESERVED_PORTS_MAX];
     size_t n;
 };
 
 /* Records a host listener. */
-void kept_ports_note(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *at,
-                     int64_t now_mono_ms);
+void reserved_ports_note(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                         const char *at, int64_t now_mono_ms);
 /* Records all listeners in SEEN, and drops expired entries so that a reload cannot revive them. */
-void kept_ports_note_all(struct kept_ports *k, const struct portholders *seen, int64_t now_mono_ms);
+void reserved_ports_note_all(struct reserved_ports *k, const struct port_owners *seen,
+                             int64_t now_mono_ms);
 /* True if an unexpired reservation conflicts with binding HOST_IP ("" = any). */
-bool kept_ports_has(const struct kept_ports *k, uint32_t protocol, uint32_t number,
-                    const char *host_ip, int64_t now_mono_ms);
+bool reserved_ports_has(const struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                        const char *host_ip, int64_t now_mono_ms);
 /* Drops expired reservations of a port that has a new owner. */
-void kept_ports_taken(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *host_ip,
-                      int64_t now_mono_ms);
+void reserved_ports_taken(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                          const char *host_ip, int64_t now_mono_ms);
 
-void kept_ports_write(const struct kept_ports *k, char ret[static KEPT_PORTS_TEXT_MAX]);
+void reserved_ports_write(const struct reserved_ports *k, char ret[static RESERVED_PORTS_TEXT_MAX]);
 /* Loads TEXT, treating each port as just seen. Skips invalid lines. */
-void kept_ports_read(struct kept_ports *k, char *text, int64_t now_mono_ms);
+void reserved_ports_read(struct reserved_ports *k, char *text, int64_t now_mono_ms);
 
 #endif

@@ -21,7 +21,7 @@ enum { NAMES_SOON_MS = 20, CROWDED_MS = 60000 };
 
 struct aview {
     struct core *core;
-    struct akernel *kernel;
+    struct net_thread *kernel;
     struct ports *ports;
     void (*applied)(void *ctx, uint64_t idx);
     void *ctx;
@@ -39,17 +39,17 @@ struct aview {
     char plain[256]; /* machines to which nothing is encrypted */
     int open_handles;
     char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
-    struct map askers;                    /* asker_find's */
+    struct map askers;                    /* dns_client_find's */
 
     /* On its way to the kernel: the network's thread has these until `applied`. */
-    struct akernel_job job;
+    struct net_thread_job job;
     struct wanted wanted;
     struct faults found;
     int status;
     struct err err;
     bool busy, again; /* again: something has changed meanwhile */
 
-    struct akernel_job crowd_job;
+    struct net_thread_job crowd_job;
     uint32_t crowd[NET_CROWDED_MAX]; /* of the last look */
     size_t n_crowd;
     int64_t crowd_ms;
@@ -91,10 +91,10 @@ static void on_names(uv_timer_t *t) {
     struct aview *v = container_of(t, struct aview, names);
     struct wanted w;
     if (v->failing) return; /* they come with the whole view */
-    if (wanted_all(&w, v->core->store, v->ports) < 0)
+    if (desired_net_all(&w, v->core->store, v->ports) < 0)
         core_fatal("cannot build the DNS table", -ENOMEM);
     apply_names(v, &w);
-    wanted_fini(&w);
+    desired_net_fini(&w);
 }
 
 /* Once for each change of who it is. */
@@ -159,7 +159,7 @@ static int apply_changes(struct net *n, const struct wanted *w, struct err *err)
     return net_apply_change(n, &change, err);
 }
 
-static void run(struct akernel_job *j, struct net *n) {
+static void run(struct net_thread_job *j, struct net *n) {
     struct aview *v = container_of(j, struct aview, job);
     const struct wanted *w = &v->wanted;
     v->err = (struct err){0};
@@ -168,7 +168,7 @@ static void run(struct akernel_job *j, struct net *n) {
 }
 
 bool aview_forwards(const struct aview *v, const Orlop__Port *port) {
-    return wanted_forwards(&v->wanted, port);
+    return desired_net_forwards(&v->wanted, port);
 }
 
 /* ---- [loop] ---- */
@@ -190,7 +190,7 @@ static void failed(struct aview *v) {
                   v->err.text);
     v->failing = true;
     faults_fini(&v->found);
-    wanted_fini(&v->wanted);
+    desired_net_fini(&v->wanted);
     uv_timer_start(&v->retry, on_retry, VIEW_RETRY_MS, 0);
 }
 
@@ -203,7 +203,7 @@ static void succeeded(struct aview *v) {
     take_names(v, &w);
     uint64_t idx = w.idx;
     bool ports = w.ports;
-    wanted_fini(&w);
+    desired_net_fini(&w);
     if (v->look != LOOK_ASKED) uv_timer_stop(&v->retry);
     v->failing = false;
     v->applied_idx = idx;
@@ -217,11 +217,11 @@ uint64_t aview_applying_idx(const struct aview *v) {
     return v->wanted.idx;
 }
 
-bool aview_has_looked(const struct aview *v) {
+bool aview_has_rechecked(const struct aview *v) {
     return v->look == LOOK_NEW;
 }
 
-static void applied(struct akernel_job *j) {
+static void applied(struct net_thread_job *j) {
     struct aview *v = container_of(j, struct aview, job);
     bool whole = v->wanted.whole;
     v->busy = false;
@@ -229,7 +229,7 @@ static void applied(struct akernel_job *j) {
         succeeded(v);
     } else if (v->status == -EAGAIN && !whole) {
         store_changes_whole(astore_changes(v->core->store));
-        wanted_fini(&v->wanted);
+        desired_net_fini(&v->wanted);
         v->again = true;
     } else {
         failed(v);
@@ -242,8 +242,8 @@ static void applied(struct akernel_job *j) {
 static void take(struct aview *v) {
     struct store_changes *c = astore_changes(v->core->store);
     bool whole = c->whole || v->failing;
-    int r = whole ? wanted_all(&v->wanted, v->core->store, v->ports)
-                  : wanted_changes(&v->wanted, v->core->store, v->ports, c);
+    int r = whole ? desired_net_all(&v->wanted, v->core->store, v->ports)
+                  : desired_net_changes(&v->wanted, v->core->store, v->ports, c);
     if (r < 0) core_fatal("cannot build the network view", r);
     if (whole) note_pools(v, &v->wanted.pools);
     store_changes_reset(c);
@@ -260,7 +260,7 @@ static void on_retry(uv_timer_t *t) {
 static bool waits_for_ports(struct aview *v) {
     if (v->first != FIRST_ASKS) return v->first == FIRST_WAITS;
     ports_update(v->ports);
-    v->first = ports_asking(v->ports) ? FIRST_WAITS : FIRST_OVER;
+    v->first = ports_pending(v->ports) ? FIRST_WAITS : FIRST_OVER;
     if (v->first == FIRST_WAITS) uv_timer_start(&v->retry, on_retry, VIEW_RETRY_MS, 0);
     return v->first == FIRST_WAITS;
 }
@@ -270,7 +270,7 @@ static void apply(struct aview *v) {
     if (v->busy || waits_for_ports(v)) return;
     take(v);
     v->busy = true;
-    akernel_do(v->kernel, &v->job);
+    net_thread_queue(v->kernel, &v->job);
 }
 
 void aview_changed(struct aview *v) {
@@ -279,12 +279,12 @@ void aview_changed(struct aview *v) {
 
 void aview_ports_answered(struct aview *v) {
     const struct store_changes *c = astore_changes(v->core->store);
-    bool first = v->first == FIRST_WAITS && !ports_asking(v->ports);
+    bool first = v->first == FIRST_WAITS && !ports_pending(v->ports);
     if (first) v->first = FIRST_OVER;
     if (first || (v->first == FIRST_OVER && c->n_services)) aview_changed(v);
 }
 
-size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_TOLD]) {
+size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
     return ports_taken(v->ports, ret);
 }
 
@@ -300,12 +300,12 @@ static char *tenant_of(const struct aview *v, uint32_t owner) {
     return NULL;
 }
 
-static void look_for_crowd(struct akernel_job *j, struct net *n) {
+static void look_for_crowd(struct net_thread_job *j, struct net *n) {
     struct aview *v = container_of(j, struct aview, crowd_job);
-    v->n_crowd = net_crowded(n, v->crowd);
+    v->n_crowd = net_over_quota(n, v->crowd);
 }
 
-static void crowd_found(struct akernel_job *j) {
+static void crowd_found(struct net_thread_job *j) {
     container_of(j, struct aview, crowd_job)->crowd_busy = false;
 }
 
@@ -319,7 +319,7 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
     if (now - v->crowd_ms < CROWDED_MS) return n;
     v->crowd_ms = now;
     v->crowd_busy = true;
-    akernel_do(v->kernel, &v->crowd_job);
+    net_thread_queue(v->kernel, &v->crowd_job);
     return n;
 }
 
@@ -341,7 +341,7 @@ size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
     size_t n = 0;
     for (size_t i = 0; i < task->n_addresses && i < LIMIT_NETWORKS; i++) {
         const Orlop__ViewNetwork *network =
-            wanted_network(v->core->store, task->addresses[i]->network);
+            desired_net_network(v->core->store, task->addresses[i]->network);
         if (!network) continue;
         ret[n] = (struct prepare_network){.id = network->id,
                                           .address = task->addresses[i]->address,
@@ -393,7 +393,8 @@ int aview_check_networks(struct aview *v, const Orlop__TaskSpec *task, struct er
                        "the limit is %d per tenant and %d for all tenants",
                        ASTORE_TENANT_ADDRESSES, ASTORE_TENANTS_ADDRESSES);
     for (size_t i = 0; r == 0 && i < task->n_addresses; i++) {
-        const Orlop__ViewNetwork *n = wanted_network(v->core->store, task->addresses[i]->network);
+        const Orlop__ViewNetwork *n =
+            desired_net_network(v->core->store, task->addresses[i]->network);
         if (!n) continue;
         if (faults_get(&v->faults, FAULT_ADDRESS, task->addresses[i]->address))
             return err_say(err, -EADDRINUSE,
@@ -438,14 +439,14 @@ bool aview_all_links_exist(const Orlop__TaskSpec *task, const char *sandbox) {
 static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
     struct aview *v = arg;
     const struct astore *s = v->core->store;
-    const Orlop__TaskSpec *t = asker_find(astore_tasks(s), &v->askers, address);
+    const Orlop__TaskSpec *t = dns_client_find(astore_tasks(s), &v->askers, address);
     if (!t) return;
     ret->app = t->app;
     ret->servers = v->servers;
-    ret->n_servers = asker_servers(t, astore_networks(s), &astore_info(s)->pools, v->servers);
+    ret->n_servers = dns_client_servers(t, astore_networks(s), &astore_info(s)->pools, v->servers);
 }
 
-int aview_new(struct core *core, struct akernel *kernel, struct ports *ports,
+int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
               void (*on_applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret) {
     struct aview *v = mem_zalloc(sizeof *v);
     if (!v) return -ENOMEM;

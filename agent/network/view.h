@@ -17,13 +17,13 @@ struct aview;
 enum { VIEW_RETRY_MS = 1000 };
 
 /* APPLIED: version IDX is in the kernel. */
-must_use int aview_new(struct core *core, struct akernel *kernel, struct ports *ports,
+must_use int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
                        void (*applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret);
 void aview_changed(struct aview *v);
 /* Call when the set of forwarded ports may have changed. */
 void aview_ports_answered(struct aview *v);
 uint64_t aview_applied_idx(const struct aview *v); /* 0 = none in this process yet */
-size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_TOLD]);
+size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]);
 /* Lists tenants that recently hit their connection limit, once a minute. Valid until the view changes. */
 size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]);
 /* Do links of the attempt SANDBOX still exist? */
@@ -35,9 +35,9 @@ bool aview_all_links_exist(const Orlop__TaskSpec *task, const char *sandbox);
 size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
                            struct prepare_network ret[static LIMIT_NETWORKS]);
 /* -EADDRINUSE: a subnet of TASK conflicts with the host, or its service could not be applied. -EINPROGRESS: a
- * conflict is being rechecked; retry after APPLIED once aview_has_looked is true. */
+ * conflict is being rechecked; retry after APPLIED once aview_has_rechecked is true. */
 must_use int aview_check_networks(struct aview *v, const Orlop__TaskSpec *task, struct err *err);
-bool aview_has_looked(const struct aview *v);
+bool aview_has_rechecked(const struct aview *v);
 /* Network thread only: the version being applied, and whether it forwards PORT to tasks. */
 uint64_t aview_applying_idx(const struct aview *v);
 bool aview_forwards(const struct aview *v, const Orlop__Port *port);

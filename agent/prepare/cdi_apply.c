@@ -67,7 +67,7 @@ static char *config_of(const Orlop__SandboxSpec *s) {
         json_pack("{s:s, s:{s:s}, s:{s:o, s:o, s:s}}", "ociVersion", "1.0.2", "root", "path",
                   "rootfs", "process", "args", list(s->argv, s->n_argv), "env",
                   list(s->env, s->n_env), "cwd", *s->cwd ? s->cwd : "/");
-    return j ? image__doc_text(j) : NULL;
+    return j ? image__json_text(j) : NULL;
 }
 
 static int make_bundle(const char *private_dir, const Orlop__SandboxSpec *s,

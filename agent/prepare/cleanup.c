@@ -31,7 +31,7 @@ static int remove_cgroup(const struct paths *p, const char *sandbox, struct err 
 int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
                     struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    room_give_back(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
+    tmpfs_quota_release(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
     int r = fd_remove_tree(AT_FDCWD, dir);
     if (r < 0) return err_set(err, r, "remove %s", dir);
     r = remove_cgroup(p, cgroup, err);
@@ -71,7 +71,7 @@ static int sweep_dir(const char *dir, const struct strv *known, struct err *err)
     while ((e = readdir(d)) != NULL) {
         if (*e->d_name == '.' || is_known(known, e->d_name)) continue;
         struct err mine = {0};
-        room_give_back(dirfd(d), e->d_name);
+        tmpfs_quota_release(dirfd(d), e->d_name);
         int r = fd_remove_tree(dirfd(d), e->d_name);
         if (r < 0) err_set(&mine, r, "remove %s/%s", dir, e->d_name);
         note(r, &first, err, &mine);
@@ -110,7 +110,7 @@ static void unmount_all(const char *place) {
     log_warn("cleanup.place", "place=%s err=\"%s\" next=\"left as it is\"", place, err_text(r));
 }
 
-void cleanup_places(const struct paths *p) {
+void cleanup_stale_mounts(const struct paths *p) {
     char dir[PATHS_FULL_MAX], task[PREPARE_PATH_MAX], place[PREPARE_PATH_MAX + sizeof "/scratch"];
     DIR *d = opendir(paths_state(p, "tasks", dir));
     struct dirent *e;

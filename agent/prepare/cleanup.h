@@ -19,6 +19,6 @@ must_use int cleanup_task(const struct paths *p, const char *task, struct err *e
 must_use int cleanup_strays(const struct paths *p, const struct strv *known, struct err *err);
 
 /* Unmounts roots that a killed agent had not yet detached. Call on the event loop before preparing any task. */
-void cleanup_places(const struct paths *p);
+void cleanup_stale_mounts(const struct paths *p);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 /* Subdirectories that the replica's next task may inherit. */
-#define PREPARE_ANONYMOUS ANONYMOUS_FOLDER
+#define PREPARE_ANONYMOUS ANONYMOUS_DIR
 #define PREPARE_ROOT "upper"
 #define PREPARE_MEMORY "memory" /* from a snapshot; never inherited (memory.h) */
 /* The docker.sock directory among an attempt's private files, and its mount point. */

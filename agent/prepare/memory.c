@@ -41,7 +41,7 @@ static int is_given(int dir, uint64_t boot, uint32_t attempt) {
 }
 
 /* Without room for the word it is not known. */
-void prepare_memory_tell(const struct paths *p, const char *task, const char *why_not) {
+void prepare_memory_record(const struct paths *p, const char *task, const char *why_not) {
     char word[ERR_TEXT_MAX];
     auto_fd int dir = open_task(p, task);
     auto_fd int fd =
@@ -72,7 +72,7 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
         *ret = r;
         return 0;
     }
-    prepare_memory_tell(in->paths, in->task->task, why.text);
+    prepare_memory_record(in->paths, in->task->task, why.text);
     r = fd_remove_tree(dir, PREPARE_MEMORY);
     return r < 0 ? err_set(err, r, "remove the memory of a snapshot") : 0;
 }
@@ -81,7 +81,7 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
 static void tell_of_machine(const struct paths *p, const char *task) {
     struct microvm_state s;
     microvm_read_state(p, task, &s);
-    if (s.resumed || *s.booted_because) prepare_memory_tell(p, task, s.booted_because);
+    if (s.resumed || *s.booted_because) prepare_memory_record(p, task, s.booted_because);
 }
 
 enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
@@ -98,5 +98,5 @@ enum prepare_memory prepare_memory_read(const struct paths *p, const struct task
     snprintf(why_not, ERR_TEXT_MAX, "%s",
              *word == '+' ? "it resumed from the saved memory, but has exited since" : word + 1);
     str_make_printable(why_not, "");
-    return PREPARE_MEMORY_ANEW;
+    return PREPARE_MEMORY_COLD;
 }

@@ -9,9 +9,9 @@
 /* *RET is the memory directory, owned by the caller, or -1 for a cold start. [pool] */
 must_use int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *err);
 /* Records the outcome. WHY_NOT is NULL or "" if the task resumed. */
-void prepare_memory_tell(const struct paths *p, const char *task, const char *why_not);
+void prepare_memory_record(const struct paths *p, const char *task, const char *why_not);
 
-enum prepare_memory { PREPARE_MEMORY_UNKNOWN, PREPARE_MEMORY_RESUMED, PREPARE_MEMORY_ANEW };
+enum prepare_memory { PREPARE_MEMORY_UNKNOWN, PREPARE_MEMORY_RESUMED, PREPARE_MEMORY_COLD };
 /* Returns the outcome for T's current attempt; UNKNOWN also if it had no saved memory. [loop] */
 enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
                                         char why_not[static ERR_TEXT_MAX]);

@@ -74,7 +74,7 @@ int microvm__keep(struct microvm *vm, int fd, struct err *err) {
     }
     vm->keep[vm->n_keep] = (int32_t) vm->out->n_fds;
     vm->out->fds[vm->out->n_fds++] = fd;
-    return ORDER_FD + (int) vm->n_keep++;
+    return VM_SPEC_FD + (int) vm->n_keep++;
 }
 
 static int add_template(struct microvm *vm, struct err *err) {
@@ -110,8 +110,8 @@ static bool is_saved_machine(int folder, const char *const names[static VM_SAVED
 static int add_saved(struct microvm *vm, struct err *err) {
     static const char *const names[] = VM_SAVED_FILES;
     if (!is_saved_machine(vm->memory, names)) {
-        prepare_memory_tell(vm->in->paths, vm->in->task->task,
-                            "the saved memory is not from a micro-VM");
+        prepare_memory_record(vm->in->paths, vm->in->task->task,
+                              "the saved memory is not from a micro-VM");
         return 0;
     }
     Orlop__VmSaved *s = vm->order.saved = arena_alloc(&vm->out->arena, sizeof *s);

@@ -34,7 +34,7 @@ static uint32_t find(const struct microvm *vm, const struct stat *file) {
     struct stat st;
     uint32_t i = 0;
     for (; i < vm->order.n_disks; i++) {
-        int32_t at = vm->keep[vm->order.disks[i]->fd - ORDER_FD];
+        int32_t at = vm->keep[vm->order.disks[i]->fd - VM_SPEC_FD];
         if (fstat(vm->out->fds[at], &st) == 0 && st.st_dev == file->st_dev &&
             st.st_ino == file->st_ino)
             break;
@@ -231,7 +231,7 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
     const Orlop__TaskSpec *task = vm->in->task;
     char tenant[TENANT_NAME_MAX + 2];
     snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(task->app), task->app);
-    const struct image_share share = {.tenant = tenant, .bytes = task->image_bytes};
+    const struct image_quota share = {.tenant = tenant, .bytes = task->image_bytes};
     auto_fd int fd = image_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
     if (fd < 0) return fd;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "the image's disk");

@@ -166,8 +166,8 @@ static int add_place(struct mounts *m, const char *name, const char *volume,
     struct arena *a = &m->out->arena;
     int r = add_detached(m, -1, false, how->target, err);
     if (r < 0) return r;
-    struct prepared_place *p = &m->out->places[m->out->n_places++];
-    *p = (struct prepared_place){.name = arena_strdup(a, name),
+    struct prepared_mount *p = &m->out->places[m->out->n_places++];
+    *p = (struct prepared_mount){.name = arena_strdup(a, name),
                                  .volume = volume ? arena_strdup(a, volume) : NULL,
                                  .how = *how,
                                  .mount = m->out->spec.mounts[m->out->spec.n_mounts - 1]};
@@ -221,7 +221,7 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
 static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir, struct err *err) {
     char source[VOLUMES_PATH_MAX + 8];
     snprintf(source, sizeof source, "%s/_data", dir);
-    int r = str_empty(mount->source) ? 0 : remains_note(m->in->paths, m->in->task, source, err);
+    int r = str_empty(mount->source) ? 0 : orphans_note(m->in->paths, m->in->task, source, err);
     if (r < 0) return r;
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
@@ -403,7 +403,7 @@ int mounts_add_service(struct mounts *m, struct err *err) {
     return r;
 }
 
-int mounts_add_described(struct mounts *m, const struct cdi_edits *e, struct err *err) {
+int mounts_add_cdi(struct mounts *m, const struct cdi_edits *e, struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < e->n_mounts; i++) {
         const struct cdi_mount *d = &e->mounts[i];
@@ -441,7 +441,7 @@ static int add_guest_file(struct mounts *m, const char *target, const struct fil
 static int add_file(struct mounts *m, const char *target, const struct file *f, struct err *err) {
     if (has_target(m, target)) return 0;
     if (m->vm) return add_guest_file(m, target, f, err);
-    int r = room_take(&m->room, f->len, err);
+    int r = tmpfs_quota_take(&m->room, f->len, err);
     if (r < 0) return r;
     char path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/%u", m->private_dir, m->next_file++);
@@ -564,7 +564,7 @@ static int add_etc(struct mounts *m, struct err *err) {
 
 int mounts_add_files(struct mounts *m, struct err *err) {
     const Orlop__Service *s = m->in->task->spec;
-    int r = m->vm ? 0 : room_open(&m->room, m->private_dir, m->in->task->app, err);
+    int r = m->vm ? 0 : tmpfs_quota_open(&m->room, m->private_dir, m->in->task->app, err);
     if (r == 0) r = add_contents(m, s->secrets, s->n_secrets, 0, err);
     if (r == 0) r = add_contents(m, s->configs, s->n_configs, s->n_secrets, err);
     return r < 0 ? r : add_etc(m, err);

@@ -26,7 +26,7 @@ struct mounts {
 must_use int mounts_add_service(struct mounts *m,
                                 struct err *err); /* volumes, binds, tmpfs; image VOLUMEs */
 /* Adds CDI mounts, which cover the service's mounts at the same target. */
-must_use int mounts_add_described(struct mounts *m, const struct cdi_edits *e, struct err *err);
+must_use int mounts_add_cdi(struct mounts *m, const struct cdi_edits *e, struct err *err);
 must_use int mounts_add_files(struct mounts *m, struct err *err); /* secrets, configs, /etc files */
 /* Finds the directory of TASK's anonymous volume at TARGET, if any. [any] */
 bool mounts_find_anonymous(const struct paths *p, const char *task, const char *target,

@@ -47,7 +47,7 @@ static int write_note(const struct paths *p, uint32_t project, const char *text)
     return symlink(text, path) < 0 ? -errno : 0;
 }
 
-int remains_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
+int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
                  struct err *err) {
     char text[NOTE_MAX];
     uint32_t project = 0;
@@ -62,7 +62,7 @@ int remains_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
     return r < 0 ? err_set(err, r, "record the tenant of %s", dir) : 0;
 }
 
-int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     const Orlop__Service *s = task->spec;
     char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ROOM], text[NOTE_MAX];
     uint64_t root = s->resources ? s->resources->root_bytes : 0;
@@ -198,7 +198,7 @@ static int open_home(const struct paths *p, const char *name) {
     return fd >= 0 ? fd : open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-int remains_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     if (!has_quota(task)) return 0;
     const uint64_t bytes = task->disk_bytes, files = quota_files(bytes);
     auto_fd int tasks = open_home(p, "tasks"), volumes = open_home(p, "volumes");

@@ -58,8 +58,8 @@ static int take_for_tenant(const struct prepare *p, bool has_run, struct err *er
     const Orlop__TaskSpec *task = p->in->task;
     char tenant[TENANT_NAME_MAX + 2];
     snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(task->app), task->app);
-    const struct image_share share = {.tenant = tenant, .bytes = task->image_bytes};
-    int r = image_share_take(p->in->images, &share, &p->out->images, has_run, err);
+    const struct image_quota share = {.tenant = tenant, .bytes = task->image_bytes};
+    int r = image_quota_charge(p->in->images, &share, &p->out->images, has_run, err);
     return r < 0 ? err_wrap(err, r, "image %s", task->spec->image) : 0;
 }
 
@@ -160,7 +160,7 @@ static int mount_limited(struct prepare *p, const struct writable *w, uint64_t b
                                 files + MORE_FILES, err)
                   : quota_limit(p->in->paths, w->upper, w->work, 0, 0, err);
     if (r < 0) return r;
-    r = remains_note(p->in->paths, p->in->task, w->upper, err);
+    r = orphans_note(p->in->paths, p->in->task, w->upper, err);
     if (r == 0) r = mount_root(p, w, err);
     int limited = quota_limit(p->in->paths, w->upper, w->work, bytes, files, r < 0 ? NULL : err);
     return r < 0 ? r : limited;
@@ -202,8 +202,8 @@ static int add_mounts(struct prepare *p, struct err *err) {
     struct mounts m = {
         .in = p->in, .out = p->out, .image = &p->image, .private_dir = p->private_dir, .vm = p->vm};
     int r = mounts_add_service(&m, err);
-    if (r == 0) r = remains_admit(p->in->paths, p->in->task, err);
-    if (r == 0) r = mounts_add_described(&m, p->edits, err);
+    if (r == 0) r = orphans_admit(p->in->paths, p->in->task, err);
+    if (r == 0) r = mounts_add_cdi(&m, p->edits, err);
     if (r == 0) r = mounts_add_files(&m, err);
     if (r == 0) mounts_sort(p->out);
     return r;
@@ -301,7 +301,7 @@ static int add_limits(struct prepare *p, struct err *err) {
     for (size_t i = 0; i < s->n_ulimits; i++) {
         Orlop__SandboxLimit *l = arena_alloc(&p->out->arena, sizeof *l);
         if (!l) return err_set(err, -ENOMEM, "ulimits");
-        int resource = words_rlimit(s->ulimits[i]->name, err);
+        int resource = os_rlimit(s->ulimits[i]->name, err);
         if (resource < 0) return resource;
         if (resource == RLIMIT_NPROC && tenant_len(p->in->task->app) && !p->vm)
             continue; /* its cgroup counts them: resources.c */
@@ -413,7 +413,7 @@ static int set_identity(struct prepare *p, struct err *err) {
 static void add_memory(const struct prepare *p) {
     struct err why = {0};
     if (memory_container_prepare(p->in, p->out, p->memory, &why) < 0)
-        prepare_memory_tell(p->in->paths, p->in->task->task, why.text);
+        prepare_memory_record(p->in->paths, p->in->task->task, why.text);
 }
 
 static int run(struct prepare *p, struct err *err) {
@@ -439,7 +439,7 @@ static int run(struct prepare *p, struct err *err) {
     return r;
 }
 
-bool prepare_may_pass(int code) {
+bool prepare_is_transient(int code) {
     return code == -ENOMEM || code == -ENOSPC || code == -EDQUOT || code == -EMFILE ||
            code == -ENFILE || code == -EAGAIN || code == -EBUSY || code == -EINTR || code == -EIO;
 }
@@ -467,7 +467,7 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
     struct prepare p;
     begin(&p, in);
     int r = p.out ? run(&p, err) : err_set(err, -ENOMEM, "prepare");
-    *ret_retry = prepare_may_pass(r);
+    *ret_retry = prepare_is_transient(r);
     return end(&p, r, ret);
 }
 
@@ -475,7 +475,7 @@ int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
     struct prepare p;
     begin(&p, in);
     int r = p.out ? read_images(&p, true, err) : err_set(err, -ENOMEM, "describe");
-    if (r == 0) prepared_spend(p.out);
+    if (r == 0) prepared_trim(p.out);
     return end(&p, r, ret);
 }
 

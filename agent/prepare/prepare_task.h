@@ -12,7 +12,7 @@
 /* *ret_retry: the failure is transient (out of memory or space, busy). */
 must_use int prepare_task_run(const struct prepare_input *in, struct prepared **ret,
                               bool *ret_retry, struct err *err);
-bool prepare_may_pass(int code); /* true for a transient error */
+bool prepare_is_transient(int code); /* true for a transient error */
 
 /* Recovers the stop signal and health check of an adopted running task from its service and image. The result has no
  * descriptors. [pool] */

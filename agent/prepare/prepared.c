@@ -6,7 +6,7 @@
 
 enum { ARENA_BYTES = 16 << 20 };
 
-void prepared_spend(struct prepared *p) {
+void prepared_trim(struct prepared *p) {
     for (size_t i = 0; i < p->n_fds; i++) fd_close(&p->fds[i]);
     p->n_fds = p->n_places = 0;
     orlop__sandbox_spec__init(&p->spec);
@@ -15,7 +15,7 @@ void prepared_spend(struct prepared *p) {
 
 void prepared_end(struct prepared *p) {
     if (!p) return;
-    prepared_spend(p);
+    prepared_trim(p);
     p->merged = (struct spec_merged){.stop_signal = p->merged.stop_signal};
     arena_fini(&p->kept);
 }

@@ -45,7 +45,7 @@ struct prepare_input {
 };
 
 /* A host or external mount. It can hang, so mount_helper.h performs it. */
-struct prepared_place {
+struct prepared_mount {
     const char *name;   /* the volume's name on this node, or the host path */
     const char *volume; /* name in the Compose file; NULL for a bind mount */
     struct mount_how how;
@@ -58,7 +58,7 @@ struct prepared {
     Orlop__SandboxSpec spec;
     int *fds; /* LIMIT_MOUNTS + 6 */
     size_t n_fds;
-    struct prepared_place *places; /* LIMIT_MOUNTS; not mounted yet */
+    struct prepared_mount *places; /* LIMIT_MOUNTS; not mounted yet */
     size_t n_places;
     /* Needed while the container runs. */
     struct arena kept;
@@ -70,7 +70,7 @@ struct prepared {
 struct prepared *prepared_new(void); /* NULL: no memory */
 void prepared_free(struct prepared *p);
 /* Call after sending START: closes the descriptors, and keeps only what exec, health checks and hooks need. */
-void prepared_spend(struct prepared *p);
+void prepared_trim(struct prepared *p);
 /* Call after the exit: frees all except `images`, since the image controls the size of the rest and no quota covers
  * it. P may be NULL. */
 void prepared_end(struct prepared *p);

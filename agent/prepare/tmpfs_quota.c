@@ -55,7 +55,7 @@ static int count_tenant(struct room *room, const char *dir) {
     return r;
 }
 
-int room_open(struct room *room, const char *dir, const char *app, struct err *err) {
+int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct err *err) {
     *room = (struct room){0};
     if (!tenant_len(app)) return 0;
     char path[PREPARE_PATH_MAX + sizeof "/" OWNER], owner[TENANT_FULL_MAX];
@@ -73,7 +73,7 @@ int room_open(struct room *room, const char *dir, const char *app, struct err *e
     return r < 0 ? err_set(err, r, "measure the tenant's tmpfs usage for %s", dir) : 0;
 }
 
-int room_take(struct room *room, size_t bytes, struct err *err) {
+int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err) {
     if (!room->app) return 0;
     uint64_t blocks = blocks_of(room, bytes);
     if (room->used + blocks > room->share)
@@ -90,7 +90,7 @@ int room_take(struct room *room, size_t bytes, struct err *err) {
     return 0;
 }
 
-void room_give_back(int at, const char *dir) {
+void tmpfs_quota_release(int at, const char *dir) {
     auto_fd int folder = openat(at, dir, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
     if (folder < 0 || fstatat(folder, OWNER, &st, AT_SYMLINK_NOFOLLOW) < 0) return;

@@ -18,11 +18,11 @@ struct room {
 };
 
 /* Charges DIR, a container's private directory, to the tenant of APP (a full name). */
-must_use int room_open(struct room *room, const char *dir, const char *app, struct err *err);
+must_use int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct err *err);
 /* Reserves space for a file of BYTES, or returns -ENOSPC. */
-must_use int room_take(struct room *room, size_t bytes, struct err *err);
+must_use int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err);
 /* Call before removing DIR (relative to AT). Truncates a tenant's files, which another container could otherwise
  * keep open uncounted. */
-void room_give_back(int at, const char *dir);
+void tmpfs_quota_release(int at, const char *dir);
 
 #endif

@@ -15,7 +15,7 @@ static void admit_end(struct rec *r, struct task *t) {
     t->run.started_unix_ms = e->started_unix_ms;
     t->run.ended_unix_ms = e->ended_unix_ms;
     t->restarts = e->restarts;
-    rec__say(t, "%s", e->reason);
+    rec__set_reason(t, "%s", e->reason);
     t->dirty = e->gone ? 0 : e->attempt;
     /* It may have ended while it waited for the links of the attempt before to go: who shares its network keeps them. */
     t->dirty_too = t->dirty ? t->dirty - 1 : 0;
@@ -26,13 +26,13 @@ static void admit_after_reboot(struct rec *r, struct task *t) {
     t->restarts = t->st->last.restarts + (t->st->last.boot != 0);
     if (!task_must_stop(t) && rec__never_again(t)) {
         t->attempt = 0;
-        rec__say(t, "stopped by a reboot, exit code unknown");
+        rec__set_reason(t, "stopped by a reboot, exit code unknown");
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
         return;
     }
     t->attempt = 1;
     t->was_healthy = t->st->last.health == ORLOP__HEALTH__HEALTH_HEALTHY;
-    rec__say(t, "restarting after a reboot");
+    rec__set_reason(t, "restarting after a reboot");
     rec__move(r, t, TASK_WAITING, "reboot");
 }
 
@@ -86,7 +86,7 @@ void rec__admit(struct rec *r, struct task *t, const struct rec_entry *e) {
         t->closed = false;
         t->attempt = t->dirty = now ? now->attempt : t->st->last.attempt;
         if (now && now->ended) rec__note_exit(t, now);
-        rec__say(t, "was stopped");
+        rec__set_reason(t, "was stopped");
         rec__move(r, t, TASK_CLOSING, "closed");
     } else if (!now && t->st->last.boot != r->in.boot && t->st->accept_boot < r->in.boot) {
         admit_after_reboot(r, t);

@@ -14,7 +14,7 @@
 
 static void say_waiting(struct rec *r, struct task *t, const char *text) {
     if (str_eq(t->reason, text)) return;
-    rec__say(t, "%s", text);
+    rec__set_reason(t, "%s", text);
     rec__act(r, REC_STATUS, t, 0);
 }
 
@@ -68,8 +68,8 @@ static bool has_turn(struct rec *r, struct task *t) {
     if (!tenant_len(app)) return true;
     if (!t->run.turn_ms) {
         int64_t *looked = &r->looked[tenant_place(app)];
-        if (*looked < r->now_ms * REC_LOOKS_PER_MS) *looked = r->now_ms * REC_LOOKS_PER_MS;
-        t->run.turn_ms = *looked / REC_LOOKS_PER_MS - REC_LOOKS_AHEAD_MS;
+        if (*looked < r->now_ms * REC_CHECKS_PER_MS) *looked = r->now_ms * REC_CHECKS_PER_MS;
+        t->run.turn_ms = *looked / REC_CHECKS_PER_MS - REC_CHECKS_BURST_MS;
         *looked += cost_of_look(r, t);
     }
     if (r->now_ms < t->run.turn_ms) return false;
@@ -99,7 +99,7 @@ static bool held_back(struct rec *r, struct task *t) {
         say_waiting(r, t, text);
         return true;
     }
-    const char *mate = rec__missing_mate(r, t);
+    const char *mate = rec__missing_ns_owner(r, t);
     if (mate) {
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof text, "waiting for service %s to run, whose namespace it shares",
@@ -112,7 +112,7 @@ static bool held_back(struct rec *r, struct task *t) {
 
 /* How it ended last is how it has ended. */
 static void stop_between(struct task *t) {
-    rec__say(t, "stopped while waiting to restart");
+    rec__set_reason(t, "stopped while waiting to restart");
     t->run.exit_known = t->run.last.exit_known;
     t->run.exit_code = t->run.last.exit_code;
     t->run.ended_unix_ms = t->run.last.ended_unix_ms;
@@ -128,7 +128,7 @@ static bool advance_waiting(struct rec *r, struct task *t) {
         if (t->restarts)
             stop_between(t);
         else
-            rec__say(t, "stopped before it was started");
+            rec__set_reason(t, "stopped before it was started");
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
@@ -162,7 +162,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     }
     if (r->now_ms >= t->deadline_ms) {
         rec__discard(r, t);
-        rec__say(t, "container setup timed out after %d minutes", REC_PREPARE_MS / 60000);
+        rec__set_reason(t, "container setup timed out after %d minutes", REC_PREPARE_MS / 60000);
         rec__finish(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
                     TASK_SAVING);
         return true;
@@ -176,7 +176,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     if (t->run.made == MADE_NOTHING) prepare(r, t); /* it was put off */
     if (t->run.made != MADE_PREPARED) return false;
     if (lost_lease(r, t)) return true;
-    uint32_t starting = *rec__crowd(r, t);
+    uint32_t starting = *rec__starting(r, t);
     if (!r->keeper_up || (starting && starting + rec__links(t) > REC_STARTS)) return false;
     t->signals = t->st->orders.signals;
     rec__move(r, t, TASK_STARTING, "");
@@ -191,7 +191,7 @@ static bool advance_starting(struct rec *r, struct task *t) {
     }
     if (r->now_ms >= t->deadline_ms) {
         rec__discard(r, t);
-        rec__say(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);
+        rec__set_reason(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);
         /* Of a machine that has too much to do, mostly: the scheduler lets it be tried again. */
         rec__finish(r, t,
                     rec__never_again(t) ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
@@ -217,7 +217,7 @@ static bool has_address(const struct task *t) {
 }
 
 static bool stop_running(struct rec *r, struct task *t) {
-    if (is_killed(t)) rec__say(t, "killed by `orlop kill`");
+    if (is_killed(t)) rec__set_reason(t, "killed by `orlop kill`");
     rec__move(r, t,
               is_killed(t)     ? TASK_CLOSING
               : has_address(t) ? TASK_DRAINING
@@ -288,15 +288,15 @@ static bool advance_running(struct rec *r, struct task *t) {
     if (!r->halting && rec__is_fenced(r, t)) {
         t->run.fenced = t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* as above: what it ends with is no verdict */
-        rec__say(t, "stopping: lost contact with the schedulers (`on_partition: stop`)");
+        rec__set_reason(t, "stopping: lost contact with the schedulers (`on_partition: stop`)");
         rec__move(r, t, TASK_STOPPING, "fenced");
         return true;
     }
     /* The other's links and addresses are free when nobody is in its network any more. */
     if (r->halting || t->st->want != ORLOP__WANT__WANT_RUN) return false;
-    const char *mate = rec__missing_mate(r, t);
+    const char *mate = rec__missing_ns_owner(r, t);
     if (!mate) return false;
-    rec__say(t, "restarting with service %s, whose namespace it shares", mate);
+    rec__set_reason(t, "restarting with service %s, whose namespace it shares", mate);
     rec__move(r, t, TASK_STOPPING, "namespace owner exited");
     return true;
 }
@@ -312,8 +312,8 @@ static bool advance_draining(struct rec *r, struct task *t) {
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
-        rec__say(t, "forced: connections were still open after %lld ms of drain",
-                 (long long) rec__drain_ms(t));
+        rec__set_reason(t, "forced: connections were still open after %lld ms of drain",
+                        (long long) rec__drain_ms(t));
         rec__move(r, t, TASK_STOPPING, "forced");
         return true;
     }
@@ -353,7 +353,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     if (is_hurried(r, t) && t->deadline_ms > r->now_ms + REC_KILL_MS)
         t->deadline_ms = r->now_ms + REC_KILL_MS;
     if (is_killed(t)) {
-        rec__say(t, "killed by `orlop kill`");
+        rec__set_reason(t, "killed by `orlop kill`");
         rec__move(r, t, TASK_CLOSING, "killed");
         return true;
     }
@@ -363,8 +363,8 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     }
     if (r->now_ms < t->deadline_ms) return false;
     if (task_must_stop(t)) {
-        rec__say(t, "killed: still running %lld ms after its stop signal",
-                 (long long) (t->deadline_ms - t->state_since_ms));
+        rec__set_reason(t, "killed: still running %lld ms after its stop signal",
+                        (long long) (t->deadline_ms - t->state_since_ms));
         rec__move(r, t, TASK_CLOSING, "grace over");
         return true;
     }

@@ -39,11 +39,11 @@ uint32_t rec__links(const struct task *t) {
     return t->st->spec->n_addresses ? (uint32_t) t->st->spec->n_addresses : 1;
 }
 
-uint32_t *rec__crowd(struct rec *r, const struct task *t) {
+uint32_t *rec__starting(struct rec *r, const struct task *t) {
     const char *app = t->st->spec->app;
     uint32_t tenant = tenant_place(app); /* it chooses the names of its apps, and so their hashes */
-    return tenant ? &r->starting[REC_CROWDS + tenant]
-                  : &r->starting[str_hash(app, strlen(app)) % REC_CROWDS];
+    return tenant ? &r->starting[REC_APP_BUCKETS + tenant]
+                  : &r->starting[str_hash(app, strlen(app)) % REC_APP_BUCKETS];
 }
 
 uint8_t *rec__preparing(struct rec *r, const struct task *t) {
@@ -57,9 +57,9 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     int from = t->state;
     sm_move(task_states, &t->state, (int) to);
     if (r->trace) r->trace(r->trace_ctx, t, task_states[from].name, task_states[to].name, why);
-    if (from == TASK_STARTING) *rec__crowd(r, t) -= t->links;
+    if (from == TASK_STARTING) *rec__starting(r, t) -= t->links;
     t->links = to == TASK_STARTING ? rec__links(t) : 0;
-    if (to == TASK_STARTING) *rec__crowd(r, t) += t->links;
+    if (to == TASK_STARTING) *rec__starting(r, t) += t->links;
     uint8_t *preparing =
         from == TASK_PREPARING || to == TASK_PREPARING ? rec__preparing(r, t) : NULL;
     if (preparing) *preparing = (uint8_t) (*preparing + (to == TASK_PREPARING ? 1 : -1));
@@ -115,14 +115,14 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
         rec__describe_exit(t, how);
     bool failed = !t->run.exit_known || t->run.exit_code != 0;
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) {
-        rec__say(t, "%s while draining", how);
+        rec__set_reason(t, "%s while draining", how);
         rec__move(r, t, TASK_CLOSING, "exited while draining");
         return;
     }
     uint32_t failures;
     struct rec__verdict v = rec__policy(t, ran_ms, &failures);
     if (!v.again) {
-        rec__say(t, "%s", how);
+        rec__set_reason(t, "%s", how);
         rec__finish(r, t, failed ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__COMPLETE,
                     TASK_SAVING);
         return;
@@ -131,9 +131,9 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
                              .exit_code = t->run.exit_code,
                              .ended_unix_ms = t->run.ended_unix_ms};
     t->failures = failures;
-    rec__say(t, "%s", how);
+    rec__set_reason(t, "%s", how);
     snprintf(last.how, sizeof last.how, "%s", t->reason); /* as text that may be told */
-    rec__say(t, "%.180s; starts again in %lld ms", how, (long long) v.delay_ms);
+    rec__set_reason(t, "%.180s; starts again in %lld ms", how, (long long) v.delay_ms);
     rec__again(r, t, v.delay_ms);
     t->run.last = last;
 }
@@ -155,13 +155,13 @@ void rec__note_exit(struct task *t, const struct rec_entry *e) {
     t->run.ended_unix_ms = e ? e->ended_unix_ms : 0;
     t->run.pid = 0;
     t->run.explained = e && *e->why;
-    if (t->run.explained) rec__say(t, "%s", e->why);
+    if (t->run.explained) rec__set_reason(t, "%s", e->why);
 }
 
 /* It was told to end, its work done or not: no exit code, not even 0, makes that a completion, and
  * the restart policy says only whether there is another attempt at all. */
 void rec__halted_exit(struct rec *r, struct task *t) {
-    rec__say(t, "the node was stopped");
+    rec__set_reason(t, "the node was stopped");
     if (rec__never_again(t)) {
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     } else if (t->state == TASK_STOPPING) {
@@ -169,14 +169,14 @@ void rec__halted_exit(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_HALTED, "node stopping");
         rec__act(r, REC_NOTE, t, 0);
     } else { /* by an earlier agent */
-        rec__say(t, "restarting after the node was stopped");
+        rec__set_reason(t, "restarting after the node was stopped");
         rec__again(r, t, 0);
     }
 }
 
 /* As a node that is stopped: it did not end by itself. */
 void rec__fenced_exit(struct rec *r, struct task *t) {
-    rec__say(
+    rec__set_reason(
         t,
         "stopped: lost contact with the schedulers, and another node may be running this replica");
     if (rec__never_again(t))
@@ -188,7 +188,7 @@ void rec__fenced_exit(struct rec *r, struct task *t) {
 /* A keeper that lives answers a failed start with `failed`. So it was killed between its record and
  * the go byte: nothing has run, the restart policy is not asked and nothing is counted. */
 static void start_lost(struct rec *r, struct task *t) {
-    rec__say(t, "interrupted before its command ran; starts again");
+    rec__set_reason(t, "interrupted before its command ran; starts again");
     rec__next_attempt(r, t, 0);
 }
 

@@ -12,10 +12,10 @@ enum { REC__ACTIONS_PER_TASK = 32 };
 void rec__act(struct rec *r, enum rec_action_kind kind, struct task *t, int arg);
 void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why);
 uint32_t rec__links(const struct task *t); /* number of interfaces, at least 1 */
-uint32_t *rec__crowd(struct rec *r,
-                     const struct task *t); /* the STARTING counter of T's app or tenant */
+uint32_t *rec__starting(struct rec *r,
+                        const struct task *t); /* the STARTING counter of T's app or tenant */
 uint8_t *rec__preparing(struct rec *r, const struct task *t); /* the tenant's counter, or NULL */
-void rec__say(struct task *t, const char *fmt, ...) printf_like(2, 3); /* sets T's reason */
+void rec__set_reason(struct task *t, const char *fmt, ...) printf_like(2, 3); /* sets T's reason */
 
 /* Sets the final state END. TO is SAVING, or CLOSING if processes may remain. */
 void rec__finish(struct rec *r, struct task *t, Orlop__TaskState end, enum task_state to);
@@ -61,7 +61,7 @@ const struct task *rec__blocker(const struct rec *r, const struct task *t);
 size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
 /* Returns a service whose namespace T shares and that is not running or has exited since T started, or NULL. */
-const char *rec__missing_mate(const struct rec *r, struct task *t);
+const char *rec__missing_ns_owner(const struct rec *r, struct task *t);
 bool rec__dependants_live(const struct rec *r, const struct task *t);
 int64_t rec__start_ms(const struct task *t);
 int64_t rec__grace_ms(const struct task *t);

@@ -244,7 +244,8 @@ static bool is_joined(const struct task *o, const struct task *t) {
            o->run.start_ticks <= t->run.start_ticks;
 }
 
-const struct task *rec_mate(const struct rec *r, const struct task *t, const char *service) {
+const struct task *rec_namespace_owner(const struct rec *r, const struct task *t,
+                                       const char *service) {
     return mate(r, t, service, can_be_joined, &(size_t){0});
 }
 
@@ -278,9 +279,9 @@ const struct task *rec_first_replica(const struct rec *r, const struct task *t, 
 }
 
 /* Each that runs is asked at every event: so first where its mate was, and only then from the beginning. */
-const char *rec__missing_mate(const struct rec *r, struct task *t) {
-    const char *joined[JOIN_MAX];
-    size_t n = join_services(t->st->spec->spec, joined);
+const char *rec__missing_ns_owner(const struct rec *r, struct task *t) {
+    const char *joined[SHARED_NS_MAX];
+    size_t n = shared_ns_services(t->st->spec->spec, joined);
     bool (*fits)(const struct task *, const struct task *) =
         t->state == TASK_RUNNING ? is_joined : can_be_joined;
     for (size_t i = 0; i < n; i++) {

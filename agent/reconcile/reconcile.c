@@ -28,7 +28,7 @@ static void make_tellable(char *text) {
     if (!str_is_utf8(text, strlen(text))) str_make_printable(text, "\n\t");
 }
 
-void rec__say(struct task *t, const char *fmt, ...) {
+void rec__set_reason(struct task *t, const char *fmt, ...) {
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(t->reason, sizeof t->reason, fmt, ap);
@@ -118,7 +118,7 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
     t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
     if (t->state != TASK_PREPARING) return;
     bool news = !str_eq(t->reason, ev->text);
-    rec__say(t, "%s", ev->text);
+    rec__set_reason(t, "%s", ev->text);
     if (ev->moves && news) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
     if (ev->retry && r->now_ms < t->run.prepare_until_ms) {
         if (news) rec__act(r, REC_STATUS, t, 0);
@@ -141,7 +141,7 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
     if (ev->error == -EBUSY) rec__discard(r, t); /* it may not have been sent, and has its mounts */
     t->run.made = MADE_NOTHING;
     if (ev->error == -ESHUTDOWN) {
-        rec__say(t, "was stopped");
+        rec__set_reason(t, "was stopped");
         rec__move(r, t, TASK_CLOSING, "closed");
         return;
     }
@@ -150,7 +150,7 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         rec__move(r, t, TASK_WAITING, "busy");
         return;
     }
-    rec__say(t, "%s: %s", ev->phase, ev->text);
+    rec__set_reason(t, "%s: %s", ev->phase, ev->text);
     /* Whose namespace it shares has ended meanwhile; or a snapshot's memory was not loaded, which no later attempt gets. */
     if (ev->error == -ESRCH || str_eq(ev->phase, "memory")) {
         rec__next_attempt(r, t, REC_BACKOFF_MIN_MS);
@@ -200,8 +200,8 @@ static void on_oom(struct rec *r, struct task *t, const struct rec_event *ev) {
         return;
     t->run.oom_kills = ev->idx;
     t->run.oom = true;
-    rec__say(t, "out of memory: the kernel killed %llu process%s in the container",
-             (unsigned long long) ev->idx, ev->idx == 1 ? "" : "es");
+    rec__set_reason(t, "out of memory: the kernel killed %llu process%s in the container",
+                    (unsigned long long) ev->idx, ev->idx == 1 ? "" : "es");
     rec__act(r, REC_STATUS, t, 0);
 }
 
@@ -215,7 +215,7 @@ static void on_ports(struct rec *r, struct task *t, const struct rec_event *ev) 
 /* Its reason, while it runs, is what does not go well beside it; out of memory says more. */
 static void on_log_trouble(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || t->run.oom || str_eq(t->reason, ev->text)) return;
-    rec__say(t, "%s", ev->text);
+    rec__set_reason(t, "%s", ev->text);
     rec__act(r, REC_STATUS, t, 0);
 }
 
@@ -224,14 +224,14 @@ static void on_frozen(struct rec *r, struct task *t, const struct rec_event *ev)
     t->run.paused = !*ev->text;
     if (!t->run.paused) t->run.freeze_check_ms = r->now_ms + REC_RETRY_MS;
     if (!t->run.paused && str_eq(t->reason, ev->text)) return;
-    rec__say(t, "%s", ev->text);
+    rec__set_reason(t, "%s", ev->text);
     rec__act(r, REC_STATUS, t, 0);
 }
 
 static void on_hook_failed(struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
     t->run.hook_failed = true;
-    rec__say(t, "%s", ev->text);
+    rec__set_reason(t, "%s", ev->text);
 }
 
 static void on_saved(struct rec *r, struct task *t) {
@@ -259,9 +259,9 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
     case REC_EV_PREPARE_FAILED:
         on_prepare_failed(r, t, ev);
         return;
-    case REC_EV_PUT_OFF:
+    case REC_EV_DEFERRED:
         t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
-        t->run.made = MADE_PUT_OFF;
+        t->run.made = MADE_DEFERRED;
         return;
     case REC_EV_NO_CLIENT:
         t->pending = (t->pending & ~(unsigned) TASK_PENDING_START) | TASK_PENDING_CLIENT;
@@ -350,7 +350,7 @@ static void on_node_event(struct rec *r, struct task *t, const struct rec_event 
         rec__admit(r, t, NULL);
     if (ev->kind == REC_EV_VIEW) t->run.drain_check_ms = 0; /* it may be what it waits for */
     if (ev->kind == REC_EV_LISTED) on_listed(r, t, newest_entry(ev, t));
-    if (ev->kind == REC_EV_RESUME && t->run.made == MADE_PUT_OFF) t->run.made = MADE_NOTHING;
+    if (ev->kind == REC_EV_RESUME && t->run.made == MADE_DEFERRED) t->run.made = MADE_NOTHING;
 }
 
 static void on_event(struct rec *r, const struct rec_event *ev) {

@@ -23,10 +23,10 @@ enum {
     REC_STARTS = 32,
     /* Tasks of a tenant that are prepared at a time. Each holds a descriptor for each mount until it starts. */
     REC_PREPARES = 64,
-    REC_CROWDS = 256,
+    REC_APP_BUCKETS = 256,
     /* Rate limit on conflict checks for a tenant's waiting tasks: about a tenth of the loop's time. */
-    REC_LOOKS_PER_MS = 10000,
-    REC_LOOKS_AHEAD_MS = 100,
+    REC_CHECKS_PER_MS = 10000,
+    REC_CHECKS_BURST_MS = 100,
     REC_BOOT_MS = 900000, /* micro-VM start; orlop-vm has shorter, more specific timeouts */
     REC_KILL_MS = 10000,  /* from CLOSE until "cannot be killed" is reported */
     /* Time for tenants to stop gracefully at node shutdown; then they get REC_KILL_MS more. */
@@ -44,7 +44,7 @@ enum rec_event_kind {
     REC_EV_PREPARED, /* health: HEALTH_STARTING if there is a check, else HEALTH_NONE; text: the command, if
                             * the image contributes to it */
     REC_EV_PREPARE_FAILED, /* retry: the error is transient */
-    REC_EV_PUT_OFF,        /* PREPARE has to wait for the sweep, the network or the proxy */
+    REC_EV_DEFERRED,       /* PREPARE has to wait for the sweep, the network or the proxy */
     REC_EV_RESUME,         /* one of those is ready */
     REC_EV_NO_CLIENT,      /* START was not sent: its client is not attached */
     REC_EV_CLIENT,         /* now it is */
@@ -161,10 +161,11 @@ struct rec {
     bool leased;       /* the lease for `on_partition: stop` is valid */
     uint64_t view_idx;
     int64_t now_ms;
-    int64_t hurry_ms;                              /* REC_HALT_MS after the halt began */
-    uint32_t starting[REC_CROWDS + TENANT_PLACES]; /* by a hash of the app, or by its tenant */
-    uint8_t preparing[TENANT_PLACES];
-    int64_t looked[TENANT_PLACES]; /* per-tenant rate limiter for conflict checks */
+    int64_t hurry_ms; /* REC_HALT_MS after the halt began */
+    uint32_t
+        starting[REC_APP_BUCKETS + TENANT_INDEXES]; /* by a hash of the app, or by its tenant */
+    uint8_t preparing[TENANT_INDEXES];
+    int64_t looked[TENANT_INDEXES]; /* per-tenant rate limiter for conflict checks */
     struct rec_actions *out;
     rec_trace_cb trace;
     void *trace_ctx;
@@ -180,7 +181,8 @@ must_use int rec_step(struct rec *r, const struct rec_event *ev, struct rec_acti
 int64_t rec_next_ms(const struct rec *r);
 
 /* The running task of SERVICE in the slot of T, which shares namespaces with it; NULL = none. */
-const struct task *rec_mate(const struct rec *r, const struct task *t, const char *service);
+const struct task *rec_namespace_owner(const struct rec *r, const struct task *t,
+                                       const char *service);
 
 /* Returns the latest finished task in T's slot before NEXT (NULL: the latest of all), or NULL. */
 const struct task *rec_predecessor(const struct rec *r, const struct task *t,

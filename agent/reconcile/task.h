@@ -65,7 +65,7 @@ struct task_ports {
 /* The state of `parts.prepared`. */
 enum attempt_made {
     MADE_NOTHING = 0,
-    MADE_PUT_OFF,    /* PREPARE is retried on REC_EV_RESUME */
+    MADE_DEFERRED,   /* PREPARE is retried on REC_EV_RESUME */
     MADE_PREPARED,   /* all that START needs */
     MADE_DESCRIBING, /* adopted from an earlier agent; a job recovers its configuration */
     MADE_DESCRIBED,  /* its stop signal, and what health checks, hooks and exec need */
@@ -92,12 +92,12 @@ struct attempt {
     int64_t describe_after_ms; /* retry of a description; 0: none has failed */
     Orlop__Health health;
     char health_output[TASK_HEALTH_OUTPUT_MAX];
-    struct task_ports ports; /* zeros: all are listened on, or it is not known */
-    uint64_t oom_kills;      /* processes of it that the kernel killed */
-    bool freezing, paused;   /* freeze requested; freeze complete */
-    int64_t freeze_since_ms; /* time of the first request; 0: none */
-    int64_t freeze_check_ms; /* time of the next poll */
-    size_t mates[JOIN_MAX];  /* cached indexes of the tasks whose namespaces it shares */
+    struct task_ports ports;     /* zeros: all are listened on, or it is not known */
+    uint64_t oom_kills;          /* processes of it that the kernel killed */
+    bool freezing, paused;       /* freeze requested; freeze complete */
+    int64_t freeze_since_ms;     /* time of the first request; 0: none */
+    int64_t freeze_check_ms;     /* time of the next poll */
+    size_t mates[SHARED_NS_MAX]; /* cached indexes of the tasks whose namespaces it shares */
 
     /* While it stops. */
     int64_t drain_check_ms;
@@ -127,7 +127,7 @@ struct task_parts {
     uint64_t amended; /* live_update.c: the revision applied in place; 0: none */
     char amend_failed[128];      /* the error, if that partly failed */
     struct health_watch *health; /* health.c: while it runs and is not paused */
-    struct silent_watch
+    struct listen_check
         *silent;             /* network/listen_check.c: until its published ports are listened on */
     struct hook_run *hooks;  /* hooks.c: its post_start or pre_stop */
     struct machine *booting; /* vm_startup.c: a micro-VM whose workload does not run yet */

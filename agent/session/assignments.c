@@ -12,7 +12,7 @@ enum { TOGETHER_BYTES = 1 << 20 }; /* larger ones are stored one by one */
 
 static void next_set(struct asession *s);
 
-void sets_drop(struct asession *s) {
+void assignments_drop(struct asession *s) {
     while (!list_empty(&s->sets.waiting)) {
         struct down *x = list_entry(s->sets.waiting.next, struct down, node);
         list_del(&x->node);
@@ -58,7 +58,7 @@ static void stored(void *ctx) {
     aview_changed(s->view); /* first: what may start now starts with the set at once */
     core_event(core, &(struct rec_event){.kind = REC_EV_SET});
     /* The lease may be short: the last leader has gone. */
-    if (synced) say_heartbeat(s);
+    if (synced) session_send_heartbeat(s);
     next_set(s);
 }
 
@@ -111,11 +111,11 @@ static void next_set(struct asession *s) {
     session__flush(s);
 }
 
-void sets_take(struct asession *s, struct down *d) {
+void assignments_receive(struct asession *s, struct down *d) {
     s->sets.bytes += d->bytes;
     list_add_tail(&s->sets.waiting, &d->node);
     if (s->sets.bytes > SESSION_WANTED_BYTES) {
-        sets_drop(s);
+        assignments_drop(s);
         bus_fail(s->leader->stream, -EFBIG,
                  "more than %d bytes of task assignments are waiting to be stored",
                  SESSION_WANTED_BYTES);

@@ -6,7 +6,8 @@
 
 static void look(struct inventory_net *ret) {
     struct err err = {0};
-    if (reach_look(&ret->reaches, &err) < 0) log_warn("session.routes", "err=\"%s\"", err.text);
+    if (host_subnets_scan(&ret->reaches, &err) < 0)
+        log_warn("session.routes", "err=\"%s\"", err.text);
     inventory_addresses(&ret->addresses);
 }
 
@@ -35,11 +36,11 @@ static void survey_done(uv_work_t *w, int status) {
     v->state = SURVEY_NONE;
     v->known = v->found;
     if (changed && !s->closing) say_anew(s);
-    if (again) asession_reaches(s);
+    if (again) asession_rescan(s);
     session__unref(s);
 }
 
-void asession_reaches(struct asession *s) {
+void asession_rescan(struct asession *s) {
     if (!s || s->closing) return;
     if (s->survey.state != SURVEY_NONE) {
         s->survey.state = SURVEY_OUTDATED;
@@ -47,9 +48,9 @@ void asession_reaches(struct asession *s) {
     }
     s->survey.state = SURVEY_RUNS;
     s->open_handles++;
-    core_queue(s->core, CORE_LOOKS, "", &s->survey.work, survey_run, survey_done);
+    core_queue(s->core, CORE_QUERIES, "", &s->survey.work, survey_run, survey_done);
 }
 
-void survey_first(struct asession *s) {
+void host_scan_initial(struct asession *s) {
     look(&s->survey.known);
 }

@@ -31,7 +31,7 @@ struct down {
     size_t bytes;
 };
 
-struct sets {
+struct assignments {
     struct list waiting; /* struct down */
     size_t bytes;
     bool storing, storing_full;
@@ -66,8 +66,8 @@ struct asession {
     bool report_due, applied_due, resync_due, status_due;
     struct list untold; /* tasks with an unreported status */
     /* Rate limiters for status reports: for all tenants, and per tenant. */
-    int64_t all_paid_us, paid_us[TENANT_PLACES];
-    struct sets sets;
+    int64_t all_paid_us, paid_us[TENANT_INDEXES];
+    struct assignments sets;
     struct survey survey;
     uv_timer_t heartbeat, status;
     bool closing;
@@ -77,28 +77,28 @@ struct asession {
 /* Sends pending messages in order until the streams are full. */
 void session__flush(struct asession *s);
 /* Handles D and takes ownership of it. */
-void session__heard(struct link *l, struct down *d);
+void session__receive(struct link *l, struct down *d);
 void session__lost(struct asession *s); /* the leader's stream has closed */
 void session__unref(struct asession *s);
 void session__drop(struct down *d);
 
-void survey_first(struct asession *s); /* blocks; for startup */
+void host_scan_initial(struct asession *s); /* blocks; for startup */
 
 /* These return false if the message cannot be sent yet. */
-bool say_hello(struct link *l);
-bool say_report(struct asession *s);
-bool say_statuses(struct asession *s);
-bool say_applied(struct asession *s);
-bool say_resync(struct asession *s);
-void say_heartbeat(struct asession *s);
+bool session_send_hello(struct link *l);
+bool session_send_report(struct asession *s);
+bool session_send_statuses(struct asession *s);
+bool session_send_applied(struct asession *s);
+bool session_send_resync(struct asession *s);
+void session_send_heartbeat(struct asession *s);
 
 /* links.c */
-void session__look(struct asession *s);
+void session__poll(struct asession *s);
 void session__again(struct asession *s); /* reopens superseded streams */
 void session__close_links(struct asession *s);
 
 /* assignments.c */
-void sets_take(struct asession *s, struct down *d); /* takes ownership of D */
-void sets_drop(struct asession *s);
+void assignments_receive(struct asession *s, struct down *d); /* takes ownership of D */
+void assignments_drop(struct asession *s);
 
 #endif

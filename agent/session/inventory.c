@@ -98,7 +98,7 @@ static int add_addresses(struct arena *a, const struct inventory_addresses *l,
     return 0;
 }
 
-static int add_reaches(struct arena *a, const struct reaches *r, Orlop__Inventory *inv) {
+static int add_reaches(struct arena *a, const struct host_subnets *r, Orlop__Inventory *inv) {
     Orlop__Reach *v = arena_alloc(a, (r->n + 1) * sizeof *v);
     inv->reaches = arena_alloc(a, (r->n + 1) * sizeof *inv->reaches);
     if (!v || !inv->reaches) return -ENOMEM;

@@ -33,7 +33,7 @@ static void look(struct alease *l) {
     core_event(l->core, &(struct rec_event){.kind = REC_EV_LEASE, .idx = held});
 }
 
-void alease_answered(struct alease *l, int64_t sent_ms, bool needed) {
+void alease_renew(struct alease *l, int64_t sent_ms, bool needed) {
     int64_t until = needed ? sent_ms + LEASE_MS : LEASE_NONE, now = atomic_load(&l->page->until_ms);
     bool late = needed && now != LEASE_NONE && until < now;
     if (!late) atomic_store(&l->page->until_ms, until);

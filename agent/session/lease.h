@@ -15,7 +15,7 @@ struct alease;
 
 must_use int alease_new(struct core *core, struct alease **ret, struct err *err);
 /* Renews the lease for the heartbeat sent at SENT_MS (CLOCK_BOOTTIME). NEEDED: there are other nodes. */
-void alease_answered(struct alease *l, int64_t sent_ms, bool needed);
+void alease_renew(struct alease *l, int64_t sent_ms, bool needed);
 void alease_close(struct alease *l); /* the lease stays valid until it expires */
 
 #endif

@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 
 static void on_reopen(uv_timer_t *t) {
-    session__look(t->data);
+    session__poll(t->data);
 }
 
 static void look_in(struct asession *s, int64_t ms) {
@@ -28,7 +28,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     d->bytes = len;
     d->message = arena_unpack(&d->arena, &orlop__agent_down__descriptor, body, len);
     if (d->message) {
-        session__heard(l, d);
+        session__receive(l, d);
         return;
     }
     session__drop(d);
@@ -82,7 +82,7 @@ static void open_stream(struct link *l, int64_t now_ms) {
     l->passed_over = false;
 }
 
-void session__look(struct asession *s) {
+void session__poll(struct asession *s) {
     if (s->closing || !may_hello(s)) return;
     int64_t now_ms = clock_mono_ms(), next_ms = INT64_MAX;
     bool opened = false;
@@ -124,7 +124,7 @@ void asession_conn_up(struct asession *s, struct bus_conn *c) {
         return;
     }
     *l = (struct link){.session = s, .conn = c};
-    session__look(s);
+    session__poll(s);
 }
 
 void asession_conn_down(struct asession *s, struct bus_conn *c) {

@@ -103,7 +103,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     if (s->renewal && (c == s->own || (p && p->up)) && method == ORLOP__METHOD__RENEW) {
         renewal_up(s->renewal, c); /* there is another CA */
         const Orlop__Empty yes = ORLOP__EMPTY__INIT;
-        bus_answer_pb(stream, &yes.base);
+        bus_respond_pb(stream, &yes.base);
     } else if (c == s->own || (p && p->up)) {
         s->ops->request(s->ctx, stream, method, body, len);
     } else
@@ -170,7 +170,7 @@ static void find_address(struct schedulers *s, const Orlop__Members *m) {
     for (size_t i = 0; i < m->n_members; i++) {
         char host[HOST_MAX];
         struct host_ip ip;
-        if (!host_towards(host_of(m->members[i]->address, host, NULL), &ip)) continue;
+        if (!host_source_ip(host_of(m->members[i]->address, host, NULL), &ip)) continue;
         if (!found || is_here(s, m->members[i]->node)) s->core->address = ip;
         found = true;
     }
@@ -259,7 +259,7 @@ static bool begin_anew(struct schedulers *s) {
     return kill(getpid(), SIGTERM) == 0;
 }
 
-void schedulers_heard(struct schedulers *s, const Orlop__Members *m) {
+void schedulers_set_members(struct schedulers *s, const Orlop__Members *m) {
     if (begin_anew(s) || !s->identity || s->closing || m->idx <= s->idx || !m->n_members) return;
     take(s, m);
     save(s, m);

@@ -28,7 +28,7 @@ struct schedulers_ops {
 must_use int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
                             const struct schedulers_ops *ops, void *ctx, struct schedulers **ret,
                             struct err *err);
-void schedulers_heard(struct schedulers *s, const Orlop__Members *m);
+void schedulers_set_members(struct schedulers *s, const Orlop__Members *m);
 void schedulers_close(struct schedulers *s); /* before the bus */
 void schedulers_free(struct schedulers *s);  /* after the loop exits; S may be NULL */
 

@@ -37,7 +37,7 @@ static void say_address(const struct core *core, Orlop__Inventory *inv) {
         (ProtobufCBinaryData){sizeof core->address.v6, (uint8_t *) (uintptr_t) core->address.v6};
 }
 
-bool say_hello(struct link *l) {
+bool session_send_hello(struct link *l) {
     const struct core *core = l->session->core;
     const struct astore_info *i = astore_info(core->store);
     struct arena a;
@@ -70,7 +70,7 @@ bool say_hello(struct link *l) {
     up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     up.hello = &h;
     bool sent = send_on(l, &up);
-    if (sent) asession_reaches(l->session); /* of resolv.conf the kernel tells nothing */
+    if (sent) asession_rescan(l->session); /* of resolv.conf the kernel tells nothing */
     arena_fini(&a);
     return sent;
 }
@@ -132,7 +132,7 @@ static void mark_all_untold(struct asession *s) {
     }
 }
 
-bool say_report(struct asession *s) {
+bool session_send_report(struct asession *s) {
     struct arena a;
     arena_init(&a, SESSION__BUDGET);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
@@ -155,7 +155,7 @@ bool say_report(struct asession *s) {
     return sent;
 }
 
-bool say_statuses(struct asession *s) {
+bool session_send_statuses(struct asession *s) {
     struct arena a;
     arena_init(&a, SESSION__BUDGET);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
@@ -171,7 +171,7 @@ bool say_statuses(struct asession *s) {
     return sent;
 }
 
-bool say_applied(struct asession *s) {
+bool session_send_applied(struct asession *s) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Applied m = ORLOP__APPLIED__INIT;
     m.idx = s->applied_idx;
@@ -180,7 +180,7 @@ bool say_applied(struct asession *s) {
     return send_up(s, &up);
 }
 
-bool say_resync(struct asession *s) {
+bool session_send_resync(struct asession *s) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Version have = ORLOP__VERSION__INIT;
     have.inc = astore_info(s->core->store)->inc;
@@ -190,7 +190,7 @@ bool say_resync(struct asession *s) {
     return send_up(s, &up);
 }
 
-void say_heartbeat(struct asession *s) {
+void session_send_heartbeat(struct asession *s) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
     h.n = ++s->n_heartbeat;
@@ -208,9 +208,9 @@ void say_heartbeat(struct asession *s) {
     if (s->ops->disk && s->ops->disk(s->core, &space) == 0)
         h.disk = disk_space_to_pb(&space, &disk);
     Orlop__Firewall firewall;
-    afirewall_tell(s->firewall, &firewall);
+    afirewall_status(s->firewall, &firewall);
     h.firewall = &firewall;
-    Orlop__TakenPort taken[PORTS_TOLD], *all[PORTS_TOLD];
+    Orlop__TakenPort taken[PORTS_REPORTED_MAX], *all[PORTS_REPORTED_MAX];
     h.taken = all;
     h.n_taken = aview_taken_ports(s->view, taken);
     for (size_t i = 0; i < h.n_taken; i++) all[i] = &taken[i];

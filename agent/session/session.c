@@ -20,7 +20,7 @@
 static void say_hellos(struct asession *s) {
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++) {
         struct link *l = &s->links[i];
-        if (l->stream && l->hello_due) l->hello_due = !say_hello(l);
+        if (l->stream && l->hello_due) l->hello_due = !session_send_hello(l);
     }
 }
 
@@ -32,7 +32,7 @@ static void on_status_timer(uv_timer_t *t) {
 
 static void tell_soon(struct asession *s) {
     if (!uv_is_active((uv_handle_t *) &s->status))
-        uv_timer_start(&s->status, on_status_timer, SESSION_UNDER_WAY_MS, 0);
+        uv_timer_start(&s->status, on_status_timer, SESSION_BATCH_MS, 0);
 }
 
 void session__flush(struct asession *s) {
@@ -41,14 +41,14 @@ void session__flush(struct asession *s) {
     if (s->stage < S_WELCOMED) return;
     /* A set of the session before that is on its way to disk belongs to the report. */
     if (s->report_due && !s->sets.storing) {
-        s->report_due = !say_report(s);
+        s->report_due = !session_send_report(s);
         asession_heartbeat(s); /* before the node is up */
     }
     if (s->report_due || s->stage < S_REPORTED) return;
-    if (s->resync_due) s->resync_due = !say_resync(s);
-    if (s->status_due) s->status_due = !say_statuses(s);
+    if (s->resync_due) s->resync_due = !session_send_resync(s);
+    if (s->status_due) s->status_due = !session_send_statuses(s);
     if (!s->status_due && !list_empty(&s->untold)) tell_soon(s); /* beyond their tenants' shares */
-    if (s->applied_due && s->stage == S_SYNCED) s->applied_due = !say_applied(s);
+    if (s->applied_due && s->stage == S_SYNCED) s->applied_due = !session_send_applied(s);
 }
 
 /* Nobody waits for what is only on its way, and the next news of it comes soon. */
@@ -72,19 +72,19 @@ void asession_applied(struct asession *s, uint64_t idx) {
     s->applied_idx = idx;
     s->applied_due = true;
     session__flush(s);
-    session__look(s);
+    session__poll(s);
 }
 
 void asession_heartbeat(struct asession *s) {
-    if (s && s->stage >= S_REPORTED) say_heartbeat(s);
+    if (s && s->stage >= S_REPORTED) session_send_heartbeat(s);
 }
 
 static void on_heartbeat(uv_timer_t *t) {
     asession_heartbeat(t->data);
 }
 
-void asession_look(struct asession *s) {
-    if (s) session__look(s);
+void asession_poll(struct asession *s) {
+    if (s) session__poll(s);
 }
 
 /* ---- receiving ---- */
@@ -99,7 +99,7 @@ static void forget(struct asession *s) {
     s->leader = NULL;
     s->inc = s->number = 0;
     s->report_due = s->resync_due = false;
-    sets_drop(s);
+    assignments_drop(s);
 }
 
 void session__lost(struct asession *s) {
@@ -190,7 +190,7 @@ static bool is_mine(const struct link *l, const Orlop__AgentDown *d) {
     return s->leader == l && d->session == s->number && d->inc == astore_info(s->core->store)->inc;
 }
 
-void session__heard(struct link *l, struct down *d) {
+void session__receive(struct link *l, struct down *d) {
     struct asession *s = l->session;
     const Orlop__AgentDown *m = d->message;
     switch (is_mine(l, m) ? m->what_case : ORLOP__AGENT_DOWN__WHAT__NOT_SET) {
@@ -204,7 +204,7 @@ void session__heard(struct link *l, struct down *d) {
         on_committed(s, m->committed);
         break;
     case ORLOP__AGENT_DOWN__WHAT_WANTED:
-        sets_take(s, d);
+        assignments_receive(s, d);
         return;
     case ORLOP__AGENT_DOWN__WHAT_MEMBERS:
         if (s->ops->members) s->ops->members(s->ctx, m->members);
@@ -231,7 +231,7 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
     s->firewall = firewall;
     s->ops = ops;
     s->ctx = ctx;
-    survey_first(s);
+    host_scan_initial(s);
     list_init(&s->untold);
     list_init(&s->sets.waiting);
     uv_timer_t *timers[] = {&s->heartbeat, &s->status, &s->reopen};
@@ -256,7 +256,7 @@ static void on_handle_closed(uv_handle_t *h) {
 void asession_close(struct asession *s) {
     if (!s || s->closing) return;
     s->closing = true;
-    sets_drop(s);
+    assignments_drop(s);
     session__close_links(s);
     uv_close((uv_handle_t *) &s->heartbeat, on_handle_closed);
     uv_close((uv_handle_t *) &s->status, on_handle_closed);

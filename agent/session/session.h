@@ -19,7 +19,7 @@ struct bus_conn;
 
 enum {
     SESSION_HEARTBEAT_MS = 1000,
-    SESSION_UNDER_WAY_MS = 50, /* batching delay for "preparing" and "starting" */
+    SESSION_BATCH_MS = 50, /* batching delay for "preparing" and "starting" */
     SESSION_REOPEN_MS = 1000,
     SESSION_WANTED_BYTES = 64 << 20,
     SESSION_LINKS_MAX = 16,
@@ -48,9 +48,9 @@ void asession_conn_down(struct asession *s, struct bus_conn *c); /* harmless whe
 void asession_status(struct asession *s, struct task *t);        /* queues T's changed status */
 void asession_applied(struct asession *s, uint64_t idx);
 /* Rescans the host's addresses and IP routes, and sends a new Hello if they changed. */
-void asession_reaches(struct asession *s);
+void asession_rescan(struct asession *s);
 void asession_heartbeat(struct asession *s); /* sends one immediately */
-void asession_look(struct asession *s);      /* retries a deferred Hello */
+void asession_poll(struct asession *s);      /* retries a deferred Hello */
 /* Returns the connection to the leader, or NULL. */
 struct bus_conn *asession_conn(const struct asession *s);
 void asession_close(struct asession *s);
@@ -66,7 +66,7 @@ struct inventory_addresses {
 };
 void inventory_addresses(struct inventory_addresses *ret); /* [any]; may wait for the kernel */
 struct inventory_net {
-    struct reaches reaches;
+    struct host_subnets reaches;
     struct inventory_addresses addresses;
 };
 /* Strings are in the arena. */

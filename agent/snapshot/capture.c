@@ -64,8 +64,8 @@ struct capture {
     const Orlop__CaptureRequest *request;
     enum capture_step step;
     bool working, may_go_on;
-    struct still **stills; /* one for each task of the request; NULL: not begun, or ended */
-    size_t awaited;        /* of them */
+    struct quiesce **stills; /* one for each task of the request; NULL: not begun, or ended */
+    size_t awaited;          /* of them */
     int64_t frozen_ns;
     uv_timer_t timer;
     Orlop__CaptureNews sealed;
@@ -85,15 +85,15 @@ struct capture {
 /* ---- in the pool ---- */
 
 static int begin_taking(struct capture *c, struct capture_sources *s) {
-    char path[FOLDERS_PATH_MAX];
+    char path[SNAPDIR_PATH_MAX];
     struct snapstore store =
-        folders_store(&c->part->core->paths, c->request->app, &c->cancel, path);
+        snapdir_store(&c->part->core->paths, c->request->app, &c->cancel, path);
     /* Twice: what is written meanwhile is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (tenant_len(c->request->app)) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
-    if (r == 0) c->room_bytes += snapstore_room(s->taking);
+    if (r == 0) c->room_bytes += snapstore_estimate(s->taking);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
@@ -132,7 +132,7 @@ static void capture_job_done(uv_work_t *w, int status);
 static void queue_capture_job(struct capture *c, enum capture_step step) {
     c->step = c->job = step;
     c->working = true;
-    core_queue(c->part->core, step == CAPTURE_SETTLES ? CORE_MOMENTS : CORE_SNAPSHOTS,
+    core_queue(c->part->core, step == CAPTURE_SETTLES ? CORE_FROZEN : CORE_SNAPSHOTS,
                c->request->app, &c->work, run_capture_job, capture_job_done);
 }
 
@@ -153,7 +153,7 @@ static void clear_up_capture(struct capture *c) {
     if (c->working || c->stream) return;
     for (size_t i = 0; i < c->sealed.n_trees; i++)
         if (c->places[i].memory)
-            memory_remove_folder(c->part->core, c->request->app, c->places[i].memory);
+            memory_remove_dir(c->part->core, c->request->app, c->places[i].memory);
     list_del(&c->link);
     uv_close((uv_handle_t *) &c->timer, on_capture_closed);
 }
@@ -165,8 +165,8 @@ static void fail_capture(struct capture *c, const struct err *err) {
     c->cancel = true;
     uv_timer_stop(&c->timer);
     for (size_t i = 0; i < c->request->n_tasks; i++)
-        if (c->stills[i]) still_end(steal_ptr(&c->stills[i]), NULL, NULL);
-    still_forget(c->part, c);
+        if (c->stills[i]) quiesce_end(steal_ptr(&c->stills[i]), NULL, NULL);
+    quiesce_forget(c->part, c);
     if (c->stream) bus_fail(c->stream, err->code, "%s", err->text);
 }
 
@@ -224,7 +224,7 @@ static int keep_memories(struct capture *c, struct err *err) {
         size_t k = 0;
         if (q->places[i]->place->kind != ORLOP__SNAP_PLACE__KIND__MEMORY) continue;
         while (k < q->n_tasks && !str_eq(q->tasks[k]->task, q->places[i]->task)) k++;
-        bool runs = k < q->n_tasks && still_keep_memory(c->stills[k], c->places[i].folder);
+        bool runs = k < q->n_tasks && quiesce_keep_memory(c->stills[k], c->places[i].folder);
         if (runs != (c->places[i].memory != NULL))
             return err_say(err, -EBUSY, "a container of %s is starting or stopping: try again",
                            q->places[i]->place->service);
@@ -238,7 +238,8 @@ static void run_before(struct capture *c) {
     c->awaited = c->request->n_tasks;
     uv_timer_start(&c->timer, on_capture_late, CAPTURE_READY_MS, 0);
     for (size_t i = 0; i < c->request->n_tasks; i++) {
-        if (still_begin(c->part, c->request->tasks[i], on_still_ready, c, &c->stills[i], &err) == 0)
+        if (quiesce_begin(c->part, c->request->tasks[i], on_still_ready, c, &c->stills[i], &err) ==
+            0)
             continue;
         fail_with(c, err.code, err.text);
         return;
@@ -253,7 +254,7 @@ static void save_all(struct capture *c) {
     struct err err = {0};
     c->step = CAPTURE_SAVES;
     for (size_t i = 0; i < c->request->n_tasks; i++) {
-        int r = still_save(c->stills[i], &err);
+        int r = quiesce_save(c->stills[i], &err);
         c->awaited += r == 1;
         if (r >= 0) continue;
         fail_with(c, r, err.text);
@@ -269,16 +270,16 @@ static void freeze_all(uv_timer_t *t) {
     struct err err = {0};
     bool all = true, only_guests = true; /* are waited for */
     for (size_t i = 0; i < c->request->n_tasks; i++) {
-        int r = still_freeze(c->stills[i], &err);
+        int r = quiesce_freeze(c->stills[i], &err);
         all = all && r == 1;
-        only_guests = only_guests && (r == 1 || still_asks_guest(c->stills[i]));
+        only_guests = only_guests && (r == 1 || quiesce_asks_guest(c->stills[i]));
         if (r >= 0) continue;
         fail_with(c, r, err.text);
         return;
     }
     uv_update_time(t->loop);
     /* A guest has to get its turn and answer; the kernel need not. */
-    int64_t limit_ms = only_guests ? CAPTURE_STILL_MS : CAPTURE_SILENT_MS;
+    int64_t limit_ms = only_guests ? CAPTURE_FROZEN_MS : CAPTURE_SILENT_MS;
     if (all) {
         save_all(c);
     } else if (clock_mono_ns() - c->frozen_ns < limit_ms * 1000000) {
@@ -305,7 +306,7 @@ static void answer_sealed(struct capture *c) {
     log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app,
              c->files.n + c->memories.n, c->sealed.still_us);
     c->step = CAPTURE_OVER;
-    bus_answer_pb(c->stream, &c->sealed.base);
+    bus_respond_pb(c->stream, &c->sealed.base);
 }
 
 static void on_still_ended(void *ctx, const struct err *err) {
@@ -319,14 +320,14 @@ static void thaw_all(struct capture *c) {
     struct err err = {0};
     if (c->step != CAPTURE_SETTLED || !c->may_go_on) return;
     for (size_t i = 0; i < c->request->n_tasks; i++) {
-        if (still_check(c->stills[i], &err) == 0) continue;
+        if (quiesce_check(c->stills[i], &err) == 0) continue;
         fail_with(c, err.code, err.text);
         return;
     }
     uv_timer_stop(&c->timer);
     c->awaited = c->request->n_tasks;
     for (size_t i = 0; i < c->request->n_tasks; i++)
-        still_end(steal_ptr(&c->stills[i]), on_still_ended, c);
+        quiesce_end(steal_ptr(&c->stills[i]), on_still_ended, c);
     if (c->awaited) c->sealed.still_us = (uint32_t) ((clock_mono_ns() - c->frozen_ns) / 1000);
     queue_capture_job(c, CAPTURE_SEALS);
 }
@@ -368,7 +369,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__GO_ON && !c->may_go_on &&
                c->step >= CAPTURE_SAVES && c->step <= CAPTURE_SETTLED) {
         c->may_go_on = true;
-        uv_timer_start(&c->timer, on_capture_late, CAPTURE_STILL_MS, 0);
+        uv_timer_start(&c->timer, on_capture_late, CAPTURE_FROZEN_MS, 0);
         if (!c->request->n_tasks) uv_timer_stop(&c->timer); /* nobody stands still for it */
         thaw_all(c);
     } else {
@@ -388,12 +389,12 @@ static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *e
 
 /* BUF, or NULL where there is none. */
 static const char *find_volume_folder(const struct capture *c, const char *volume,
-                                      Orlop__CapturedTree *ret, char buf[static FOLDERS_PATH_MAX]) {
-    char dir[FOLDERS_PATH_MAX];
-    ret->elsewhere = folders_is_elsewhere(folders_volume(&c->part->core->paths, volume, dir));
-    snprintf(buf, FOLDERS_PATH_MAX, "%.*s/disk", FOLDERS_PATH_MAX - 8, dir);
+                                      Orlop__CapturedTree *ret, char buf[static SNAPDIR_PATH_MAX]) {
+    char dir[SNAPDIR_PATH_MAX];
+    ret->elsewhere = snapdir_is_elsewhere(snapdir_volume(&c->part->core->paths, volume, dir));
+    snprintf(buf, SNAPDIR_PATH_MAX, "%.*s/disk", SNAPDIR_PATH_MAX - 8, dir);
     ret->machine = access(buf, F_OK) == 0;
-    snprintf(buf, FOLDERS_PATH_MAX, "%.*s%s", FOLDERS_PATH_MAX - 8, dir,
+    snprintf(buf, SNAPDIR_PATH_MAX, "%.*s%s", SNAPDIR_PATH_MAX - 8, dir,
              ret->machine ? "" : "/_data");
     return ret->elsewhere || access(buf, F_OK) < 0 ? NULL : buf;
 }
@@ -406,12 +407,12 @@ static void add_source(struct capture_sources *s, struct capture_place *p, int f
 }
 
 static int open_memory(struct capture *c, size_t i, const struct task *t, struct err *err) {
-    char path[FOLDERS_PATH_MAX];
+    char path[SNAPDIR_PATH_MAX];
     if (t->state != TASK_RUNNING) return 0;
     if (!c->files.n)
         return err_say(err, -EPROTO, "cannot save a container's memory without its files");
     int r = memory_check(c->part, t, c->request, &c->memory_bytes, err);
-    if (r == 0) r = memory_make_folder(&c->part->core->paths, path, err);
+    if (r == 0) r = memory_make_dir(&c->part->core->paths, path, err);
     if (r < 0) return r;
     c->places[i].memory = core_must(arena_strdup(&c->arena, path));
     add_source(&c->memories, &c->places[i], r, NULL);
@@ -420,11 +421,11 @@ static int open_memory(struct capture *c, size_t i, const struct task *t, struct
 
 static int open_place(struct capture *c, size_t i, struct err *err) {
     const Orlop__CapturePlace *p = c->request->places[i];
-    char buf[FOLDERS_PATH_MAX];
+    char buf[SNAPDIR_PATH_MAX];
     Orlop__CapturedTree *tree = c->sealed.trees[c->sealed.n_trees++] =
         core_must(arena_alloc(&c->arena, sizeof *tree));
     orlop__captured_tree__init(tree);
-    int r = folders_check(p->place, c->request->app, err);
+    int r = snapdir_check(p->place, c->request->app, err);
     if (r < 0) return r;
     bool is_volume = p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
     const struct task *t = rec_task(&c->part->core->rec, p->task);
@@ -435,7 +436,7 @@ static int open_place(struct capture *c, size_t i, struct err *err) {
     const char *path =
         is_volume
             ? find_volume_folder(c, p->place->volume, tree, buf)
-            : folders_of_slot(
+            : snapdir_of_slot(
                   c->part->core, c->request->app, p->place,
                   p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL, buf);
     if (!path) return 0;

@@ -14,18 +14,18 @@
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 
-struct snapstore folders_store(const struct paths *p, const char *of, const atomic_bool *cancel,
-                               char buf[static FOLDERS_PATH_MAX]) {
+struct snapstore snapdir_store(const struct paths *p, const char *of, const atomic_bool *cancel,
+                               char buf[static SNAPDIR_PATH_MAX]) {
     int len = (int) tenant_len(of) - 1;
-    snprintf(buf, FOLDERS_PATH_MAX, "%s/" FOLDERS_STORES "/%.*s", p->state, len > 0 ? len : 1,
-             len > 0 ? of : FOLDERS_NO_TENANT);
+    snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_STORES "/%.*s", p->state, len > 0 ? len : 1,
+             len > 0 ? of : SNAPDIR_NO_TENANT);
     return (struct snapstore){.path = buf,
-                              .keep_free_bytes = FOLDERS_KEEP_FREE_BYTES,
+                              .keep_free_bytes = SNAPDIR_KEEP_FREE_BYTES,
                               .cancel = cancel,
-                              .most_small_chunks = len > 0 ? FOLDERS_TENANT_SMALL_CHUNKS : 0};
+                              .most_small_chunks = len > 0 ? SNAPDIR_TENANT_SMALL_CHUNKS : 0};
 }
 
-int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {
+int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {
     bool ok = place && volumes_name_ok(app);
     if (ok && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         ok = volumes_name_ok(place->volume) && tenant_same(place->volume, app);
@@ -37,9 +37,9 @@ int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *er
     return ok ? 0 : err_say(err, -EINVAL, "invalid or unsupported snapshot part");
 }
 
-const char *folders_volume(const struct paths *p, const char *volume,
-                           char buf[static FOLDERS_PATH_MAX]) {
-    snprintf(buf, FOLDERS_PATH_MAX, "%s/volumes/%s", p->state, volume);
+const char *snapdir_volume(const struct paths *p, const char *volume,
+                           char buf[static SNAPDIR_PATH_MAX]) {
+    snprintf(buf, SNAPDIR_PATH_MAX, "%s/volumes/%s", p->state, volume);
     return buf;
 }
 
@@ -48,38 +48,38 @@ static const char *part_of_task(const Orlop__SnapPlace *place) {
     return place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? PREPARE_ROOT : PREPARE_ANONYMOUS;
 }
 
-const char *folders_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
-                         char buf[static FOLDERS_PATH_MAX]) {
-    size_t n = (size_t) snprintf(buf, FOLDERS_PATH_MAX, "%s/" FOLDERS_SWAPS "/%016llx", p->state,
+const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
+                         char buf[static SNAPDIR_PATH_MAX]) {
+    size_t n = (size_t) snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_SWAPS "/%016llx", p->state,
                                  (unsigned long long) id);
     if (place && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
-        snprintf(buf + n, FOLDERS_PATH_MAX - n, "/volume-%s", place->volume);
+        snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/volume-%s", place->volume);
     else if (place)
-        snprintf(buf + n, FOLDERS_PATH_MAX - n, "/%s-%s-%u", part_of_task(place), place->service,
+        snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/%s-%s-%u", part_of_task(place), place->service,
                  place->slot);
     return buf;
 }
 
 static const char *part_path(const struct paths *p, const struct task *t,
-                             const Orlop__SnapPlace *place, char buf[static FOLDERS_PATH_MAX]) {
+                             const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]) {
     char dir[PREPARE_PATH_MAX];
-    snprintf(buf, FOLDERS_PATH_MAX, "%s/%s", prepare_task_dir(p, t->id, dir), part_of_task(place));
+    snprintf(buf, SNAPDIR_PATH_MAX, "%s/%s", prepare_task_dir(p, t->id, dir), part_of_task(place));
     return buf;
 }
 
-bool folders_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place) {
+bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place) {
     const Orlop__TaskSpec *s = t->st ? t->st->spec : NULL;
     return s && s->slot == place->slot && str_eq(s->service, place->service) && str_eq(s->app, app);
 }
 
-const char *folders_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
-                            const char *root, char buf[static FOLDERS_PATH_MAX]) {
+const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
+                            const char *root, char buf[static SNAPDIR_PATH_MAX]) {
     const struct task *last = NULL;
     void *value;
     if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return NULL;
     for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!folders_is_of_slot(t, app, place) || (root && !str_eq(t->st->spec->root, root)))
+        if (!snapdir_is_of_slot(t, app, place) || (root && !str_eq(t->st->spec->root, root)))
             continue;
         bool later = !last || t->st->spec->assigned_idx > last->st->spec->assigned_idx;
         if (later && access(part_path(&c->paths, t, place, buf), F_OK) == 0) last = t;
@@ -87,7 +87,7 @@ const char *folders_of_slot(const struct core *c, const char *app, const Orlop__
     return last ? part_path(&c->paths, last, place, buf) : NULL;
 }
 
-bool folders_is_elsewhere(const char *dir) {
+bool snapdir_is_elsewhere(const char *dir) {
     const Orlop__VolumeCreateRequest *made = NULL;
     struct arena a;
     arena_init(&a, VOLUMES_MADE_BUDGET);
@@ -98,20 +98,20 @@ bool folders_is_elsewhere(const char *dir) {
 
 struct swapped {
     const char *part;
-    char from[FOLDERS_PATH_MAX + 8], to[FOLDERS_PATH_MAX];
+    char from[SNAPDIR_PATH_MAX + 8], to[SNAPDIR_PATH_MAX];
 };
 
 /* False: T has that part already, or there is none. */
 static bool find_part(const struct paths *p, const struct task *t, Orlop__SnapPlace__Kind kind,
                       struct swapped *ret) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
-    char swap[FOLDERS_PATH_MAX];
+    char swap[SNAPDIR_PATH_MAX];
     place.service = t->st->spec->service;
     place.slot = t->st->spec->slot;
     place.kind = kind;
     ret->part = part_of_task(&place);
     snprintf(ret->from, sizeof ret->from, "%s/%s",
-             folders_swap(p, t->st->orders.swap, &place, swap),
+             snapdir_swap(p, t->st->orders.swap, &place, swap),
              t->st->orders.swap_back ? "old" : "new");
     return access(part_path(p, t, &place, ret->to), F_OK) < 0 && access(ret->from, F_OK) == 0;
 }
@@ -120,7 +120,7 @@ static bool find_part(const struct paths *p, const struct task *t, Orlop__SnapPl
 static int take_part(const struct paths *p, const struct task *t, const struct swapped *s,
                      struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    int r = remains_note(p, t->st->spec, s->from, err);
+    int r = orphans_note(p, t->st->spec, s->from, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, prepare_task_dir(p, t->id, dir), 0700);
     if (r == 0 && rename(s->from, s->to) < 0) r = -errno;
@@ -128,7 +128,7 @@ static int take_part(const struct paths *p, const struct task *t, const struct s
 }
 
 /* The app may have been updated since they were staged, and a quota counts T as it is now. */
-int folders_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
     static const Orlop__SnapPlace__Kind kinds[] = {ORLOP__SNAP_PLACE__KIND__ANONYMOUS,
                                                    ORLOP__SNAP_PLACE__KIND__ROOT,
                                                    ORLOP__SNAP_PLACE__KIND__MEMORY};

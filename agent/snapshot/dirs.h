@@ -9,35 +9,35 @@
 #include "snapshot.pb-c.h"
 
 enum {
-    FOLDERS_PATH_MAX = PREPARE_PATH_MAX + 256,
-    FOLDERS_KEEP_FREE_BYTES = 128 << 20,   /* enough for a scheduler on this node to keep writing */
-    FOLDERS_TENANT_SMALL_CHUNKS = 2000000, /* 200 MB of our memory */
+    SNAPDIR_PATH_MAX = PREPARE_PATH_MAX + 256,
+    SNAPDIR_KEEP_FREE_BYTES = 128 << 20,   /* enough for a scheduler on this node to keep writing */
+    SNAPDIR_TENANT_SMALL_CHUNKS = 2000000, /* 200 MB of our memory */
 };
-#define FOLDERS_STORES "snapshots"
-#define FOLDERS_NO_TENANT "_"
-#define FOLDERS_SWAPS "swaps"
-#define FOLDERS_MEMORY "memory" /* temporary memory dumps; removed at agent startup */
+#define SNAPDIR_STORES "snapshots"
+#define SNAPDIR_NO_TENANT "_"
+#define SNAPDIR_SWAPS "swaps"
+#define SNAPDIR_MEMORY "memory" /* temporary memory dumps; removed at agent startup */
 
 /* Returns the store of OF's tenant ("<tenant>@<name>"). BUF holds its path. */
-struct snapstore folders_store(const struct paths *p, const char *of, const atomic_bool *cancel,
-                               char buf[static FOLDERS_PATH_MAX]);
+struct snapstore snapdir_store(const struct paths *p, const char *of, const atomic_bool *cancel,
+                               char buf[static SNAPDIR_PATH_MAX]);
 
 /* Validates an untrusted PLACE: its names must be safe in paths, and belong to APP's tenant. */
-must_use int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *err);
-const char *folders_volume(const struct paths *p, const char *volume,
-                           char buf[static FOLDERS_PATH_MAX]);
+must_use int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *err);
+const char *snapdir_volume(const struct paths *p, const char *volume,
+                           char buf[static SNAPDIR_PATH_MAX]);
 /* Returns PLACE's staging directory in swap ID, or the swap's directory if PLACE is NULL. */
-const char *folders_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
-                         char buf[static FOLDERS_PATH_MAX]);
+const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
+                         char buf[static SNAPDIR_PATH_MAX]);
 /* Finds a container's files in the last prepared task of its slot; ROOT, if set, selects only tasks with that root.
  * Returns NULL if there are none, and always for memory. [loop] */
-const char *folders_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
-                            const char *root, char buf[static FOLDERS_PATH_MAX]);
-bool folders_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place);
+const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
+                            const char *root, char buf[static SNAPDIR_PATH_MAX]);
+bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place);
 /* True if the volume in DIR was created manually with driver options, so that its data is elsewhere. */
-bool folders_is_elsewhere(const char *dir);
+bool snapdir_is_elsewhere(const char *dir);
 
 /* Moves the files restored for T's slot to T, unless it has its own. [loop] */
-must_use int folders_take_swapped(const struct paths *p, const struct task *t, struct err *err);
+must_use int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err);
 
 #endif

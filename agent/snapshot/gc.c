@@ -42,7 +42,7 @@ static void free_sweep(struct trees_sweep *j) {
 static int sweep_store(struct trees_sweep *j, const char *tenant) {
     static const Orlop__NodeSweepRequest__Of none = ORLOP__NODE_SWEEP_REQUEST__OF__INIT;
     const Orlop__NodeSweepRequest__Of *of = &none;
-    char path[FOLDERS_PATH_MAX], full[TENANT_FULL_MAX];
+    char path[SNAPDIR_PATH_MAX], full[TENANT_FULL_MAX];
     for (size_t i = 0; i < j->request->n_stores; i++)
         if (str_eq(j->request->stores[i]->tenant, tenant)) of = j->request->stores[i];
     auto_free struct snapstore_id *roots = mem_array(of->n_trees + 1, sizeof *roots);
@@ -51,7 +51,7 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
         if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
             return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");
     const struct snapstore store =
-        folders_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
+        snapdir_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
     struct snapstore_swept swept = {0};
     struct err err = {0};
@@ -69,16 +69,16 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
 
 static void run_trees_sweep(uv_work_t *w) {
     struct trees_sweep *j = container_of(w, struct trees_sweep, work);
-    char path[FOLDERS_PATH_MAX];
+    char path[SNAPDIR_PATH_MAX];
     for (size_t i = 0; i < j->swaps.n; i++) {
         int r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
         if (r < 0) err_set(&j->err, r, "remove %s", j->swaps.v[i]);
     }
-    DIR *d = opendir(paths_state(&j->part->core->paths, FOLDERS_STORES, path));
+    DIR *d = opendir(paths_state(&j->part->core->paths, SNAPDIR_STORES, path));
     if (!d) return;
     const struct strv busy = {.v = j->request->busy, .n = j->request->n_busy};
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        const char *tenant = str_eq(e->d_name, FOLDERS_NO_TENANT) ? "" : e->d_name;
+        const char *tenant = str_eq(e->d_name, SNAPDIR_NO_TENANT) ? "" : e->d_name;
         if (*e->d_name == '.' || strv_has(&busy, tenant) || sweep_store(j, tenant) == 0) continue;
         if (strv_add(&j->unswept, tenant) < 0) core_fatal("cannot allocate a job", -ENOMEM);
     }
@@ -100,7 +100,7 @@ static void trees_sweep_done(uv_work_t *w, int status) {
         (void) !bus_send_pb(j->stream, &m.base); /* without it no store counts as swept */
         bus_fail(j->stream, j->err.code, "%s", j->err.text);
     } else if (j->stream) {
-        bus_answer_pb(j->stream, &m.base);
+        bus_respond_pb(j->stream, &m.base);
     }
     free_sweep(j);
 }
@@ -122,21 +122,21 @@ static bool is_named_swap(const Orlop__NodeSweepRequest *q, uint64_t id) {
 /* Here and not in the pool: the next request may be of a new one. */
 static void choose_swaps(struct trees_sweep *j) {
     const struct paths *p = &j->part->core->paths;
-    char path[FOLDERS_PATH_MAX];
-    DIR *d = opendir(paths_state(p, FOLDERS_SWAPS, path));
+    char path[SNAPDIR_PATH_MAX];
+    DIR *d = opendir(paths_state(p, SNAPDIR_SWAPS, path));
     if (!d) return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         uint64_t id = strtoull(e->d_name, NULL, 16);
         if (!id || is_named_swap(j->request, id)) continue;
-        if (swap_is_at_work(j->part, id))
+        if (swap_is_running(j->part, id))
             err_say(&j->err, -EBUSY, "a restore is still in progress");
-        else if (strv_add(&j->swaps, folders_swap(p, id, NULL, path)) < 0)
+        else if (strv_add(&j->swaps, snapdir_swap(p, id, NULL, path)) < 0)
             core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);
 }
 
-void sweep_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
+void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_sweep_gone};
     struct trees_sweep *j = core_must(mem_zalloc(sizeof *j));
     arena_init(&j->arena, 4 * ASNAPSHOTS_REQUEST_BUDGET);

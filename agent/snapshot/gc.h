@@ -7,6 +7,6 @@
 #include "agent/snapshot/internal.h"
 #include "proto/bus/bus.h"
 
-void sweep_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
+void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
 
 #endif

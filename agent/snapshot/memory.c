@@ -15,7 +15,7 @@
 #include "runtime/container/cgroup.h"
 
 const struct memory_ops *memory_ops_of(const struct task *t) {
-    return microvm_wanted(t->st->spec->spec) ? &memory_of_machines : &memory_of_containers;
+    return microvm_wanted(t->st->spec->spec) ? &memory_of_vms : &memory_of_containers;
 }
 
 /* It lies in its folder and in the store at once. */
@@ -30,7 +30,7 @@ static int check_room(const struct paths *p, const struct task *t, uint64_t *byt
     if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "stat %s", p->state);
     *bytes += usage.memory_bytes;
     uint64_t has = (uint64_t) disk.f_bavail * disk.f_frsize,
-             needs = 2 * *bytes + FOLDERS_KEEP_FREE_BYTES;
+             needs = 2 * *bytes + SNAPDIR_KEEP_FREE_BYTES;
     if (needs <= has) return 0;
     return err_say(err, -ENOSPC,
                    "saving memory needs %llu MiB of the node's disk, but only %llu MiB are free",
@@ -50,13 +50,13 @@ int memory_check(struct asnapshots *p, const struct task *t, const Orlop__Captur
 
 /* ---- folders ---- */
 
-int memory_make_folder(const struct paths *p, char ret[static FOLDERS_PATH_MAX], struct err *err) {
-    int n = snprintf(ret, FOLDERS_PATH_MAX, "%s/" FOLDERS_MEMORY, p->state);
+int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], struct err *err) {
+    int n = snprintf(ret, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_MEMORY, p->state);
     int r = fd_mkdirs(AT_FDCWD, ret, 0700);
-    snprintf(ret + n, FOLDERS_PATH_MAX - (size_t) n, "/XXXXXX");
+    snprintf(ret + n, SNAPDIR_PATH_MAX - (size_t) n, "/XXXXXX");
     if (r == 0 && (!mkdtemp(ret) || (r = open(ret, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0))
         r = -errno;
-    return r < 0 ? err_set(err, r, "create a directory in %s/" FOLDERS_MEMORY, p->state) : r;
+    return r < 0 ? err_set(err, r, "create a directory in %s/" SNAPDIR_MEMORY, p->state) : r;
 }
 
 static void remove_memory(const char *path) {
@@ -67,7 +67,7 @@ static void remove_memory(const char *path) {
 struct removal {
     uv_work_t work;
     struct core *core;
-    char path[FOLDERS_PATH_MAX];
+    char path[SNAPDIR_PATH_MAX];
 };
 
 static void run_removal(uv_work_t *w) {
@@ -81,7 +81,7 @@ static void removal_done(uv_work_t *w, int status) {
     mem_free(j);
 }
 
-void memory_remove_folder(struct core *c, const char *app, const char *path) {
+void memory_remove_dir(struct core *c, const char *app, const char *path) {
     struct removal *j = core_must(mem_zalloc(sizeof *j));
     j->core = c;
     snprintf(j->path, sizeof j->path, "%s", path);
@@ -89,7 +89,7 @@ void memory_remove_folder(struct core *c, const char *app, const char *path) {
 }
 
 void memory_remove_all(const struct paths *p) {
-    char path[FOLDERS_PATH_MAX];
-    snprintf(path, sizeof path, "%s/" FOLDERS_MEMORY, p->state);
+    char path[SNAPDIR_PATH_MAX];
+    snprintf(path, sizeof path, "%s/" SNAPDIR_MEMORY, p->state);
     remove_memory(path);
 }

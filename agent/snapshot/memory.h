@@ -25,7 +25,7 @@ struct memory_ops {
     void (*end)(void *saving);
 };
 
-extern const struct memory_ops memory_of_containers, memory_of_machines;
+extern const struct memory_ops memory_of_containers, memory_of_vms;
 /* True while CRIU works on T, even for a cancelled snapshot. A freeze would block it. */
 bool memory_container_is_held(const struct paths *paths, const struct task *t);
 /* Forces a cold start if another task can now write one of T's volumes. */
@@ -36,10 +36,10 @@ const struct memory_ops *memory_ops_of(const struct task *t);
 must_use int memory_check(struct asnapshots *p, const struct task *t,
                           const Orlop__CaptureRequest *q, uint64_t *bytes, struct err *err);
 /* Creates a dump directory and returns its descriptor. */
-must_use int memory_make_folder(const struct paths *p, char ret[static FOLDERS_PATH_MAX],
-                                struct err *err);
+must_use int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX],
+                             struct err *err);
 /* Removes PATH in the pool. The next agent removes any leftovers. */
-void memory_remove_folder(struct core *c, const char *app, const char *path);
+void memory_remove_dir(struct core *c, const char *app, const char *path);
 void memory_remove_all(const struct paths *p); /* at the agent's start */
 
 #endif

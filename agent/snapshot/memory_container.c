@@ -62,7 +62,7 @@ void memory_container_before_start(const struct core *c, const struct task *t) {
     if (!t->st->orders.swap || microvm_wanted(t->st->spec->spec)) return;
     snprintf(path, sizeof path, "%s/" PREPARE_MEMORY, prepare_task_dir(&c->paths, t->id, dir));
     if (check_alone(&c->rec, t, &why) < 0 && access(path, F_OK) == 0)
-        prepare_memory_tell(&c->paths, t->id, why.text);
+        prepare_memory_record(&c->paths, t->id, why.text);
 }
 
 /* In the attempt's private folder, which no container sees: on its cgroup it could take the lock itself. */
@@ -107,8 +107,8 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     char probes[] = {health_is_probing(t) ? '1' : '0', 0};
     char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
                     cgroup,          streams, probes,        NULL};
-    const struct program_fd fds[] = {{answer, CRIU_ANSWER},
-                                     {folder, CRIU_FOLDER},
+    const struct program_fd fds[] = {{answer, CRIU_RESPONSE},
+                                     {folder, CRIU_DIR},
                                      {process, CRIU_SUBJECT},
                                      {freezer, CRIU_FREEZER},
                                      {lock, CRIU_LOCK}};
@@ -121,7 +121,7 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
 
 static void on_criu_answer(uv_poll_t *h, int status, int events) {
     struct criu_saving *s = container_of(h, struct criu_saving, poll);
-    struct criu_answer a;
+    struct criu_response a;
     (void) status;
     (void) events;
     uv_poll_stop(h);

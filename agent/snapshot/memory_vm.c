@@ -64,7 +64,7 @@ static int connect_machine(const struct paths *p, const struct task *t, struct e
 
 /* 1: yes; 0: none yet. */
 static int read_answer(int socket, struct err *err) {
-    struct vm_save_answer a;
+    struct vm_save_response a;
     ssize_t n = recv(socket, &a, sizeof a, MSG_DONTWAIT);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
     if (n != sizeof a) return err_say(err, -EIO, "the micro-VM has exited");
@@ -135,5 +135,5 @@ static void end_saving(void *saving) {
     fd_close(&s->socket);
 }
 
-const struct memory_ops memory_of_machines = {
+const struct memory_ops memory_of_vms = {
     .check = check_machine, .stand = stand_machine, .save = save_machine, .end = end_saving};

@@ -32,7 +32,7 @@ enum {
 
 enum still_step { STILL_BEFORE, STILL_SYNC, STILL_READY, STILL_AFTER };
 
-struct still {
+struct quiesce {
     struct asnapshots *part;
     struct list link;
     struct arena arena;
@@ -50,11 +50,11 @@ struct still {
     struct hooks_exec exec;
     struct err result;
     uv_timer_t timer;
-    still_done done;
+    quiesce_done done;
     void *ctx;
 };
 
-static struct task *still_task(const struct still *s) {
+static struct task *still_task(const struct quiesce *s) {
     struct task *t = rec_task(&s->part->core->rec, s->what->task);
     return t && t->st ? t : NULL;
 }
@@ -67,7 +67,7 @@ static bool is_starting(const struct task *t) {
     return t && (t->state == TASK_NEW || t->state == TASK_PREPARING || t->state == TASK_STARTING);
 }
 
-static const char *note_path(const struct still *s, char buf[static STILL_PATH_MAX]) {
+static const char *note_path(const struct quiesce *s, char buf[static STILL_PATH_MAX]) {
     snprintf(buf, STILL_PATH_MAX, "%s/" STILL_NOTES "/%s", s->part->core->paths.run, s->cgroup);
     return buf;
 }
@@ -77,31 +77,31 @@ static const char *note_path(const struct still *s, char buf[static STILL_PATH_M
 static void on_still_timer(uv_timer_t *timer);
 
 static void on_still_closed(uv_handle_t *h) {
-    struct still *s = h->data;
+    struct quiesce *s = h->data;
     arena_fini(&s->arena);
     mem_free(s);
 }
 
-static void end_command(struct still *s) {
+static void end_command(struct quiesce *s) {
     if (s->executing) klink_exec_abandon(s->part->klink, s->exec.id);
     s->executing = false;
     tail_free(steal_ptr(&s->exec.output));
 }
 
-static void drop_still(struct still *s) {
+static void drop_still(struct quiesce *s) {
     end_command(s);
     list_del(&s->link);
     uv_close((uv_handle_t *) &s->timer, on_still_closed);
 }
 
-static void begin_step(struct still *s, enum still_step step) {
+static void begin_step(struct quiesce *s, enum still_step step) {
     end_command(s);
     s->step = step;
-    s->until_ms = clock_mono_ms() + STILL_HOOK_MS;
+    s->until_ms = clock_mono_ms() + QUIESCE_HOOK_MS;
     uv_timer_start(&s->timer, on_still_timer, 0, 0);
 }
 
-static void end_step(struct still *s, const char *failure) {
+static void end_step(struct quiesce *s, const char *failure) {
     static const char *const what[] = {[STILL_BEFORE] = "its `before` hook",
                                        [STILL_SYNC] = "flushing its page cache",
                                        [STILL_AFTER] = "its `after` hook"};
@@ -124,20 +124,20 @@ static void end_step(struct still *s, const char *failure) {
 }
 
 static void on_command_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
-    struct still *s = container_of((struct hooks_exec *) ctx, struct still, exec);
+    struct quiesce *s = container_of((struct hooks_exec *) ctx, struct quiesce, exec);
     s->executing = false;
-    if (klink_exec_had_no_place(status))
+    if (klink_exec_is_retryable(status))
         uv_timer_start(&s->timer, on_still_timer, STILL_AGAIN_MS, 0);
     else
         end_step(s, status < 0    ? err->text
-                    : wait_status ? tail_say(s->exec.output, wait_status)
+                    : wait_status ? tail_summary(s->exec.output, wait_status)
                                   : NULL);
 }
 
 static const struct klink_exec_ops command_ops = {.closed = on_command_closed};
 
 /* A guest of an older release copies that file instead. */
-static int ask_to_sync(struct still *s, struct task *t, struct err *err) {
+static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
     static char path[] = "/etc/hostname";
     Orlop__KeeperCopy copy = ORLOP__KEEPER_COPY__INIT;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
@@ -157,7 +157,7 @@ static int ask_to_sync(struct still *s, struct task *t, struct err *err) {
 }
 
 /* 1: it runs; 0: this step has none. */
-static int start_command(struct still *s, struct err *err) {
+static int start_command(struct quiesce *s, struct err *err) {
     struct task *t = still_task(s);
     const Orlop__Hook *hook = s->step == STILL_BEFORE ? s->what->before : s->what->after;
     if (!*s->cgroup || !t || (s->step == STILL_SYNC ? !microvm_wanted(t->st->spec->spec) : !hook))
@@ -167,7 +167,7 @@ static int start_command(struct still *s, struct err *err) {
     if (s->if_resumed) {
         char why_not[ERR_TEXT_MAX];
         enum prepare_memory known = prepare_memory_read(&s->part->core->paths, t, why_not);
-        if (known != PREPARE_MEMORY_RESUMED) return known == PREPARE_MEMORY_ANEW ? 0 : -EAGAIN;
+        if (known != PREPARE_MEMORY_RESUMED) return known == PREPARE_MEMORY_COLD ? 0 : -EAGAIN;
     }
     if (t->run.freezing && s->step == STILL_AFTER) return -EAGAIN;
     if (t->run.freezing) {
@@ -188,7 +188,7 @@ static int start_command(struct still *s, struct err *err) {
 }
 
 static void on_still_timer(uv_timer_t *timer) {
-    struct still *s = timer->data;
+    struct quiesce *s = timer->data;
     struct err err = {0};
     int64_t left_ms = s->until_ms - clock_mono_ms();
     if (left_ms <= 0 || s->executing) {
@@ -205,8 +205,8 @@ static void on_still_timer(uv_timer_t *timer) {
 
 /* ---- for the capture ---- */
 
-static struct still *new_still(struct asnapshots *p, const void *what, size_t len) {
-    struct still *s = core_must(mem_zalloc(sizeof *s));
+static struct quiesce *new_still(struct asnapshots *p, const void *what, size_t len) {
+    struct quiesce *s = core_must(mem_zalloc(sizeof *s));
     s->part = p;
     s->exec.ops = &command_ops;
     arena_init(&s->arena, ASNAPSHOTS_REQUEST_BUDGET);
@@ -218,7 +218,7 @@ static struct still *new_still(struct asnapshots *p, const void *what, size_t le
 }
 
 /* It need not survive the machine. */
-static int write_note(const struct still *s, const uint8_t *what, size_t len, struct err *err) {
+static int write_note(const struct quiesce *s, const uint8_t *what, size_t len, struct err *err) {
     char path[STILL_PATH_MAX];
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->part->core->paths, STILL_NOTES, path), 0700);
     if (r < 0) return err_set(err, r, "create %s", path);
@@ -230,11 +230,11 @@ static int write_note(const struct still *s, const uint8_t *what, size_t len, st
     return r < 0 ? err_set(err, r, "write %s", path) : 0;
 }
 
-int still_begin(struct asnapshots *p, const Orlop__CaptureTask *what, still_done done, void *ctx,
-                struct still **ret, struct err *err) {
+int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_done done,
+                  void *ctx, struct quiesce **ret, struct err *err) {
     size_t len;
     auto_free uint8_t *packed = core_must(pb_pack(&what->base, &len));
-    struct still *s = new_still(p, packed, len);
+    struct quiesce *s = new_still(p, packed, len);
     core_must(s->what);
     const struct task *t = still_task(s);
     snprintf(s->name, sizeof s->name, "task %.64s", what->task);
@@ -242,7 +242,7 @@ int still_begin(struct asnapshots *p, const Orlop__CaptureTask *what, still_done
     s->attempt = t ? t->attempt : 0;
     s->had_ended = t && t->state > TASK_CLOSING;
     if (has_processes(t)) cgroup_name_of_task(&p->core->paths, t, s->cgroup);
-    int r = still_check(s, err);
+    int r = quiesce_check(s, err);
     if (r == 0 && *s->cgroup) r = write_note(s, packed, len, err);
     if (r < 0) {
         drop_still(s);
@@ -255,7 +255,7 @@ int still_begin(struct asnapshots *p, const Orlop__CaptureTask *what, still_done
     return 0;
 }
 
-int still_check(const struct still *s, struct err *err) {
+int quiesce_check(const struct quiesce *s, struct err *err) {
     const struct task *t = still_task(s);
     bool ended = t && t->state > TASK_CLOSING;
     bool same = !t || (t->attempt == s->attempt && !is_starting(t) &&
@@ -263,57 +263,57 @@ int still_check(const struct still *s, struct err *err) {
     return same ? 0 : err_say(err, -EBUSY, "%s is starting: try again", s->name);
 }
 
-bool still_keep_memory(struct still *s, int folder) {
+bool quiesce_keep_memory(struct quiesce *s, int folder) {
     s->memory = *s->cgroup ? memory_ops_of(still_task(s)) : NULL;
     s->folder = folder;
     return s->memory != NULL;
 }
 
-static int check_has_memory(const struct still *s, struct err *err) {
+static int check_has_memory(const struct quiesce *s, struct err *err) {
     const struct task *t = still_task(s);
-    int r = still_check(s, err);
+    int r = quiesce_check(s, err);
     if (r < 0 || !s->memory || (t && t->state == TASK_RUNNING && !t->run.freezing)) return r;
     return err_say(err, -EBUSY, "%s was stopped or paused meanwhile: try again", s->name);
 }
 
-bool still_asks_guest(const struct still *s) {
+bool quiesce_asks_guest(const struct quiesce *s) {
     return s->memory && s->memory->stand;
 }
 
-int still_freeze(struct still *s, struct err *err) {
+int quiesce_freeze(struct quiesce *s, struct err *err) {
     struct task *t = still_task(s);
     int r = check_has_memory(s, err);
     if (r < 0 || !has_processes(t)) return r < 0 ? r : 1;
     if (memory_container_is_held(&s->part->core->paths, t)) return 0;
     s->frozen = t->parts.stilled = true;
-    health_excuse(t);
-    r = still_asks_guest(s) ? s->memory->stand(s->part, t, &s->saving, err)
-                            : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
+    health_ignore_failure(t);
+    r = quiesce_asks_guest(s) ? s->memory->stand(s->part, t, &s->saving, err)
+                              : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : r;
 }
 
 static void on_memory_saved(void *ctx, const struct err *err) {
-    struct still *s = ctx;
+    struct quiesce *s = ctx;
     s->result = *err;
     if (*err->text) err_say(&s->result, err->code, "%s: %s", s->name, err->text);
     s->done(s->ctx, &s->result);
 }
 
-int still_save(struct still *s, struct err *err) {
+int quiesce_save(struct quiesce *s, struct err *err) {
     int r = check_has_memory(s, err);
     if (r < 0 || !s->memory) return r;
     r = s->memory->save(s->part, still_task(s), s->folder, on_memory_saved, s, &s->saving, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : 1;
 }
 
-static void thaw_cgroup(const struct still *s) {
+static void thaw_cgroup(const struct quiesce *s) {
     struct err err = {0};
     int r = cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, false, &err);
     if (r < 0 && r != -ENOENT)
         log_error("snapshot.thaw", "cgroup=%s err=\"%s\"", s->cgroup, err.text);
 }
 
-void still_end(struct still *s, still_done done, void *ctx) {
+void quiesce_end(struct quiesce *s, quiesce_done done, void *ctx) {
     struct task *t = rec_task(&s->part->core->rec, s->what->task);
     if (s->saving) s->memory->end(steal_ptr(&s->saving));
     if (t && s->frozen) t->parts.stilled = false;
@@ -324,22 +324,22 @@ void still_end(struct still *s, still_done done, void *ctx) {
     begin_step(s, STILL_AFTER);
 }
 
-void still_forget(struct asnapshots *p, const void *ctx) {
+void quiesce_forget(struct asnapshots *p, const void *ctx) {
     list_each (it, &p->stills) {
-        struct still *s = list_entry(it, struct still, link);
+        struct quiesce *s = list_entry(it, struct quiesce, link);
         if (s->ctx == ctx) s->done = NULL;
     }
 }
 
-void still_after_resume(struct asnapshots *p, struct task *t) {
+void quiesce_after_resume(struct asnapshots *p, struct task *t) {
     const Orlop__SnapshotPolicy *hooks = t->st->spec->spec->snapshot;
     Orlop__CaptureTask what = ORLOP__CAPTURE_TASK__INIT;
-    struct still *s = NULL;
+    struct quiesce *s = NULL;
     struct err err = {0};
     if (!hooks || !hooks->after) return;
     what.task = t->id;
     what.after = hooks->after;
-    if (still_begin(p, &what, NULL, NULL, &s, &err) < 0) {
+    if (quiesce_begin(p, &what, NULL, NULL, &s, &err) < 0) {
         log_warn("snapshot.hook", "task=%s err=\"%s\"", t->id, err.text);
         return;
     }
@@ -355,7 +355,7 @@ static void resume_still(struct asnapshots *p, int dir, const char *cgroup) {
     char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX];
     size_t len = 0;
     if (fd_read_file(dir, cgroup, STILL_NOTE_BYTES, &packed, &len) < 0) len = 0;
-    struct still *s = new_still(p, packed ? packed : "", len);
+    struct quiesce *s = new_still(p, packed ? packed : "", len);
     snprintf(s->cgroup, sizeof s->cgroup, "%.*s", (int) sizeof s->cgroup - 1, cgroup);
     snprintf(id, sizeof id, "%.*s", (int) strcspn(cgroup, "-"), cgroup);
     snprintf(s->name, sizeof s->name, "task %s", id);
@@ -372,7 +372,7 @@ static void resume_still(struct asnapshots *p, int dir, const char *cgroup) {
     }
 }
 
-void stills_resume(struct asnapshots *p) {
+void quiesce_all_resume(struct asnapshots *p) {
     char path[PATHS_FULL_MAX];
     DIR *d = opendir(paths_run(&p->core->paths, STILL_NOTES, path));
     if (!d) return;
@@ -381,6 +381,6 @@ void stills_resume(struct asnapshots *p) {
     closedir(d);
 }
 
-void stills_close(struct asnapshots *p) {
-    list_each_safe (it, &p->stills) drop_still(list_entry(it, struct still, link));
+void quiesce_all_close(struct asnapshots *p) {
+    list_each_safe (it, &p->stills) drop_still(list_entry(it, struct quiesce, link));
 }

@@ -27,7 +27,7 @@
 #include "runtime/linux/machine_id.h"
 #include "runtime/vm/vm.h"
 
-static bool is_volume_fill(const struct fill *f) {
+static bool is_volume_fill(const struct restore_dir *f) {
     return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
 }
 
@@ -41,7 +41,7 @@ static int sync_folder(int dir, const char *path) {
 }
 
 static int sync_above(int dir, const char *path) {
-    char above[FOLDERS_PATH_MAX];
+    char above[SNAPDIR_PATH_MAX];
     const char *last = strrchr(path, '/');
     snprintf(above, sizeof above, "%.*s", last ? (int) (last - path) : 1, last ? path : ".");
     return sync_folder(dir, above);
@@ -53,7 +53,7 @@ static int move_durably(int dir, const char *from, const char *to) {
     return r < 0 ? r : sync_above(dir, from);
 }
 
-static int open_fill(const struct fill *f) {
+static int open_fill(const struct restore_dir *f) {
     int r = fd_mkdirs(AT_FDCWD, f->dir, 0700);
     if (r < 0) return r;
     r = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -92,7 +92,7 @@ static bool is_machines_memory(int tree) {
     return ok;
 }
 
-static bool has_shape(const struct fill *f, int tree) {
+static bool has_shape(const struct restore_dir *f, int tree) {
     if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY)
         return !f->what->place->machine || is_machines_memory(tree);
     if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
@@ -107,18 +107,18 @@ static bool has_shape(const struct fill *f, int tree) {
 }
 
 static uint64_t size_of_disk(int dir, const char *folder) {
-    char path[FOLDERS_PATH_MAX + 8];
+    char path[SNAPDIR_PATH_MAX + 8];
     struct stat st;
     snprintf(path, sizeof path, "%s/disk", folder);
     return fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 ? 0 : (uint64_t) st.st_size;
 }
 
-static bool has_quota(const struct fill *f) {
+static bool has_quota(const struct restore_dir *f) {
     return tenant_len(f->app) && f->what->limit_bytes;
 }
 
 /* Only a container's root has a project, and its /disk is whatever it has written there. */
-static uint64_t size_of_present_disk(const struct fill *f, const char *folder) {
+static uint64_t size_of_present_disk(const struct restore_dir *f, const char *folder) {
     uint32_t project = 0;
     if (!f->present || quota_project_at(f->present, &project) < 0) return 0;
     if (project && f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT) return 0;
@@ -128,7 +128,7 @@ static uint64_t size_of_present_disk(const struct fill *f, const char *folder) {
 
 /* A guest can fill its disk. The one that is there may be of before the quota, and only in its place may one seem so: it
  * would stay under any later `size`, also after it has come with a container's volumes. */
-static bool disk_fits(const struct fill *f, int tree, const char *folder) {
+static bool disk_fits(const struct restore_dir *f, int tree, const char *folder) {
     uint64_t bytes = size_of_disk(tree, folder);
     if (bytes == MICROVM_UNLIMITED_BYTES && !is_volume_fill(f))
         return bytes == size_of_present_disk(f, folder);
@@ -136,7 +136,7 @@ static bool disk_fits(const struct fill *f, int tree, const char *folder) {
            bytes <= size_of_present_disk(f, folder);
 }
 
-static bool disks_fit(const struct fill *f, int tree) {
+static bool disks_fit(const struct restore_dir *f, int tree) {
     if (!has_quota(f)) return true;
     if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
         return !f->what->place->machine || disk_fits(f, tree, ".");
@@ -149,7 +149,7 @@ static bool disks_fit(const struct fill *f, int tree) {
 }
 
 static uint64_t taken_by_disk(int dir, const char *folder) {
-    char path[FOLDERS_PATH_MAX + 8];
+    char path[SNAPDIR_PATH_MAX + 8];
     struct stat st;
     snprintf(path, sizeof path, "%s/disk", folder);
     if (fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode) || !st.st_nlink)
@@ -159,7 +159,7 @@ static uint64_t taken_by_disk(int dir, const char *folder) {
 
 /* A micro-VM's tree is in no project. Beside its disks it has the anonymous volumes of a container that it has replaced.
  * Nothing counts what a root has beside its disk. */
-static int check_beside_disks(const struct fill *f, int tree, struct err *err) {
+static int check_beside_disks(const struct restore_dir *f, int tree, struct err *err) {
     enum { FOLDERS_BYTES = 2 << 20 };
     uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
     if (!has_quota(f) || !f->what->place->machine) return 0;
@@ -183,13 +183,13 @@ static int check_beside_disks(const struct fill *f, int tree, struct err *err) {
 }
 
 /* No project stops the restore of a micro-VM's tree, and a name in an imported one costs next to nothing: they are counted first. */
-static int admit_files(const struct fill *f, const struct snapstore *store,
+static int admit_files(const struct restore_dir *f, const struct snapstore *store,
                        const struct snapstore_id *id, struct err *err) {
     enum { ROOT_FILES = 16, OF_DISKS = 1024 };
     struct snapstore_tree tree;
     bool is_memory = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
     if (!f->what->place->machine || (!is_memory && !has_quota(f))) return 0;
-    int r = snapstore_look(store, id, &tree, err);
+    int r = snapstore_stat(store, id, &tree, err);
     if (r < 0) return r;
     if (is_memory)
         return tree.files <= 1 + VM_SAVED__COUNT
@@ -205,17 +205,17 @@ static int admit_files(const struct fill *f, const struct snapstore *store,
 }
 
 /* Files that no task has room for count once a task has them. To refuse its start would not end the copying. */
-static int admit_more(const struct fill *f, struct err *err) {
+static int admit_more(const struct restore_dir *f, struct err *err) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     if (is_volume_fill(f)) return 0;
     task.app = (char *) (uintptr_t) f->app;
     task.disk_bytes = f->disk_bytes;
-    return remains_admit(f->paths, &task, err);
+    return orphans_admit(f->paths, &task, err);
 }
 
 /* Before anything is in it, so that all counts. */
-static int make_part(const struct fill *f, int dir, struct err *err) {
-    char path[FOLDERS_PATH_MAX + 8];
+static int make_part(const struct restore_dir *f, int dir, struct err *err) {
+    char path[SNAPDIR_PATH_MAX + 8];
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
@@ -226,7 +226,7 @@ static int make_part(const struct fill *f, int dir, struct err *err) {
 }
 
 /* A micro-VM gets one at each start. */
-static int give_own_id(const struct fill *f, int tree, struct err *err) {
+static int give_own_id(const struct restore_dir *f, int tree, struct err *err) {
     char id[MACHINE_ID_DIGITS + 1];
     const Orlop__SnapPlace *p = f->what->place;
     if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
@@ -234,7 +234,7 @@ static int give_own_id(const struct fill *f, int tree, struct err *err) {
     return r < 0 ? err_set(err, r, "generate a machine-id") : machine_id_replace(tree, id, err);
 }
 
-static int restore_part(const struct fill *f, int dir, const struct snapstore *store,
+static int restore_part(const struct restore_dir *f, int dir, const struct snapstore *store,
                         const struct snapstore_restore *how, struct err *err) {
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (part < 0) return err_set(err, -errno, "open a directory in %s", f->dir);
@@ -260,12 +260,12 @@ static int restore_part(const struct fill *f, int dir, const struct snapstore *s
 }
 
 /* One that is staged with another tree gets the difference. */
-int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err) {
+int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
     struct snapstore_restore how = {.obey_quotas = has_quota(f)};
     struct snapstore_id has;
     struct snapstore_tree known;
     auto_free char *staged = NULL;
-    if (is_volume_fill(f) && folders_is_elsewhere(f->present))
+    if (is_volume_fill(f) && snapdir_is_elsewhere(f->present))
         return err_say(err, -EINVAL,
                        "cannot restore volume %s: it now has driver options, so Orlop does not "
                        "manage its files",
@@ -285,7 +285,7 @@ int fill_stage(const struct fill *f, const struct snapstore *store, struct err *
     if (r < 0) return r;
     r = fd_remove_tree(dir, "part");
     if (r == 0 && is_staged && snapstore_id_parse(staged, &has) == 0 &&
-        snapstore_look(store, &has, &known, NULL) == 0)
+        snapstore_stat(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");
     if (r < 0) return err_set(err, r, "clean up %s", f->dir);
@@ -295,8 +295,8 @@ int fill_stage(const struct fill *f, const struct snapstore *store, struct err *
 
 /* ---- swap ---- */
 
-static int link_from_present(const struct fill *f, int dir, const char *name) {
-    char from[FOLDERS_PATH_MAX + 8], to[16];
+static int link_from_present(const struct restore_dir *f, int dir, const char *name) {
+    char from[SNAPDIR_PATH_MAX + 8], to[16];
     snprintf(from, sizeof from, "%s/%s", f->present, name);
     snprintf(to, sizeof to, "whole/%s", name);
     return linkat(AT_FDCWD, from, dir, to, 0) == 0 || errno == EEXIST || errno == ENOENT ? 0
@@ -304,7 +304,7 @@ static int link_from_present(const struct fill *f, int dir, const char *name) {
 }
 
 /* Whose it is, and how it was made, stay as the node has them. */
-static int make_whole(const struct fill *f, int dir) {
+static int make_whole(const struct restore_dir *f, int dir) {
     bool machine = f->what->place->machine;
     const char *from = machine ? "new/disk" : "new", *to = machine ? "whole/disk" : "whole/_data";
     if (!is_there(dir, from) && !is_there(dir, to)) return -ENODATA;
@@ -318,14 +318,14 @@ static int make_whole(const struct fill *f, int dir) {
     return r < 0 || is_there(dir, to) ? r : move_durably(dir, from, to);
 }
 
-static int make_volumes_folder(const struct fill *f) {
-    char all[FOLDERS_PATH_MAX];
+static int make_volumes_folder(const struct restore_dir *f) {
+    char all[SNAPDIR_PATH_MAX];
     snprintf(all, sizeof all, "%.*s", (int) (strrchr(f->present, '/') - f->present), f->present);
     int r = volumes_make_home(all);
     return r < 0 ? r : sync_above(AT_FDCWD, all);
 }
 
-static int swap_volume(const struct fill *f, int dir) {
+static int swap_volume(const struct restore_dir *f, int dir) {
     bool has_tree = *f->what->tree != 0;
     int r = 0;
     if (!is_there(dir, "begun")) {
@@ -340,14 +340,14 @@ static int swap_volume(const struct fill *f, int dir) {
 }
 
 /* `new` waits for the next task. */
-static int swap_container(const struct fill *f, int dir) {
+static int swap_container(const struct restore_dir *f, int dir) {
     if (is_there(dir, "begun")) return 0;
     if (*f->what->tree && !is_there(dir, "new")) return -ENODATA;
     int r = f->present && !is_there(dir, "old") ? move_durably(dir, f->present, "old") : 0;
     return r < 0 ? r : fd_replace_file(dir, "begun", "", 0, 0600);
 }
 
-int fill_swap(const struct fill *f, struct err *err) {
+int restore_dir_swap(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open_fill(f);
     int r = dir < 0 ? dir : sync_folder(dir, "..");
     if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
@@ -357,7 +357,7 @@ int fill_swap(const struct fill *f, struct err *err) {
 
 /* ---- back ---- */
 
-int fill_back(const struct fill *f, struct err *err) {
+int restore_dir_undo(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", f->dir);
     if (!is_there(dir, "begun")) return 0;

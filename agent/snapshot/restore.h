@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Restores one volume or container directory: stages the new files, swaps them in, or swaps them back.
  * Each step reads its progress from disk (layout in restore.c), so it can be interrupted and repeated, and is durable
- * once it returns 0. Runs in the thread pool. The target may be in use only during fill_stage. */
+ * once it returns 0. Runs in the thread pool. The target may be in use only during restore_dir_stage. */
 #ifndef ORLOP_AGENT_SNAPSHOT_RESTORE_H
 #define ORLOP_AGENT_SNAPSHOT_RESTORE_H
 
 #include "agent/snapshot/dirs.h"
 
-struct fill {
+struct restore_dir {
     const Orlop__SwapFill *what; /* with a validated `place` */
     const struct paths *paths;
     const char *app;
-    const char *dir;     /* folders_swap */
-    const char *present; /* the volume's directory (may not exist), or folders_of_slot */
+    const char *dir;     /* snapdir_swap */
+    const char *present; /* the volume's directory (may not exist), or snapdir_of_slot */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;
 };
 
-must_use int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err);
+must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,
+                               struct err *err);
 /* -ENODATA: it is not staged. */
-must_use int fill_swap(const struct fill *f, struct err *err);
-must_use int fill_back(const struct fill *f, struct err *err);
+must_use int restore_dir_swap(const struct restore_dir *f, struct err *err);
+must_use int restore_dir_undo(const struct restore_dir *f, struct err *err);
 
 #endif

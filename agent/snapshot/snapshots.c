@@ -25,7 +25,7 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     list_init(&p->captures);
     list_init(&p->swaps);
     list_init(&p->packs);
-    stills_resume(p);
+    quiesce_all_resume(p);
     memory_remove_all(&core->paths);
     *ret = p;
     return 0;
@@ -37,7 +37,7 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
     void (*handler)(struct asnapshots *, struct bus_stream *, const uint8_t *, size_t) =
         method == ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE ? capture_open
         : method == ORLOP__SNAPSHOT_METHOD__NODE_SWAP  ? swap_open
-        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWEEP ? sweep_open
+        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWEEP ? snap_gc_open
                                                        : NULL;
     if (!handler) return false;
     if (p->core->stop != CORE_RUNS)
@@ -50,21 +50,21 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
 }
 
 bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
-    char dir[PREPARE_PATH_MAX], own[FOLDERS_PATH_MAX], spent[FOLDERS_PATH_MAX],
+    char dir[PREPARE_PATH_MAX], own[SNAPDIR_PATH_MAX], spent[SNAPDIR_PATH_MAX],
         why_not[ERR_TEXT_MAX];
     const struct paths *paths = &p->core->paths;
     enum prepare_memory known = prepare_memory_read(paths, t, why_not);
     snprintf(own, sizeof own, "%s/" PREPARE_MEMORY, prepare_task_dir(paths, t->id, dir));
     if (access(own, F_OK) < 0) return known == PREPARE_MEMORY_RESUMED;
-    if (known == PREPARE_MEMORY_ANEW)
+    if (known == PREPARE_MEMORY_COLD)
         log_warn("task.memory", "task=%s err=\"%s\" next=\"started without its memory\"", t->id,
                  why_not);
     else
-        still_after_resume(p, t);
-    auto_fd int folder = memory_make_folder(paths, spent, NULL);
+        quiesce_after_resume(p, t);
+    auto_fd int folder = memory_make_dir(paths, spent, NULL);
     if (folder >= 0) {
         (void) rename(own, spent); /* else it goes with the task */
-        memory_remove_folder(p->core, t->st->spec->app, spent);
+        memory_remove_dir(p->core, t->st->spec->app, spent);
     }
     return known == PREPARE_MEMORY_RESUMED;
 }
@@ -73,11 +73,11 @@ void asnapshots_cancel(struct asnapshots *p) {
     if (!p) return;
     captures_cancel(p);
     swaps_cancel(p);
-    packs_cancel(p);
+    snap_transfer_cancel(p);
 }
 
 void asnapshots_close(struct asnapshots *p) {
-    if (p) stills_close(p);
+    if (p) quiesce_all_close(p);
 }
 
 void asnapshots_free(struct asnapshots *p) {

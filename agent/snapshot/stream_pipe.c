@@ -15,8 +15,8 @@
 
 enum { CONDUIT_PIECE = 256 << 10, CONDUIT_TREE_MS = 2000 };
 
-struct conduit {
-    const struct conduit_ops *ops;
+struct stream_pipe {
+    const struct stream_pipe_ops *ops;
     void *ctx;
     struct bus_stream *stream; /* NULL: closed */
     uv_async_t wake;
@@ -44,41 +44,43 @@ static void exchange(struct buf *a, struct buf *b) {
     *b = was;
 }
 
-static bool has_come(const struct conduit *c) {
+static bool has_come(const struct stream_pipe *c) {
     return c->come.len || c->ended;
 }
 
-static bool has_gone(const struct conduit *c) {
+static bool has_gone(const struct stream_pipe *c) {
     return !c->going.len;
 }
 
-int64_t conduit_patience_ms(int64_t patience_ms, int64_t waited_ms, size_t bytes) {
-    int64_t most_ms = patience_ms > CONDUIT_STALL_S * 1000 ? patience_ms : CONDUIT_STALL_S * 1000;
-    patience_ms += (int64_t) bytes * 1000 / CONDUIT_LEAST_BYTES_A_SECOND - waited_ms;
+int64_t stream_pipe_timeout_ms(int64_t patience_ms, int64_t waited_ms, size_t bytes) {
+    int64_t most_ms =
+        patience_ms > STREAM_PIPE_STALL_S * 1000 ? patience_ms : STREAM_PIPE_STALL_S * 1000;
+    patience_ms += (int64_t) bytes * 1000 / STREAM_PIPE_LEAST_BYTES_A_SECOND - waited_ms;
     return patience_ms < most_ms ? patience_ms : most_ms;
 }
 
 /* With the lock. */
-static int await(struct conduit *c, bool (*is_so)(const struct conduit *), struct err *err) {
-    bool is_slow = c->patience_ms < CONDUIT_STALL_S * 1000 / 2;
+static int await(struct stream_pipe *c, bool (*is_so)(const struct stream_pipe *),
+                 struct err *err) {
+    bool is_slow = c->patience_ms < STREAM_PIPE_STALL_S * 1000 / 2;
     int64_t began_ms = clock_mono_ms(),
-            until_ms =
-                began_ms +
-                (c->patience_ms < CONDUIT_STALL_S * 1000 ? c->patience_ms : CONDUIT_STALL_S * 1000);
+            until_ms = began_ms + (c->patience_ms < STREAM_PIPE_STALL_S * 1000
+                                       ? c->patience_ms
+                                       : STREAM_PIPE_STALL_S * 1000);
     const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     while (!c->broken.code && !is_so(c))
         if (pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
             return is_slow
                        ? err_say(err, -ETIMEDOUT, "the snapshot transfer is slower than %d KiB/s",
-                                 CONDUIT_LEAST_BYTES_A_SECOND >> 10)
+                                 STREAM_PIPE_LEAST_BYTES_A_SECOND >> 10)
                        : err_say(err, -ETIMEDOUT, "the snapshot transfer stalled for %d s",
                                  (int) ((until_ms - began_ms) / 1000));
-    c->patience_ms = conduit_patience_ms(c->patience_ms, clock_mono_ms() - began_ms,
-                                         is_so == has_come ? c->come.len : c->writing.len);
+    c->patience_ms = stream_pipe_timeout_ms(c->patience_ms, clock_mono_ms() - began_ms,
+                                            is_so == has_come ? c->come.len : c->writing.len);
     return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
 }
 
-static int hand_over(struct conduit *c, struct err *err) {
+static int hand_over(struct stream_pipe *c, struct err *err) {
     if (!c->writing.len) return 0;
     pthread_mutex_lock(&c->lock);
     int r = await(c, has_gone, err);
@@ -88,7 +90,7 @@ static int hand_over(struct conduit *c, struct err *err) {
     return r;
 }
 
-static int take_over(struct conduit *c, struct err *err) {
+static int take_over(struct stream_pipe *c, struct err *err) {
     buf_reset(&c->reading);
     c->read_at = 0;
     pthread_mutex_lock(&c->lock);
@@ -101,7 +103,7 @@ static int take_over(struct conduit *c, struct err *err) {
 }
 
 static int conduit_read(void *ctx, void *data, size_t n, struct err *err) {
-    struct conduit *c = ctx;
+    struct stream_pipe *c = ctx;
     int r = hand_over(c, err);
     for (size_t done = 0; r == 0 && done < n;) {
         size_t len = c->reading.len - c->read_at;
@@ -115,7 +117,7 @@ static int conduit_read(void *ctx, void *data, size_t n, struct err *err) {
 }
 
 static int conduit_write(void *ctx, const void *data, size_t n, struct err *err) {
-    struct conduit *c = ctx;
+    struct stream_pipe *c = ctx;
     int r = 0;
     for (size_t done = 0, len; r == 0 && done < n; done += len) {
         len = CONDUIT_PIECE - c->writing.len;
@@ -128,7 +130,7 @@ static int conduit_write(void *ctx, const void *data, size_t n, struct err *err)
 }
 
 static void *conduit_thread(void *arg) {
-    struct conduit *c = arg;
+    struct stream_pipe *c = arg;
     const struct snapstore_pipe pipe = {.read = conduit_read, .write = conduit_write, .ctx = c};
     int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
     if (r == 0) r = hand_over(c, &c->result);
@@ -145,24 +147,24 @@ static void *conduit_thread(void *arg) {
 /* ---- the loop ---- */
 
 /* With the lock. */
-static void set_broken(struct conduit *c, int code, const char *text) {
+static void set_broken(struct stream_pipe *c, int code, const char *text) {
     if (!c->broken.code) err_say(&c->broken, code, "%s", text);
     c->cancel = true;
 }
 
-static void unlock_and_tell(struct conduit *c) {
+static void unlock_and_tell(struct stream_pipe *c) {
     pthread_cond_signal(&c->changed);
     pthread_mutex_unlock(&c->lock);
 }
 
-void conduit_cancel(struct conduit *c, int code, const char *text) {
+void stream_pipe_cancel(struct stream_pipe *c, int code, const char *text) {
     pthread_mutex_lock(&c->lock);
     set_broken(c, code, text);
     unlock_and_tell(c);
 }
 
 static void on_conduit_gone(uv_handle_t *h) {
-    struct conduit *c = container_of((uv_async_t *) h, struct conduit, wake);
+    struct stream_pipe *c = container_of((uv_async_t *) h, struct stream_pipe, wake);
     buf_fini(&c->reading);
     buf_fini(&c->writing);
     buf_fini(&c->come);
@@ -170,7 +172,7 @@ static void on_conduit_gone(uv_handle_t *h) {
     mem_free(c);
 }
 
-static void finish_conduit(struct conduit *c) {
+static void finish_conduit(struct stream_pipe *c) {
     static const struct bus_stream_ops nobody = {0};
     pthread_join(c->thread, NULL);
     if (c->stream) {
@@ -186,7 +188,7 @@ static void finish_conduit(struct conduit *c) {
 }
 
 static void on_conduit_wake(uv_async_t *wake) {
-    struct conduit *c = container_of(wake, struct conduit, wake);
+    struct stream_pipe *c = container_of(wake, struct stream_pipe, wake);
     int r = -EAGAIN;
     pthread_mutex_lock(&c->lock);
     if (c->stream && c->credit) bus_consumed(c->stream, c->credit);
@@ -200,7 +202,7 @@ static void on_conduit_wake(uv_async_t *wake) {
 }
 
 static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct conduit *c = ctx;
+    struct stream_pipe *c = ctx;
     if (!len) return;
     bus_stream_hold(s);
     pthread_mutex_lock(&c->lock);
@@ -209,7 +211,7 @@ static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body
 }
 
 static void on_conduit_end(void *ctx, struct bus_stream *s) {
-    struct conduit *c = ctx;
+    struct stream_pipe *c = ctx;
     (void) s;
     pthread_mutex_lock(&c->lock);
     c->ended = true;
@@ -218,29 +220,29 @@ static void on_conduit_end(void *ctx, struct bus_stream *s) {
 
 static void on_conduit_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    on_conduit_wake(&((struct conduit *) ctx)->wake);
+    on_conduit_wake(&((struct stream_pipe *) ctx)->wake);
 }
 
 static void on_conduit_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct conduit *c = ctx;
+    struct stream_pipe *c = ctx;
     (void) s;
     c->stream = NULL;
-    conduit_cancel(c, err->code ? err->code : -EPIPE, err->text);
+    stream_pipe_cancel(c, err->code ? err->code : -EPIPE, err->text);
 }
 
-int conduit_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
-                  const struct conduit_ops *ops, void *ctx, struct conduit **ret) {
+int stream_pipe_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
+                      const struct stream_pipe_ops *ops, void *ctx, struct stream_pipe **ret) {
     static const struct bus_stream_ops stream_ops = {on_conduit_data, on_conduit_end,
                                                      on_conduit_writable, on_conduit_closed};
-    struct conduit *c = mem_alloc(sizeof *c);
+    struct stream_pipe *c = mem_alloc(sizeof *c);
     if (!c) return -ENOMEM;
-    *c = (struct conduit){.ops = ops,
-                          .ctx = ctx,
-                          .stream = s,
-                          .patience_ms =
-                              CONDUIT_STALL_S * 1000 + (int64_t) n_trees * CONDUIT_TREE_MS,
-                          .lock = PTHREAD_MUTEX_INITIALIZER,
-                          .changed = PTHREAD_COND_INITIALIZER};
+    *c = (struct stream_pipe){.ops = ops,
+                              .ctx = ctx,
+                              .stream = s,
+                              .patience_ms =
+                                  STREAM_PIPE_STALL_S * 1000 + (int64_t) n_trees * CONDUIT_TREE_MS,
+                              .lock = PTHREAD_MUTEX_INITIALIZER,
+                              .changed = PTHREAD_COND_INITIALIZER};
     buf_init(&c->reading, BUS_WINDOW + BUS_FRAME_MAX);
     buf_init(&c->come, BUS_WINDOW + BUS_FRAME_MAX);
     buf_init(&c->writing, CONDUIT_PIECE);

@@ -16,7 +16,7 @@ struct swap_job {
     struct bus_stream *stream; /* NULL: closed */
     struct arena arena;
     const Orlop__NodeSwapRequest *request;
-    struct fill *fills;
+    struct restore_dir *fills;
     bool working;
     uv_work_t work;
     atomic_bool cancel;
@@ -31,16 +31,17 @@ static void free_swap_job(struct swap_job *j) {
 
 static void run_swap_job(uv_work_t *w) {
     struct swap_job *j = container_of(w, struct swap_job, work);
-    char path[FOLDERS_PATH_MAX];
+    char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
-        folders_store(&j->part->core->paths, j->request->app, &j->cancel, path);
+        snapdir_store(&j->part->core->paths, j->request->app, &j->cancel, path);
     Orlop__NodeSwapRequest__Step step = j->request->step;
     int r = 0;
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
         r = step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
-                ? fill_stage(&j->fills[i], &store, &j->err)
-            : step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ? fill_swap(&j->fills[i], &j->err)
-                                                           : fill_back(&j->fills[i], &j->err);
+                ? restore_dir_stage(&j->fills[i], &store, &j->err)
+            : step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP
+                ? restore_dir_swap(&j->fills[i], &j->err)
+                : restore_dir_undo(&j->fills[i], &j->err);
     j->err.code = r;
 }
 
@@ -57,7 +58,7 @@ static void swap_job_done(uv_work_t *w, int status) {
     if (j->stream && j->err.code)
         bus_fail(j->stream, j->err.code, "%s", j->err.text);
     else if (j->stream)
-        bus_answer_pb(j->stream, &empty.base);
+        bus_respond_pb(j->stream, &empty.base);
     free_swap_job(j);
 }
 
@@ -99,7 +100,7 @@ static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place
     if (place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_free(j->part, place->volume, err);
     for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);)
-        if (folders_is_of_slot(value, j->request->app, place) &&
+        if (snapdir_is_of_slot(value, j->request->app, place) &&
             ((const struct task *) value)->state != TASK_GONE)
             return err_say(err, -EBUSY, "a container of %s has not stopped yet", place->service);
     return 0;
@@ -118,20 +119,21 @@ static uint64_t find_disk_quota(const struct rec *rec, const char *app) {
     return newest ? newest->disk_bytes : 0;
 }
 
-static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct fill *ret,
+static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct restore_dir *ret,
                      struct err *err) {
     const struct core *c = j->part->core;
     const Orlop__NodeSwapRequest *q = j->request;
-    char buf[FOLDERS_PATH_MAX];
-    int r = folders_check(what->place, q->app, err);
+    char buf[SNAPDIR_PATH_MAX];
+    int r = snapdir_check(what->place, q->app, err);
     if (r == 0 && q->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
         r = check_is_free(j, what->place, err);
     if (r < 0) return r;
-    *ret = (struct fill){.what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
-    ret->dir = core_must(arena_strdup(&j->arena, folders_swap(&c->paths, q->id, what->place, buf)));
+    *ret = (struct restore_dir){
+        .what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
+    ret->dir = core_must(arena_strdup(&j->arena, snapdir_swap(&c->paths, q->id, what->place, buf)));
     const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
-                              ? folders_volume(&c->paths, what->place->volume, buf)
-                              : folders_of_slot(c, q->app, what->place, NULL, buf);
+                              ? snapdir_volume(&c->paths, what->place->volume, buf)
+                              : snapdir_of_slot(c, q->app, what->place, NULL, buf);
     if (present) ret->present = core_must(arena_strdup(&j->arena, present));
     if (q->only_new && !what->was_here && what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_new(j->part, what->place->volume, present, err);
@@ -144,7 +146,7 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
     if (!q || q->step < ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
         q->step > ORLOP__NODE_SWAP_REQUEST__STEP__BACK)
         return err_say(err, -EBADMSG, "malformed request");
-    if (swap_is_at_work(j->part, q->id))
+    if (swap_is_running(j->part, q->id))
         return err_say(err, -EBUSY, "the previous restore step is still in progress");
     j->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
     j->fills = core_must(arena_alloc(&j->arena, (q->n_fills + 1) * sizeof *j->fills));
@@ -173,11 +175,11 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
     bus_stream_accept(s, &ops, j);
     core_queue(p->core,
                j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ? CORE_SNAPSHOTS
-                                                                         : CORE_MOMENTS,
+                                                                         : CORE_FROZEN,
                j->request->app, &j->work, run_swap_job, swap_job_done);
 }
 
-bool swap_is_at_work(const struct asnapshots *p, uint64_t id) {
+bool swap_is_running(const struct asnapshots *p, uint64_t id) {
     list_each (it, &p->swaps)
         if (list_entry(it, struct swap_job, link)->request->id == id) return true;
     return false;

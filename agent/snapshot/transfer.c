@@ -29,8 +29,8 @@ struct pack_job {
     struct snapstore_id *trees;
     uint64_t lacking_bytes;
     struct bus_stream *asked; /* NULL: closed, or the conduit's */
-    struct conduit *conduit;
-    struct agent_images_guest guest;
+    struct stream_pipe *conduit;
+    struct agent_images_peer guest;
     struct bus_conn *source; /* NULL: none is dialed */
     uv_timer_t timer;
 };
@@ -58,12 +58,12 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
                     struct err *err) {
     struct pack_job *j = ctx;
     const Orlop__PackOrder *o = j->order;
-    char path[FOLDERS_PATH_MAX];
-    const struct snapstore store = folders_store(&j->part->core->paths, o->app, cancel, path);
+    char path[SNAPDIR_PATH_MAX];
+    const struct snapstore store = snapdir_store(&j->part->core->paths, o->app, cancel, path);
     struct snapstore_pack pack = {j->trees,    o->n_trees,    pipe,
                                   o->dialogue, o->most_bytes, o->most_listing_bytes};
     struct snapstore_cipher cipher = {0};
-    if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return ship_run(&store, j->trees, o, err);
+    if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return snap_upload_run(&store, j->trees, o, err);
     int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;
     if (r == 0)
         r = o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER
@@ -90,9 +90,9 @@ static void on_pack_over(void *ctx, const struct err *err) {
 }
 
 static void begin_conduit(struct pack_job *j, struct bus_stream *s) {
-    static const struct conduit_ops ops = {run_pack, on_pack_over};
+    static const struct stream_pipe_ops ops = {run_pack, on_pack_over};
     int r = j->part->core->stop == CORE_RUNS
-                ? conduit_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
+                ? stream_pipe_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
                 : -ESHUTDOWN;
     if (r < 0) {
         bus_fail(s, r, "cannot start the snapshot transfer: %s", err_text(r));
@@ -110,8 +110,8 @@ static void on_order_closed(void *ctx, struct bus_stream *s, const struct err *e
     (void) s;
     (void) err;
     j->asked = NULL;
-    if (j->conduit) conduit_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
-    agent_images_expect_no_more(&j->guest);
+    if (j->conduit) stream_pipe_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
+    agent_images_cancel_expect(&j->guest);
     hang_up_source(j);
     release_job(j);
 }
@@ -123,9 +123,9 @@ static void keep_order(struct pack_job *j, struct bus_stream *s) {
     bus_stream_accept(s, &ops, j);
 }
 
-static void on_guest(struct agent_images_guest *g, struct bus_stream *s, uint64_t from) {
+static void on_guest(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
     (void) from;
-    agent_images_expect_no_more(g);
+    agent_images_cancel_expect(g);
     begin_conduit(container_of(g, struct pack_job, guest), s);
 }
 
@@ -214,7 +214,7 @@ static int admit_job(const struct asnapshots *p, const char *app, struct err *er
         alike += !tenant_len(other) == !tenant_len(app);
         own += tenant_len(app) && tenant_same(other, app);
     }
-    if (alike < PACKS_MAX && own < PACKS_MAX / 2) return 0;
+    if (alike < SNAP_TRANSFER_MAX && own < SNAP_TRANSFER_MAX / 2) return 0;
     return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
 }
 
@@ -230,8 +230,8 @@ static int begin_job(struct pack_job *j, struct agent_images *images, struct bus
     return offers ? offer_pack(j, images, err) : fetch_pack(j, images, err);
 }
 
-bool packs_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
-                   uint32_t method, const uint8_t *body, size_t len) {
+bool snap_transfer_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
+                           uint32_t method, const uint8_t *body, size_t len) {
     struct err err = {0};
     if (method != ORLOP__PACK_METHOD__NODE_PACK) return false;
     struct pack_job *j = core_must(mem_alloc(sizeof *j));
@@ -247,11 +247,11 @@ bool packs_request(struct asnapshots *p, struct agent_images *images, struct bus
     return true;
 }
 
-void packs_cancel(struct asnapshots *p) {
+void snap_transfer_cancel(struct asnapshots *p) {
     list_each (it, &p->packs) {
         struct pack_job *j = list_entry(it, struct pack_job, link);
-        if (j->conduit) conduit_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
-        agent_images_expect_no_more(&j->guest);
+        if (j->conduit) stream_pipe_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
+        agent_images_cancel_expect(&j->guest);
         if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");
     }
 }

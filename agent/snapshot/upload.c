@@ -33,12 +33,12 @@ struct shipment {
 
 static int await_fetcher(const struct shipment *s, struct err *err) {
     struct pollfd p = {.fd = s->fetcher.control, .events = POLLIN};
-    struct fetch_answer answer;
+    struct fetch_reply answer;
     for (int64_t until = clock_mono_ms() + SHIP_SILENT_MS; poll(&p, 1, SHIP_LOOK_MS) <= 0;) {
         if (*s->cancel) return err_say(err, -ECANCELED, "the operation was cancelled");
         if (clock_mono_ms() > until) return err_say(err, -ETIMEDOUT, "the object store timed out");
     }
-    return image__fetcher_hear(&s->fetcher, &answer, err);
+    return image__fetcher_recv(&s->fetcher, &answer, err);
 }
 
 /* One without bytes completes the object. */
@@ -73,7 +73,7 @@ static int size_parts(struct shipment *s, const struct snapstore *store,
     uint64_t bytes = 0;
     for (size_t i = 0; i < pack->n_trees; i++) {
         struct snapstore_tree t;
-        int r = snapstore_look(store, &pack->trees[i], &t, err);
+        int r = snapstore_stat(store, &pack->trees[i], &t, err);
         if (r < 0) return r;
         bytes += t.bytes + t.files * SHIP_ENTRY_BYTES;
     }
@@ -101,8 +101,8 @@ static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err 
     return r < 0 ? r : await_fetcher(s, err);
 }
 
-int ship_run(const struct snapstore *store, const struct snapstore_id *trees,
-             const Orlop__PackOrder *o, struct err *err) {
+int snap_upload_run(const struct snapstore *store, const struct snapstore_id *trees,
+                    const Orlop__PackOrder *o, struct err *err) {
     struct shipment s = {.cancel = store->cancel, .fetcher.control = -1, .part = -1};
     struct snapstore_pack pack = {
         .trees = trees, .n_trees = o->n_trees, .pipe = {.write = ship_write, .ctx = &s}};

@@ -56,7 +56,7 @@ struct prepare_job {
 /* Who it shares namespaces with runs: the reconciler has looked, but that may be a while ago. */
 static int fill_join(struct agent *a, struct prepare_job *j, const struct task *t,
                      const char *service, char id[static TASK_ID_MAX]) {
-    const struct task *mate = *service ? rec_mate(&a->core.rec, t, service) : NULL;
+    const struct task *mate = *service ? rec_namespace_owner(&a->core.rec, t, service) : NULL;
     if (mate) snprintf(id, TASK_ID_MAX, "%s", mate->id);
     if (mate || !*service) return 0;
     j->retry = true;
@@ -77,7 +77,7 @@ static bool is_container(const Orlop__TaskSpec *t, const char *id) {
 /* The same for a container of another app, if MODE names one. */
 static int fill_container(struct agent *a, struct prepare_job *j, const struct task *t,
                           const char *mode, char id[static TASK_ID_MAX]) {
-    const char *wanted = join_container(mode);
+    const char *wanted = shared_ns_container(mode);
     void *value;
     if (!wanted) return 0;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
@@ -118,8 +118,9 @@ static int check_tracers(struct agent *a, struct prepare_job *j, const struct ta
             !tenant_same(t->st->spec->app, o->st->spec->app))
             continue;
         const Orlop__Service *s = o->st->spec->spec;
-        bool traces = join_may_trace(s), joins = *s->pid_of || join_container(s->pid_mode);
-        if (!traces && !(joins && join_may_trace(own))) continue;
+        bool traces = shared_ns_may_trace(s),
+             joins = *s->pid_of || shared_ns_container(s->pid_mode);
+        if (!traces && !(joins && shared_ns_may_trace(own))) continue;
         ino_t pids = pids_of(o);
         if (!pids && joins) {
             j->retry = true;
@@ -268,7 +269,7 @@ static void place_next(struct prepare_job *j);
 
 static void on_placed(void *ctx, int fd, bool file, const struct err *err) {
     struct prepare_job *j = ctx;
-    const struct prepared_place *p = &j->out->places[j->placed++];
+    const struct prepared_mount *p = &j->out->places[j->placed++];
     if (fd >= 0) {
         j->out->fds[p->mount->fd] = fd;
         p->mount->file = file;
@@ -278,7 +279,7 @@ static void on_placed(void *ctx, int fd, bool file, const struct err *err) {
     j->err = *err;
     if (p->volume && fd != -EAGAIN) err_wrap(&j->err, fd, "volume %s", p->name);
     j->status = fd;
-    j->retry = prepare_may_pass(fd);
+    j->retry = prepare_is_transient(fd);
     prepared_free(j->out);
     j->out = NULL;
     prepare_end(j);
@@ -291,9 +292,9 @@ static void place_next(struct prepare_job *j) {
         prepare_end(j);
         return;
     }
-    const struct prepared_place *p = &out->places[j->placed];
+    const struct prepared_mount *p = &out->places[j->placed];
     int root = p->how.fills ? out->fds[out->spec.fd_root] : -1;
-    places_mount(j->agent->places, p, root, on_placed, j);
+    mount_helper_mount(j->agent->places, p, root, on_placed, j);
 }
 
 static void prepare_done(uv_work_t *w, int status) {
@@ -348,9 +349,9 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
  * nobody deletes that task meanwhile. */
 static int inherit(const struct agent *a, const struct task *t, struct err *err) {
     bool anew = t->st->orders.new_volumes;
-    int r = folders_take_swapped(&a->core.paths, t, err);
+    int r = snapdir_take_swapped(&a->core.paths, t, err);
     if (r == 0 && !anew) r = inherit_part(a, t, PREPARE_ANONYMOUS, false, err);
-    if (r == 0) r = remains_note_inherited(&a->core.paths, t->st->spec, err);
+    if (r == 0) r = orphans_note_inherited(&a->core.paths, t->st->spec, err);
     if (r < 0 || str_empty(t->st->spec->root)) return r;
     return inherit_part(a, t, PREPARE_ROOT, true, err);
 }
@@ -370,22 +371,22 @@ static void prepare(struct agent *a, struct task *t) {
         refuse(a, t, true, text);
         return;
     }
-    if (places_hang(a->places, t->st->spec, text)) {
+    if (mount_helper_hang(a->places, t->st->spec, text)) {
         refuse(a, t, true, text);
         return;
     }
     /* The sweep would take the new files for nobody's. */
     r = a->sweeping ? -EINPROGRESS : aview_check_networks(a->view, t->st->spec, &err);
     if (r == -EINPROGRESS) {
-        core_task_event(&a->core, REC_EV_PUT_OFF, t->id);
+        core_task_event(&a->core, REC_EV_DEFERRED, t->id);
         return;
     }
     if (r < 0) {
         refuse(a, t, r != -EADDRINUSE, err.text);
         return;
     }
-    enum ports_answer ports = ports_ask(a->ports, t->st->spec, text);
-    if (ports == PORTS_UNKNOWN) core_task_event(&a->core, REC_EV_PUT_OFF, t->id);
+    enum ports_answer ports = ports_task_status(a->ports, t->st->spec, text);
+    if (ports == PORTS_UNKNOWN) core_task_event(&a->core, REC_EV_DEFERRED, t->id);
     if (ports == PORTS_REFUSED) refuse(a, t, false, text);
     if (ports != PORTS_HELD) return;
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
@@ -444,9 +445,9 @@ static void describe(struct agent *a, struct task *t) {
 
 static void watch(struct agent *a, struct task *t) {
     struct prepared *p = t->parts.prepared; /* NULL: it is adopted */
-    if (p && p->n_fds) prepared_spend(p);   /* an earlier START of this attempt has done it */
+    if (p && p->n_fds) prepared_trim(p);    /* an earlier START of this attempt has done it */
     if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
-    silent_watch(&a->core, t);
+    listen_check_watch(&a->core, t);
     health_watch(a->health, t);
     bool resumed = t->st && t->st->orders.swap && asnapshots_has_resumed(a->snapshots, t);
     if (p && !resumed) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
@@ -533,7 +534,7 @@ static void start(struct agent *a, struct task *t) {
     sent("start", t, r);
     if (r == 0 && p->spec.attached) attach_started(a->execs, t->id, p->spec.tty);
     /* Used up: the keeper may be killed when its child has mounted the root, which no other can. */
-    if (r == 0) prepared_spend(p);
+    if (r == 0) prepared_trim(p);
     if (r < 0 && r != -ENOTCONN) start_later(a, t, err_text(r));
 }
 
@@ -598,8 +599,8 @@ static void save_end(struct agent *a, const struct task *t, bool gone) {
 void actions_forward_log(struct agent *a, struct task *t) {
     char name[SPEC_NAME_MAX];
     if (!t->st) return; /* a stray, or it is being deleted */
-    log_forward_look(a->forwards, &t->parts.forward, t->st->spec,
-                     spec_known_name(t->st->spec, name));
+    log_forward_update(a->forwards, &t->parts.forward, t->st->spec,
+                       spec_known_name(t->st->spec, name));
 }
 
 /* Nothing new comes to T by the view: that is applied in which it was to leave. A newer one may be on its way. */
@@ -640,25 +641,25 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
     case REC_DRAIN_CHECK: /* while maps or proxy still send new ones, none is the last */
         if (!has_left_view(a, t) || !ports_settled(a->ports)) return;
         if (action->arg)
-            aconns_drain_check(a->conns, t->st->spec);
+            conntrack_queue_drain_check(a->conns, t->st->spec);
         else
             core_task_event(&a->core, REC_EV_DRAINED, t->id);
         return;
     case REC_FORGET:
         if (t->st)
-            aconns_forget(a->conns, t->st->spec,
-                          action->arg ? NET_FORGET_ALL : NET_FORGET_DATAGRAMS);
+            conntrack_queue_flush(a->conns, t->st->spec,
+                                  action->arg ? NET_FORGET_ALL : NET_FORGET_DATAGRAMS);
         return;
     case REC_WATCH:
         watch(a, t);
-        amend_task(a, t);
+        live_update_task(a, t);
         relink_widen(&a->core, a->view, t);
         return;
     case REC_PROBE:
         if (t->state == TASK_RUNNING) health_watch(a->health, t);
         return;
     case REC_UNWATCH:
-        silent_unwatch(t);
+        listen_check_unwatch(t);
         health_unwatch(t);
         hooks_end(t);
         return;

@@ -236,10 +236,10 @@ void actions_delete_files(struct agent *a, const char *task) {
 
 void actions_release(struct task *t) {
     health_unwatch(t);
-    silent_unwatch(t);
+    listen_check_unwatch(t);
     hooks_end(t);
     docker_socket_close(t);
-    machines_let_go(t);
+    vm_startup_unwatch(t);
     list_del(&t->parts.untold);
     prepared_free(steal_ptr(&t->parts.prepared));
     fd_close(&t->parts.sockets);
@@ -247,7 +247,7 @@ void actions_release(struct task *t) {
 
 void actions__delete(struct agent *a, struct task *t) {
     actions_release(t);
-    if (!log_forward_last(t->parts.forward)) actions_delete_files(a, t->id);
+    if (!log_forward_flush(t->parts.forward)) actions_delete_files(a, t->id);
 }
 
 /* ---- volumes of removed apps ---- */

@@ -45,7 +45,7 @@ struct job {
 static int cut(const struct job *j, uint32_t network, struct err *err) {
     char name[NET_IFNAME_MAX];
     net_link_name(j->sandbox, network, name);
-    unsigned index = names_index(name);
+    unsigned index = ifname_index(name);
     int r = index ? link_remove_fully(index) : 0;
     return r < 0 ? err_set(err, r, "delete the link %s", name) : 0;
 }
@@ -113,7 +113,8 @@ static int rewrite_etc(struct job *j, int proc) {
 
 static int follow_networks(struct job *j) {
     const char *mode = j->in.task->spec->network_mode;
-    if (str_eq(mode, "host") || join_container(mode) || *j->in.task->spec->network_of) return 0;
+    if (str_eq(mode, "host") || shared_ns_container(mode) || *j->in.task->spec->network_of)
+        return 0;
     auto_fd int proc = process_open_first(j->pid, j->start_ticks);
     int r = proc < 0 ? -ESRCH : 0;
     for (size_t i = 0; r == 0 && i < j->n_others; i++) r = cut(j, j->others[i], &j->err);
@@ -146,7 +147,7 @@ static void done(uv_work_t *w, int status) {
         t->parts.amended = j->in.task->revision;
         snprintf(t->parts.amend_failed, sizeof t->parts.amend_failed, "%.127s",
                  failed ? j->err.text : "");
-        amend_task(j->agent, t); /* once more, meanwhile */
+        live_update_task(j->agent, t); /* once more, meanwhile */
     }
     arena_fini(&j->arena);
     mem_free(j);
@@ -164,7 +165,7 @@ static void list_others(struct job *j, const struct astore_task *t) {
     }
 }
 
-void amend_task(struct agent *a, struct task *t) {
+void live_update_task(struct agent *a, struct task *t) {
     if (!t->st || !t->st->amended || t->parts.amended == t->st->revision) return;
     if (t->state != TASK_RUNNING || t->run.pid <= 0 || t->parts.relinking ||
         microvm_wanted(t->st->spec->spec) || a->core.stop != CORE_RUNS)
@@ -186,8 +187,8 @@ void amend_task(struct agent *a, struct task *t) {
     core_queue(&a->core, CORE_TASKS, bare.app, &j->work, run, done);
 }
 
-void amend_all(struct agent *a) {
+void live_update_all(struct agent *a) {
     void *t;
     if (!astore_info(a->core.store)->amended) return;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) amend_task(a, t);
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) live_update_task(a, t);
 }

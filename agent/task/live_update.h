@@ -7,7 +7,7 @@
 
 #include "agent/agent.h"
 
-void amend_task(struct agent *a, struct task *t); /* call when T starts running */
-void amend_all(struct agent *a);                  /* call after applying a network view */
+void live_update_task(struct agent *a, struct task *t); /* call when T starts running */
+void live_update_all(struct agent *a);                  /* call after applying a network view */
 
 #endif

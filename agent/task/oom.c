@@ -63,7 +63,7 @@ int oom_new(struct core *core, struct oom **ret) {
     if (!o) return -ENOMEM;
     o->core = core;
     uv_timer_init(core->loop, &o->timer);
-    uv_timer_start(&o->timer, on_look, OOM_LOOK_MS, OOM_LOOK_MS);
+    uv_timer_start(&o->timer, on_look, OOM_POLL_MS, OOM_POLL_MS);
     *ret = o;
     return 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Detects OOM kills in containers whose main process survives, and raises REC_EV_OOM. It polls the system-wide
- * counter every OOM_LOOK_MS and reads the cgroups only when that changes. Kills during an agent restart are reported
+ * counter every OOM_POLL_MS and reads the cgroups only when that changes. Kills during an agent restart are reported
  * afterwards. Event loop only. */
 #ifndef ORLOP_AGENT_TASK_OOM_H
 #define ORLOP_AGENT_TASK_OOM_H
@@ -9,7 +9,7 @@
 
 struct oom;
 
-enum { OOM_LOOK_MS = 1000 };
+enum { OOM_POLL_MS = 1000 };
 
 must_use int oom_new(struct core *core, struct oom **ret);
 void oom_close(struct oom *o); /* freed in a later loop turn */

@@ -20,7 +20,7 @@ static void on_closed(uv_handle_t *h) {
     mem_free(container_of((uv_fs_event_t *) h, struct machine, report));
 }
 
-void machines_let_go(struct task *t) {
+void vm_startup_unwatch(struct task *t) {
     struct machine *v = steal_ptr(&t->parts.booting);
     if (v) uv_close((uv_handle_t *) &v->report, on_closed);
 }
@@ -38,14 +38,14 @@ static void on_report(uv_fs_event_t *h, const char *name, int events, int status
     microvm_read_state(&v->core->paths, v->task->id, &s);
     if (!s.runs && status == 0) return; /* its end is told by the keeper */
     tell_start(v->task->id, &s);
-    machines_let_go(v->task); /* V lives until its watch is closed */
+    vm_startup_unwatch(v->task); /* V lives until its watch is closed */
     core_entry_event(v->core, REC_EV_STARTED, &v->entry);
 }
 
-bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e) {
     char path[MICROVM_REPORT_MAX];
     struct microvm_state s;
-    machines_let_go(t); /* of an earlier attempt */
+    vm_startup_unwatch(t); /* of an earlier attempt */
     struct machine *v = t->parts.booting = core_must(mem_zalloc(sizeof *v));
     *v = (struct machine){.core = core, .task = t, .entry = *e};
     v->entry.task = t->id;
@@ -56,7 +56,7 @@ bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e)
     microvm_read_state(&core->paths, t->id, &s); /* what came before the watch */
     if (r == 0 && !s.runs) return true;
     tell_start(t->id, &s);
-    machines_let_go(t);
+    vm_startup_unwatch(t);
     return false;
 }
 
@@ -69,12 +69,12 @@ static int of_guest(int error) {
 }
 
 /* As if the keeper had said it: whatever a workload may not start for has its phase and sentence. */
-bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e) {
     const struct machine *v = t->parts.booting;
     struct microvm_state s;
     if (!v || v->entry.attempt != e->attempt) return false;
     microvm_read_state(&core->paths, e->task, &s);
-    machines_let_go(t);
+    vm_startup_unwatch(t);
     if (s.runs) { /* and has ended, before we heard of it */
         core_entry_event(core, REC_EV_STARTED, e);
         return false;

@@ -8,9 +8,9 @@
 
 /* Defers REC_EV_STARTED for T, whose QEMU container E has started; T must stay allocated. Returns false, without an
  * event, if the workload already runs or the report cannot be watched. */
-bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e);
+bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e);
 /* Handles E's exit. Returns true if the workload never ran and the failure was reported to the reconciler. */
-bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e);
-void machines_let_go(struct task *t); /* idempotent */
+bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e);
+void vm_startup_unwatch(struct task *t); /* idempotent */
 
 #endif

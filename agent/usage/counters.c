@@ -99,8 +99,8 @@ static void count_machine(int64_t *node) {
 static void count_the_rest(const struct paths *paths, int64_t *node) {
     struct statvfs disk;
     node[NODE_COUNTER_CORES] = sysconf(_SC_NPROCESSORS_ONLN);
-    node[NODE_COUNTER_AGENT_CPU_USEC] = own_cpu_usec();
-    node[NODE_COUNTER_AGENT_RESIDENT_BYTES] = own_resident_bytes();
+    node[NODE_COUNTER_AGENT_CPU_USEC] = self_cpu_usec();
+    node[NODE_COUNTER_AGENT_RESIDENT_BYTES] = self_resident_bytes();
     if (statvfs(paths->state, &disk) < 0) return;
     node[NODE_COUNTER_DISK_BYTES] = (int64_t) (disk.f_blocks * disk.f_frsize);
     node[NODE_COUNTER_DISK_FREE_BYTES] = (int64_t) (disk.f_bavail * disk.f_frsize);
@@ -217,7 +217,7 @@ static void send_counters(struct bus_stream *s, struct counters *c) {
         all[i].n_values = COUNTER__COUNT;
         m.containers[m.n_containers++] = &all[i];
     }
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 static void run_call(uv_work_t *w) {
@@ -246,7 +246,7 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
         arena_unpack(&a, &orlop__node_counters_request__descriptor, body, len);
     int r = q ? 0 : err_say(why, -EBADMSG, "malformed request");
     tenant_full(q ? q->tenant : "", "", ret_of);
-    if (!r && threads_waiting(&k->core->threads[CORE_LOOKS], ret_of) >= THREADS_WAITING_MAX)
+    if (!r && workq_waiting(&k->core->threads[CORE_QUERIES], ret_of) >= WORKQ_WAITING_MAX)
         r = err_say(why, -EAGAIN, "too many concurrent metrics requests on this node; retry");
     if (!r && counters_list(k->core, q->tenant, true, &k->counters) < 0)
         r = err_say(why, -ENOMEM, "out of memory");
@@ -254,7 +254,7 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
     return r;
 }
 
-void counters_answer(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
+void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_call_closed};
     char of[TENANT_FULL_MAX];
     struct err why = {0};
@@ -271,5 +271,5 @@ void counters_answer(struct core *c, struct bus_stream *s, const uint8_t *body, 
         return;
     }
     bus_stream_accept(s, &ops, k);
-    core_queue(c, CORE_LOOKS, of, &k->work, run_call, call_done);
+    core_queue(c, CORE_QUERIES, of, &k->work, run_call, call_done);
 }

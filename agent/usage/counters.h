@@ -37,6 +37,6 @@ void counters_read(struct counters *c);
 void counters_fini(struct counters *c);
 
 /* NODE_COUNTERS */
-void counters_answer(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len);
+void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len);
 
 #endif

@@ -11,7 +11,7 @@
 #include "proto/platform/sys.h"
 
 struct walk {
-    struct written *w;
+    struct fs_diff *w;
     char path[PATH_MAX];
 };
 
@@ -34,11 +34,11 @@ static bool is_below(const struct strv *layers, const char *path) {
 static void walk(struct walk *k, int parent, const char *name, size_t len, unsigned depth);
 
 static void visit(struct walk *k, int dir, const char *name, size_t len, unsigned depth) {
-    struct written *w = k->w;
+    struct fs_diff *w = k->w;
     struct stat st;
     size_t n = strlen(name);
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
-    if (len + n + 2 > sizeof k->path || depth > WRITTEN_DEPTH_MAX) {
+    if (len + n + 2 > sizeof k->path || depth > FS_DIFF_DEPTH_MAX) {
         w->unseen++;
         return;
     }
@@ -66,7 +66,7 @@ static void walk(struct walk *k, int parent, const char *name, size_t len, unsig
     (void) closedir(d);
 }
 
-void written_look(const char *folder, struct written *w) {
+void fs_diff_scan(const char *folder, struct fs_diff *w) {
     struct walk k = {.w = w};
     walk(&k, AT_FDCWD, folder, 0, 0);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Measures and lists the changes in a container's writable layer or a volume. Runs in the thread pool.
- * It follows no symlinks, crosses no mounts and is not atomic. Entries beyond WRITTEN_DEPTH_MAX or PATH_MAX count as
+ * It follows no symlinks, crosses no mounts and is not atomic. Entries beyond FS_DIFF_DEPTH_MAX or PATH_MAX count as
  * `unseen`. */
 #ifndef ORLOP_AGENT_USAGE_FS_DIFF_H
 #define ORLOP_AGENT_USAGE_FS_DIFF_H
@@ -10,9 +10,9 @@
 
 #include "proto/base/str.h"
 
-enum { WRITTEN_DEPTH_MAX = 128 };
+enum { FS_DIFF_DEPTH_MAX = 128 };
 
-struct written {
+struct fs_diff {
     const struct strv *layers; /* lower layers, top first; needed for `each` */
     /* Optional. KIND is 'A' (added), 'C' (changed) or 'D' (deleted). A directory precedes its contents. */
     void (*each)(void *ctx, char kind, const char *path);
@@ -23,6 +23,6 @@ struct written {
 };
 
 /* A missing directory counts as empty. */
-void written_look(const char *folder, struct written *w);
+void fs_diff_scan(const char *folder, struct fs_diff *w);
 
 #endif

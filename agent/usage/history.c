@@ -13,7 +13,7 @@ enum { HISTORY_BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 
 struct history {
     struct core *core;
-    struct hour hour;
+    struct usage_ring hour;
     uv_timer_t timer;
     uv_work_t work;
     bool reading, closing;
@@ -28,9 +28,9 @@ static int64_t rate_of(int64_t now, int64_t before, double seconds) {
 }
 
 /* AT: where each kind is in the counters. BEFORE NULL: it is new. */
-static struct hour_point point_of(const int64_t *now, const int64_t *before,
-                                  const int at[static SERIES_KINDS], double seconds) {
-    struct hour_point p;
+static struct usage_ring_point point_of(const int64_t *now, const int64_t *before,
+                                        const int at[static SERIES_KINDS], double seconds) {
+    struct usage_ring_point p;
     for (size_t i = 0; i < SERIES_KINDS; i++)
         p.v[i] = i == SERIES_MEMORY ? now[at[i]]
                                     : rate_of(now[at[i]], before ? before[at[i]] : -1, seconds);
@@ -47,14 +47,14 @@ static void keep_step(struct history *h) {
     struct map known = {0};
     for (size_t i = 0; i < before->n; i++) /* without memory: a gap */
         (void) !map_set(&known, before->v[i].sandbox, before->v[i].values);
-    hour_begin_step(&h->hour, h->step);
-    struct hour_point p =
+    usage_ring_begin_step(&h->hour, h->step);
+    struct usage_ring_point p =
         point_of(now->node, before->read_ns ? before->node : NULL, of_node, seconds);
-    hour_add(&h->hour, "", "", 0, &p);
+    usage_ring_add(&h->hour, "", "", 0, &p);
     for (size_t i = 0; i < now->n; i++) {
         const struct counted *t = &now->v[i];
         p = point_of(t->values, map_get(&known, t->sandbox), of_task, seconds);
-        hour_add(&h->hour, t->app, t->service, t->slot, &p);
+        usage_ring_add(&h->hour, t->app, t->service, t->slot, &p);
     }
     map_fini(&known);
     counters_fini(before);
@@ -67,7 +67,7 @@ static void on_history_closed(uv_handle_t *timer) {
     struct history *h = timer->data;
     counters_fini(h->now);
     counters_fini(h->before);
-    hour_fini(&h->hour);
+    usage_ring_fini(&h->hour);
     mem_free(h);
 }
 
@@ -103,7 +103,7 @@ static void on_step(uv_timer_t *timer) {
     if (h->core->stop != CORE_RUNS) return; /* it ends when it has no job */
     h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
     if (h->reading) {
-        core_queue(h->core, CORE_LOOKS, "", &h->work, read_step, step_is_read);
+        core_queue(h->core, CORE_QUERIES, "", &h->work, read_step, step_is_read);
         return;
     }
     counters_fini(h->now);
@@ -140,8 +140,8 @@ void history_answer(const struct history *h, struct bus_stream *s, const uint8_t
     const Orlop__UsageHistoryRequest *q =
         arena_unpack(&a, &orlop__usage_history_request__descriptor, body, len);
     if (q) {
-        hour_tell(&h->hour, q, &a, &sums);
-        bus_answer_pb(s, &sums.answer.base);
+        usage_ring_query(&h->hour, q, &a, &sums);
+        bus_respond_pb(s, &sums.answer.base);
         series_fini(&sums);
     } else {
         bus_fail(s, EBADMSG, "malformed request");

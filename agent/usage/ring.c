@@ -12,7 +12,7 @@ struct hour_row {
     char app[TENANT_NAME_MAX + CHECK_NAME_MAX + 1], service[CHECK_NAME_MAX + 1];
     uint32_t slot;
     int64_t first, last; /* steps; the points between them are set */
-    uint16_t points[HOUR_POINTS][SERIES_KINDS];
+    uint16_t points[USAGE_RING_POINTS][SERIES_KINDS];
 };
 
 /* A number in 16 bits: its first 11, and by how many they are shifted. That reaches to 4 TiB. */
@@ -35,26 +35,26 @@ static int64_t expand(uint16_t n) {
     return n == HOUR_GAP ? SERIES_GAP : (int64_t) (n & HOUR_MASK) << (n >> HOUR_BITS);
 }
 
-void hour_fini(struct hour *h) {
+void usage_ring_fini(struct usage_ring *h) {
     void *row;
     for (size_t i = 0; map_next(&h->rows, &i, NULL, &row);) mem_free(row);
     map_fini(&h->rows);
 }
 
-void hour_begin_step(struct hour *h, int64_t step) {
+void usage_ring_begin_step(struct usage_ring *h, int64_t step) {
     const char *key;
     void *value;
     h->step = step;
     for (size_t i = 0; map_next(&h->rows, &i, &key, &value);) {
         struct hour_row *row = value;
         if (row->last >= step) row->last = step - 1;
-        if (row->last < row->first || row->last <= step - HOUR_POINTS)
+        if (row->last < row->first || row->last <= step - USAGE_RING_POINTS)
             mem_free(map_del(&h->rows, key));
     }
 }
 
 /* What has a point of the step before is about to get the next. */
-static bool make_room(struct hour *h, const char *app) {
+static bool make_room(struct usage_ring *h, const char *app) {
     struct {
         const char *key;
         int64_t last;
@@ -69,17 +69,17 @@ static bool make_room(struct hour *h, const char *app) {
         if (row->last < any.last) any = (__typeof__(any)){key, row->last};
         if (is_own && row->last < own.last) own = (__typeof__(own)){key, row->last};
     }
-    key = owned >= HOUR_ROWS / 4 ? own.key : any.key;
+    key = owned >= USAGE_RING_ROWS / 4 ? own.key : any.key;
     if (key) mem_free(map_del(&h->rows, key));
     return key != NULL;
 }
 
-static struct hour_row *row_for(struct hour *h, const char *app, const char *service,
+static struct hour_row *row_for(struct usage_ring *h, const char *app, const char *service,
                                 uint32_t slot) {
     char key[TENANT_FULL_MAX];
     snprintf(key, sizeof key, "%s/%s/%u", app, service, slot);
     struct hour_row *row = map_get(&h->rows, key);
-    if (row || (map_len(&h->rows) >= HOUR_ROWS && !make_room(h, app))) return row;
+    if (row || (map_len(&h->rows) >= USAGE_RING_ROWS && !make_room(h, app))) return row;
     row = mem_alloc(sizeof *row);
     if (!row || map_set(&h->rows, key, row) < 0) {
         mem_free(row);
@@ -93,14 +93,14 @@ static struct hour_row *row_for(struct hour *h, const char *app, const char *ser
     return row;
 }
 
-void hour_add(struct hour *h, const char *app, const char *service, uint32_t slot,
-              const struct hour_point *p) {
+void usage_ring_add(struct usage_ring *h, const char *app, const char *service, uint32_t slot,
+                    const struct usage_ring_point *p) {
     struct hour_row *row = row_for(h, app, service, slot);
     if (!row) return;
     while (row->last < h->step)
-        memset(row->points[++row->last % HOUR_POINTS], 0xff, sizeof *row->points); /* gaps */
-    if (row->first <= row->last - HOUR_POINTS) row->first = row->last - HOUR_POINTS + 1;
-    uint16_t *kept = row->points[h->step % HOUR_POINTS];
+        memset(row->points[++row->last % USAGE_RING_POINTS], 0xff, sizeof *row->points); /* gaps */
+    if (row->first <= row->last - USAGE_RING_POINTS) row->first = row->last - USAGE_RING_POINTS + 1;
+    uint16_t *kept = row->points[h->step % USAGE_RING_POINTS];
     for (size_t i = 0; i < SERIES_KINDS; i++) {
         int64_t sum = expand(kept[i]);
         series_add(&sum, p->v[i]);
@@ -119,12 +119,12 @@ static void add_row(const struct hour_row *row, int64_t first, Orlop__UsageSerie
     for (enum series_kind kind = 0; kind < SERIES_KINDS; kind++) {
         int64_t *sums = series_list(to, kind);
         for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++)
-            series_add(&sums[step - first], expand(row->points[step % HOUR_POINTS][kind]));
+            series_add(&sums[step - first], expand(row->points[step % USAGE_RING_POINTS][kind]));
     }
 }
 
-void hour_tell(const struct hour *h, const Orlop__UsageHistoryRequest *q, struct arena *a,
-               struct series *ret) {
+void usage_ring_query(const struct usage_ring *h, const Orlop__UsageHistoryRequest *q,
+                      struct arena *a, struct series *ret) {
     size_t points = series_points(q, h->step_ms) + 1;
     int64_t first = h->step - (int64_t) points + 1;
     void *value;

@@ -116,7 +116,7 @@ static void add_change(void *ctx, char kind, const char *path) {
 static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsage *u) {
     char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
     struct changes c = {.spec = s->mounted};
-    struct written w = {.layers = &c.layers,
+    struct fs_diff w = {.layers = &c.layers,
                         .unwanted = &j->unwanted,
                         .each = j->changes ? add_change : NULL,
                         .ctx = &c};
@@ -124,7 +124,7 @@ static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsag
              prepare_task_dir(&j->core->paths, u->task, dir));
     if (j->changes && image_layers(j->images, s->mounted->image_digest, &c.layers, NULL) < 0)
         c.unlisted++;
-    written_look(upper, &w);
+    fs_diff_scan(upper, &w);
     drop_bare_etc(&c.all);
     u->root_bytes = w.bytes;
     u->changes = arena_alloc(&j->arena, (c.all.n + 1) * sizeof *u->changes);
@@ -199,7 +199,7 @@ static void done(uv_work_t *w, int status) {
     j->core->jobs--;
     j->core = NULL;
     if (j->stream)
-        bus_answer_pb(j->stream, &j->answer.base); /* on_closed frees it */
+        bus_respond_pb(j->stream, &j->answer.base); /* on_closed frees it */
     else
         free_job(j);
 }
@@ -286,14 +286,13 @@ static const char *whose(const struct job *j) {
 }
 
 bool usage_has_room(const struct core *c, const char *app, bool files) {
-    size_t waiting = threads_waiting(&c->threads[files ? CORE_WALKS : CORE_LOOKS], app);
-    if (!tenant_len(app))
-        return waiting < (files ? THREADS_WAITING_MAX : THREADS_OTHERS_WAITING_MAX);
+    size_t waiting = workq_waiting(&c->threads[files ? CORE_WALKS : CORE_QUERIES], app);
+    if (!tenant_len(app)) return waiting < (files ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX);
     return waiting < (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
 }
 
-void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
-                  const uint8_t *body, size_t len) {
+void usage_serve(struct core *c, struct image_store *images, struct bus_stream *s,
+                 const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_closed};
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) {
@@ -316,5 +315,5 @@ void usage_answer(struct core *c, struct image_store *images, struct bus_stream 
         return;
     }
     bus_stream_accept(s, &ops, j);
-    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_LOOKS, app, &j->work, run, done);
+    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, &j->work, run, done);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A helper that uses no CPU for PLACES_STILL_MS counts as hung, and its waiters fail. If it finishes later, its
+/* A helper that uses no CPU for MOUNT_HELPER_STALL_MS counts as hung, and its waiters fail. If it finishes later, its
  * mount is closed and retries succeed. It is killed once no task wants the mount, but may linger if uninterruptible. */
 #include "agent/volumes/mount_helper.h"
 
@@ -27,9 +27,9 @@ static char program_name[] = "orlop-mount";
 
 struct waiter {
     struct list node;
-    const struct prepared_place *what;
+    const struct prepared_mount *what;
     int root;
-    places_cb cb;
+    mount_helper_cb cb;
     void *ctx;
 };
 
@@ -62,7 +62,7 @@ struct places {
 /* ---- who waits ---- */
 
 static void waiter_end(struct waiter *w, int fd, bool file, const struct err *err) {
-    places_cb cb = w->cb;
+    mount_helper_cb cb = w->cb;
     void *ctx = w->ctx;
     list_del(&w->node);
     mem_free(w);
@@ -162,7 +162,7 @@ static void go_on(struct place *p) {
 }
 
 static int read_answer(const struct mounter *m, bool *ret_file, struct err *err) {
-    struct mount_answer a;
+    struct mount_response a;
     int fd;
     int r = fetch_receive(m->control, &a, sizeof a, &fd);
     if (r <= 0) return err_say(err, -EAGAIN, "%s exited unexpectedly", program_name);
@@ -214,7 +214,7 @@ static uint64_t switches_of(pid_t pid) {
 static void refuse_all(struct place *p) {
     struct err err = {0};
     struct waiter *w = first(p);
-    if (w) mount_server_say(&w->what->how, w->what->volume, p->text);
+    if (w) mount_server_error(&w->what->how, w->what->volume, p->text);
     log_warn("place.hangs", "what=\"%s\" next=\"retry until it responds\"", p->text);
     (void) err_say(&err, -EAGAIN, "%s", p->text);
     p->hangs = true;
@@ -226,8 +226,8 @@ static void look(struct place *p, int64_t now_ms) {
     uint64_t switches = switches_of(m->pid);
     if (switches != m->switches) m->moved_ms = now_ms;
     m->switches = switches;
-    if (!p->hangs && now_ms - m->moved_ms >= PLACES_STILL_MS) refuse_all(p);
-    if (p->hangs && now_ms - p->wanted_ms >= PLACES_WANTED_MS) (void) kill(m->pid, SIGKILL);
+    if (!p->hangs && now_ms - m->moved_ms >= MOUNT_HELPER_STALL_MS) refuse_all(p);
+    if (p->hangs && now_ms - p->wanted_ms >= MOUNT_HELPER_WANTED_MS) (void) kill(m->pid, SIGKILL);
 }
 
 /* Nobody who is refused asks again at once, so the table stays as it is. */
@@ -250,8 +250,8 @@ static struct place *place_new(struct places *p, const char *name) {
     return x;
 }
 
-void places_mount(struct places *p, const struct prepared_place *what, int root, places_cb cb,
-                  void *ctx) {
+void mount_helper_mount(struct places *p, const struct prepared_mount *what, int root,
+                        mount_helper_cb cb, void *ctx) {
     struct place *x = map_get(&p->all, what->name);
     bool is_new = !x;
     if (x && x->hangs) {
@@ -276,7 +276,8 @@ static const char *name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
     return "";
 }
 
-bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static ERR_TEXT_MAX]) {
+bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
+                       char text[static ERR_TEXT_MAX]) {
     for (size_t i = 0; map_len(&p->all) && i < task->spec->n_mounts; i++) {
         struct place *x = map_get(&p->all, name_of(task, task->spec->mounts[i]));
         if (!x || !x->hangs) continue;
@@ -287,7 +288,7 @@ bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static
     return false;
 }
 
-int places_new(struct core *core, struct places **ret) {
+int mount_helper_new(struct core *core, struct places **ret) {
     struct places *p = mem_zalloc(sizeof *p);
     if (!p) return -ENOMEM;
     p->core = core;
@@ -300,7 +301,7 @@ static void on_look_closed(uv_handle_t *h) {
     mem_free(container_of((uv_timer_t *) h, struct places, look));
 }
 
-void places_close(struct places *p) {
+void mount_helper_close(struct places *p) {
     void *value;
     if (!p) return;
     for (size_t i = 0; map_next(&p->all, &i, NULL, &value);) {

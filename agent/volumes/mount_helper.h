@@ -7,19 +7,20 @@
 
 #include "agent/core/core.h"
 
-enum { PLACES_STILL_MS = 5000, PLACES_WANTED_MS = 10000 };
+enum { MOUNT_HELPER_STALL_MS = 5000, MOUNT_HELPER_WANTED_MS = 10000 };
 
 struct places;
 /* The callback owns FD. A negative FD is an errno, explained by ERR; -EAGAIN is transient. */
-typedef void (*places_cb)(void *ctx, int fd, bool file, const struct err *err);
+typedef void (*mount_helper_cb)(void *ctx, int fd, bool file, const struct err *err);
 
-must_use int places_new(struct core *core, struct places **ret);
-void places_close(struct places *p); /* no requests may be pending; kills hung helpers */
+must_use int mount_helper_new(struct core *core, struct places **ret);
+void mount_helper_close(struct places *p); /* no requests may be pending; kills hung helpers */
 
 /* WHAT and ROOT (the container's root, or -1) must stay valid until CB, which is synchronous only on failure. */
-void places_mount(struct places *p, const struct prepared_place *what, int root, places_cb cb,
-                  void *ctx);
+void mount_helper_mount(struct places *p, const struct prepared_mount *what, int root,
+                        mount_helper_cb cb, void *ctx);
 /* True if one of TASK's mounts hangs; TEXT names it. Also marks that mount as still wanted. */
-bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static ERR_TEXT_MAX]);
+bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
+                       char text[static ERR_TEXT_MAX]);
 
 #endif

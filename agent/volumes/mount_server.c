@@ -52,8 +52,8 @@ bool mount_server(const struct mount_how *how, const char *mounts,
     return take_server(how->source, ret);
 }
 
-void mount_server_say(const struct mount_how *how, const char *volume,
-                      char ret[static ERR_TEXT_MAX]) {
+void mount_server_error(const struct mount_how *how, const char *volume,
+                        char ret[static ERR_TEXT_MAX]) {
     char server[MOUNT_SERVER_MAX];
     auto_free char *mounts = NULL;
     const char *source = how->source;

@@ -14,7 +14,7 @@ enum { MOUNT_SERVER_MAX = 128 };
 bool mount_server(const struct mount_how *how, const char *mounts,
                   char ret[static MOUNT_SERVER_MAX]);
 /* Formats "the server 192.0.2.7 of volume data is not responding". VOLUME is NULL for a bind mount. */
-void mount_server_say(const struct mount_how *how, const char *volume,
-                      char ret[static ERR_TEXT_MAX]);
+void mount_server_error(const struct mount_how *how, const char *volume,
+                        char ret[static ERR_TEXT_MAX]);
 
 #endif

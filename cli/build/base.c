@@ -163,7 +163,7 @@ static int check_list(struct build_base *b, const json_t *triggers, const char *
     size_t i;
     json_array_foreach(triggers, i, one) {
         const char *s = json_string_value(one);
-        if (s && !dockerfile_is_plain_trigger(s))
+        if (s && !dockerfile_is_safe_trigger(s))
             return err_say(err, -EPERM, "image %s: 'ONBUILD %.100s' is not supported", name, s);
         b->adds |= s && dockerfile_is_add(s);
     }
@@ -322,7 +322,7 @@ void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image,
     json_decref(config);
 }
 
-void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {
+void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {
     for (size_t i = 0; i < all->n_images; i++) {
         Orlop__ImageInfo *m = all->images[i];
         m->n_names = 0;

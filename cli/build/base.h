@@ -27,7 +27,7 @@ struct build_base {
 
 /* Sanitizes ALL, which comes from untrusted nodes, because layers become paths here. Drops the names and reads the
  * layers from the local store (none if the image is absent). Omitted tenant layers stay omitted. */
-void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a);
+void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a);
 void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a);
 
 /* Creates the store with the local, non-tenant layers of ALL, and no images. */

@@ -96,16 +96,16 @@ static void make_names(struct build *b) {
     paths_state(p, "build/made", b->base.made);
     (void) getrlimit(RLIMIT_NOFILE, &files); /* fail for a wrong name only */
     (void) getrlimit(RLIMIT_NPROC, &processes);
-    b->places = (struct build_places){.cache = b->cache,
-                                      .run = b->run,
-                                      .base = b->base.dir,
-                                      .dockerfile = b->dockerfile,
-                                      .ignorefile = b->ignorefile,
-                                      .runtime = b->runtime,
-                                      .folders = &b->folders,
-                                      .id = b->id,
-                                      .files_max = files.rlim_max,
-                                      .processes_max = processes.rlim_max};
+    b->places = (struct build_paths){.cache = b->cache,
+                                     .run = b->run,
+                                     .base = b->base.dir,
+                                     .dockerfile = b->dockerfile,
+                                     .ignorefile = b->ignorefile,
+                                     .runtime = b->runtime,
+                                     .folders = &b->folders,
+                                     .id = b->id,
+                                     .files_max = files.rlim_max,
+                                     .processes_max = processes.rlim_max};
 }
 
 /* Buildah calls a program without arguments of its own. */
@@ -121,7 +121,7 @@ static int put_runtime(struct build *b, struct err *err) {
             buf_puts(&script, "'\\''");
         else
             buf_putc(&script, *p);
-    buf_puts(&script, "' build " STEP_VERB " \"$@\"\n");
+    buf_puts(&script, "' build " STEP_FLAG " \"$@\"\n");
     r = files_put(b->dir, buf_str(&script), script.len, err, "runtime");
     if (r == 0 && chmod(b->runtime, 0700) < 0) r = err_set(err, -errno, "chmod %s", b->runtime);
     buf_fini(&script);
@@ -130,11 +130,13 @@ static int put_runtime(struct build *b, struct err *err) {
 
 static int open_place(struct build *b, struct err *err) {
     int r = open_store(b, err);
-    if (r == 0) r = files_put(b->dir, ROOM_RESOLVER, sizeof ROOM_RESOLVER - 1, err, "resolv.conf");
+    if (r == 0)
+        r = files_put(b->dir, BUILD_SANDBOX_RESOLVER, sizeof BUILD_SANDBOX_RESOLVER - 1, err,
+                      "resolv.conf");
     if (r == 0) r = files_put(b->dir, "", 0, err, "ignore");
     if (r == 0) r = files_put(b->dir, "", 0, err, "id");
     if (r == 0) r = put_runtime(b, err);
-    if (r == 0) r = gate_note(&b->cli->paths, b->dir, err);
+    if (r == 0) r = build_net_save(&b->cli->paths, b->dir, err);
     auto_free char *empty = need(mem_printf("%s/empty", b->dir)),
                    *nothing = need(mem_printf("%s/nothing", b->dir));
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||
@@ -162,7 +164,7 @@ static int list_images(struct build *b) {
     int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q.base,
                         &orlop__image_list_answer__descriptor, &b->arena, &answer);
     if (r) return r;
-    build_base_sift(&b->base, answer, &b->arena);
+    build_base_sanitize(&b->base, answer, &b->arena);
     b->images = answer;
     return 0;
 }
@@ -197,7 +199,7 @@ static char *stored_name(const char *full, const char *hex) {
 }
 
 /* FROM NAME from now on; it is pulled when it is not there or is wanted anew. An exit code. */
-int build__give_image(struct build *b, const char *name) {
+int build__add_image(struct build *b, const char *name) {
     if (strv_has(&b->given, name)) return 0;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -226,13 +228,13 @@ int build__give_image(struct build *b, const char *name) {
 /* ---- Buildah ---- */
 
 static int call(struct build *b, const struct strv *args, const struct strv *env, bool quiet,
-                char error[static ROOM_LINE_MAX]) {
+                char error[static BUILD_SANDBOX_LINE_MAX]) {
     const char *network = b->what->network ? b->what->network : "default";
-    const struct room room = {network, b->dir, b->own, quiet, b->piped};
+    const struct build_sandbox room = {network, b->dir, b->own, quiet, b->piped};
     struct err err = {0};
     *error = 0;
-    if (build__show(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    return room_run(&room, b->program, args, env, error);
+    if (build__write_host_paths(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    return build_sandbox_run(&room, b->program, args, env, error);
 }
 
 /* NULL: it is no image's name. */
@@ -254,17 +256,17 @@ static bool is_named(const struct build *b, const char *name) {
 }
 
 int build__make(struct build *b) {
-    char error[ROOM_LINE_MAX];
+    char error[BUILD_SANDBOX_LINE_MAX];
     struct strv args = {0}, env = {0};
     int r;
-    build_call_build(b->what, &b->places, &args, &env);
+    buildah_build_args(b->what, &b->places, &args, &env);
     for (;;) {
-        if (b->open_source || b->base.adds) build_call_without_git(&env);
+        if (b->open_source || b->base.adds) buildah_without_git(&env);
         r = call(b, &args, &env, b->quiet, error);
-        auto_free char *missing = r == OWN_FAILURE ? build_call_missing(error) : NULL;
+        auto_free char *missing = r == OWN_FAILURE ? buildah_missing_image(error) : NULL;
         if (!missing || strv_has(&b->given, missing) || b->given.n == BASES_MAX) break;
         r = is_named(b, missing)
-                ? build__give_image(b, missing)
+                ? build__add_image(b, missing)
                 : cli_fail(EXIT_FAILED,
                            "%s: the Dockerfile does not name the image %s; if a base image needs "
                            "it, pass it with additional_contexts or --build-context",
@@ -272,7 +274,7 @@ int build__make(struct build *b) {
         if (r) break;
     }
     if (r && *error) {
-        auto_free char *why = build_call_why(error);
+        auto_free char *why = buildah_error(error);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
     strv_fini(&args);
@@ -307,8 +309,8 @@ static char *dockerfile_path(const struct compose_build *w) {
 static int translate(struct build *b, const char *path, struct dockerfile *ret, struct err *err) {
     auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
-    struct dockerfile_asks asks;
-    build__answers(b, &asks);
+    struct dockerfile_ops asks;
+    build__callbacks(b, &asks);
     asks.heredocs = version_of(b->program) >= HEREDOCS_SINCE;
     int r = 0;
     if (w->dockerfile_inline)
@@ -355,7 +357,7 @@ static int full_names(const struct build *b, struct strv *ret) {
 static int take_out(struct build *b, const struct strv *names) {
     auto_free char *out = need(mem_printf("%s/out", b->dir)), *id = NULL,
                    *to = need(mem_printf("oci:%s/out:r", b->dir));
-    char error[ROOM_LINE_MAX];
+    char error[BUILD_SANDBOX_LINE_MAX];
     struct strv args = {0};
     struct err err = {0};
     size_t n;
@@ -365,7 +367,7 @@ static int take_out(struct build *b, const struct strv *names) {
     id[strcspn(id, "\r\n")] = 0;
     r = build_result_prepare(&b->base, out, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    build_call_store(&b->places, &args);
+    buildah_store_args(&b->places, &args);
     const char *const push[] = {"push", "--quiet", "--format", "docker", id, to};
     for (size_t i = 0; i < array_len(push); i++) ensure(strv_add(&args, push[i]) == 0);
     r = call(b, &args, NULL, true, error);
@@ -390,10 +392,10 @@ static int give_images(struct build *b, const struct strv *bases) {
     static const char image[] = "=docker-image://";
     char **contexts = b->what->contexts;
     int r = 0;
-    for (size_t i = 0; !r && i < bases->n; i++) r = build__give_image(b, bases->v[i]);
+    for (size_t i = 0; !r && i < bases->n; i++) r = build__add_image(b, bases->v[i]);
     for (size_t i = 0; !r && contexts && contexts[i]; i++) {
         const char *name = strstr(contexts[i], image);
-        if (name) r = build__give_image(b, name + sizeof image - 1);
+        if (name) r = build__add_image(b, name + sizeof image - 1);
     }
     return r;
 }
@@ -403,7 +405,7 @@ static int run(struct build *b, const struct strv *names) {
     struct strv bases = {0};
     int r = list_images(b);
     if (r) return r;
-    if (open_place(b, &err) < 0 || build__give_files(b, &err) < 0 ||
+    if (open_place(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
         build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0 ||
         (r = write_dockerfile(b, &bases, &err)) < 0)
         r = r == -ECANCELED ? EXIT_FAILED
@@ -415,7 +417,7 @@ static int run(struct build *b, const struct strv *names) {
 }
 
 static int build_image(struct cli *cli, struct client *c, const struct compose_build *what,
-                       bool quiet, enum import_says says) {
+                       bool quiet, enum import_print says) {
     static struct build b; /* not for the stack */
     b = (struct build){.cli = cli,
                        .client = c,
@@ -476,7 +478,7 @@ static char **merge_args(char **file, const struct strv *more, struct arena *a) 
 }
 
 static int build_one(struct cli *cli, struct client *c, const struct compose_build *b,
-                     const struct build_options *o, enum import_says says) {
+                     const struct build_options *o, enum import_print says) {
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
     struct compose_build one = *b;
@@ -508,10 +510,10 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
     r = build_needed(cli, c, p, b, o);
     if (r) return r;
-    return build_one(cli, c, b, o, IMPORT_SAYS_NOTHING);
+    return build_one(cli, c, b, o, IMPORT_PRINT_NOTHING);
 }
 
 int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
                const struct build_options *o) {
-    return build_one(cli, c, b, o, IMPORT_SAYS_DIGEST);
+    return build_one(cli, c, b, o, IMPORT_PRINT_DIGEST);
 }

@@ -26,24 +26,24 @@ static bool has_dockerfile(const char *dir) {
 }
 
 /* Only a folder's build can be meant. */
-static bool says_folder(const struct folder_options *o) {
+static bool says_folder(const struct build_dir_options *o) {
     return o->tags.n || o->labels.n || o->secrets.n || o->hosts.n || o->contexts.n || o->target ||
            o->platform || o->network;
 }
 
-enum folder_choice folder_choose(const struct folder_options *o, char *const *operands, int n,
-                                 const struct strv *services) {
-    if (says_folder(o)) return FOLDER_YES;
-    if (n != 1) return FOLDER_NO;
+enum build_dir_choice build_dir_choose(const struct build_dir_options *o, char *const *operands,
+                                       int n, const struct strv *services) {
+    if (says_folder(o)) return BUILD_DIR_YES;
+    if (n != 1) return BUILD_DIR_NO;
     const char *s = operands[0];
-    if (strchr(s, '/') || str_eq(s, ".") || str_eq(s, "..") || str_eq(s, "-")) return FOLDER_YES;
-    if (!is_folder(s)) return FOLDER_NO;
-    if (!services) return FOLDER_ASK;
-    if (strv_has(services, s)) return has_dockerfile(s) ? FOLDER_BOTH : FOLDER_NO;
-    return FOLDER_YES;
+    if (strchr(s, '/') || str_eq(s, ".") || str_eq(s, "..") || str_eq(s, "-")) return BUILD_DIR_YES;
+    if (!is_folder(s)) return BUILD_DIR_NO;
+    if (!services) return BUILD_DIR_ASK;
+    if (strv_has(services, s)) return has_dockerfile(s) ? BUILD_DIR_BOTH : BUILD_DIR_NO;
+    return BUILD_DIR_YES;
 }
 
-void folder_options_fini(struct folder_options *o) {
+void build_dir_options_fini(struct build_dir_options *o) {
     struct strv *const all[] = {&o->tags, &o->labels, &o->secrets, &o->hosts, &o->contexts};
     for (size_t i = 0; i < array_len(all); i++) strv_fini(all[i]);
 }
@@ -134,7 +134,7 @@ static int read_dockerfile(struct arena *a, const char *path, struct compose_bui
 }
 
 /* What Buildah would pass over, or find fault with in words of its own. */
-static int check(const char *dir, const struct folder_options *f) {
+static int check(const char *dir, const struct build_dir_options *f) {
     const char *own, *network = f->network ? f->network : "default";
     (void) compose_builds_for("", &own);
     if (!f->tags.n)
@@ -162,7 +162,7 @@ static int check(const char *dir, const struct folder_options *f) {
 }
 
 static int convert(struct arena *a, const char *dir, const char *dockerfile,
-                   const struct folder_options *f, struct compose_build *b) {
+                   const struct build_dir_options *f, struct compose_build *b) {
     b->context = absolute(a, dir);
     b->image = f->tags.v[0];
     b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
@@ -183,8 +183,8 @@ static int convert(struct arena *a, const char *dir, const char *dockerfile,
     return r;
 }
 
-int folder_build(struct cli *cli, struct client *c, const char *dir, const char *dockerfile,
-                 const struct folder_options *f, const struct build_options *o) {
+int build_dir_run(struct cli *cli, struct client *c, const char *dir, const char *dockerfile,
+                  const struct build_dir_options *f, const struct build_options *o) {
     struct compose_build b = {0};
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);

@@ -6,27 +6,27 @@
 #include "build.h"
 
 /* Options specific to `docker build`; NULL or empty if not given. */
-struct folder_options {
+struct build_dir_options {
     struct strv tags, labels, secrets, hosts, contexts;
     const char *target, *platform, *network;
 };
 
-enum folder_choice {
-    FOLDER_NO = 1, /* the operands are Compose services */
-    FOLDER_YES,
-    FOLDER_ASK,  /* the caller must supply the service names */
-    FOLDER_BOTH, /* both a service, which wins, and a directory with a Dockerfile */
+enum build_dir_choice {
+    BUILD_DIR_NO = 1, /* the operands are Compose services */
+    BUILD_DIR_YES,
+    BUILD_DIR_ASK,  /* the caller must supply the service names */
+    BUILD_DIR_BOTH, /* both a service, which wins, and a directory with a Dockerfile */
 };
 
 /* Decides whether the operands of `orlop build` name a directory. SERVICES is NULL until the Compose file is loaded,
  * which is deferred because -f may name a Dockerfile and stdin can be read only once. */
-enum folder_choice folder_choose(const struct folder_options *o, char *const *operands, int n,
-                                 const struct strv *services);
-void folder_options_fini(struct folder_options *o);
+enum build_dir_choice build_dir_choose(const struct build_dir_options *o, char *const *operands,
+                                       int n, const struct strv *services);
+void build_dir_options_fini(struct build_dir_options *o);
 
 /* Builds DIR with DOCKERFILE ("-": stdin; NULL: DIR/Dockerfile). Returns an exit code. */
-must_use int folder_build(struct cli *cli, struct client *c, const char *dir,
-                          const char *dockerfile, const struct folder_options *f,
-                          const struct build_options *o);
+must_use int build_dir_run(struct cli *cli, struct client *c, const char *dir,
+                           const char *dockerfile, const struct build_dir_options *f,
+                           const struct build_options *o);
 
 #endif

@@ -15,14 +15,14 @@ struct build {
     struct client *client;
     const struct compose_build *what;
     bool quiet;
-    enum import_says says;
+    enum import_print says;
     char program[PROGRAM_PATH_MAX];
     char store[PATHS_FULL_MAX]; /* STATE/build */
     char dir[PATHS_FULL_MAX];   /* this build's directory */
     char cache[PATHS_FULL_MAX + 8], run[PATHS_FULL_MAX], own[PATHS_FULL_MAX + 8];
     char dockerfile[PATHS_FULL_MAX + 16], ignorefile[PATHS_FULL_MAX + 16], id[PATHS_FULL_MAX + 8],
         inlined[PATHS_FULL_MAX + 8], runtime[PATHS_FULL_MAX + 16], views[PATHS_FULL_MAX + 8];
-    struct build_places places;
+    struct build_paths places;
     int lock;
     int piped; /* piped_secret.h */
     struct arena arena;
@@ -39,18 +39,18 @@ struct build {
 };
 
 /* These two return an exit code, and print any error. */
-must_use int build__give_image(struct build *b, const char *name); /* makes FROM NAME resolve */
+must_use int build__add_image(struct build *b, const char *name); /* makes FROM NAME resolve */
 must_use int build__make(struct build *b); /* builds the translated Dockerfile */
 
 /* Rewrites the secret and SSH key paths in B->what to ones that Buildah accepts. */
-must_use int build__give_files(struct build *b, struct err *err);
+must_use int build__add_secrets(struct build *b, struct err *err);
 
 /* Writes the list of host paths that the next Buildah run can access. */
-must_use int build__show(const struct build *b, struct err *err);
+must_use int build__write_host_paths(const struct build *b, struct err *err);
 
 /* Prepares filtered views of the build's context directories. */
 must_use int build__open_views(struct build *b, const char *dockerfile, struct err *err);
 /* Fills in the translator's callbacks. They return -ECANCELED if the error is already printed. */
-void build__answers(struct build *b, struct dockerfile_asks *ret);
+void build__callbacks(struct build *b, struct dockerfile_ops *ret);
 
 #endif

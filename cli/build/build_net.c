@@ -45,7 +45,7 @@ static void close_net(uint32_t net, uint32_t len, struct buf *to) {
         buf_printf(to, "route replace prohibit %s\n", pools_cidr(net, len, cidr));
 }
 
-void gate_closed(char *routes, const struct pools *pools, struct buf *ret) {
+void build_net_blocked(char *routes, const struct pools *pools, struct buf *ret) {
     close_net(METADATA_NET, METADATA_LEN, ret);
     if (pools) close_net(pools->networks, pools->networks_len, ret);
     if (pools) close_net(pools->vips, pools->vips_len, ret);
@@ -60,14 +60,14 @@ void gate_closed(char *routes, const struct pools *pools, struct buf *ret) {
     }
 }
 
-int gate_note(const struct paths *p, const char *dir, struct err *err) {
+int build_net_save(const struct paths *p, const char *dir, struct err *err) {
     auto_free char *routes = NULL;
     struct pools pools;
     struct buf text;
     int r = fd_read_file(AT_FDCWD, "/proc/self/net/route", ROUTES_MAX, &routes, NULL);
     if (r < 0) return err_set(err, r, "read the IP routes");
     buf_init(&text, ROUTES_MAX);
-    gate_closed(routes, pools_read_noted(p, &pools) ? &pools : NULL, &text);
+    build_net_blocked(routes, pools_read_saved(p, &pools) ? &pools : NULL, &text);
     r = files_put(dir, buf_str(&text), text.len, err, "closed");
     buf_fini(&text);
     return r;
@@ -173,7 +173,7 @@ static int open_net(void) {
     return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 }
 
-int gate_open(const char *dir, pid_t room) {
+int build_net_open(const char *dir, pid_t room) {
     char path[PROGRAM_PATH_MAX];
     if (program_in_path("slirp4netns", path) < 0) {
         fputs("orlop: the steps of the build have no network: install the package slirp4netns\n",

@@ -46,8 +46,8 @@ static int furnish(const char *network, const char *dir, struct err *err) {
     if (r == 0 && str_eq(network, "default"))
         r = sys_mount(resolver, "/etc/resolv.conf", NULL, MS_BIND, NULL);
     if (r == 0) r = views_mount(views, err);
-    if (r == 0) r = root_enter(dir, err);
-    if (r == 0) r = piped_unpack(PIPED_FD, err);
+    if (r == 0) r = sandbox_root_enter(dir, err);
+    if (r == 0) r = piped_secret_unpack(PIPED_FD, err);
     if (r == 0 && chdir(empty) < 0) r = -errno;
     return r < 0 && err->code == 0 ? err_set(err, r, "set up the build sandbox") : r;
 }
@@ -83,7 +83,7 @@ static int enter(char **argv, int other) {
 
 static int prepare(const char *network, const char *dir, pid_t pid) {
     if (str_eq(network, "host")) return 0;
-    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : gate_open(dir, pid);
+    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : build_net_open(dir, pid);
 }
 
 /* PID's status. Its end waits for what else was in its namespace, so that has to be taken in as it comes. */
@@ -95,7 +95,7 @@ static int wait_for_all(pid_t pid) {
 }
 
 /* What is started after pid 1 lives in its pid namespace, and ends with it. */
-int room_main(int argc, char **argv) {
+int build_sandbox_main(int argc, char **argv) {
     int ends[2];
     char byte;
     if (argc < 4) return EXIT_USAGE;
@@ -135,7 +135,7 @@ static void show(struct hearing *h, const char *s) {
 
 static void hear_line(struct hearing *h) {
     auto_free char *line = need(mem_strdup(buf_str(&h->line)));
-    dockerfile_plain(line);
+    dockerfile_clean_output(line);
     char *dump =
         strstr(line, " &imagebuilder.Step{"); /* of an unknown word, in its log and its error */
     if (dump) *(str_starts(line, "Error: ") ? dump : line) = '\0';
@@ -145,7 +145,7 @@ static void hear_line(struct hearing *h) {
         *h->error = 0;
     }
     if (str_starts(line, "Error: "))
-        snprintf(h->error, ROOM_LINE_MAX, "%.*s", (int) strcspn(line, "\n"), line);
+        snprintf(h->error, BUILD_SANDBOX_LINE_MAX, "%.*s", (int) strcspn(line, "\n"), line);
     else
         show(h, line);
     buf_reset(&h->line);
@@ -159,7 +159,7 @@ static void hear(struct hearing *h, int fd) {
         if (n <= 0) break;
         for (ssize_t i = 0; i < n; i++) {
             buf_putc(&h->line, piece[i]);
-            if (piece[i] == '\n' || h->line.len == ROOM_LINE_MAX - 1) hear_line(h);
+            if (piece[i] == '\n' || h->line.len == BUILD_SANDBOX_LINE_MAX - 1) hear_line(h);
         }
     }
     if (h->line.len) hear_line(h);
@@ -183,14 +183,16 @@ static void set_environment(const struct strv *env) {
     }
 }
 
-int room_run(const struct room *room, const char *program, const struct strv *args,
-             const struct strv *env, char ret_error[static ROOM_LINE_MAX]) {
+int build_sandbox_run(const struct build_sandbox *room, const char *program,
+                      const struct strv *args, const struct strv *env,
+                      char ret_error[static BUILD_SANDBOX_LINE_MAX]) {
     static char self[PROGRAM_PATH_MAX];
     struct err err = {0};
     struct strv all = {0}, old = {0}, logins = {0};
     int ends[2];
     pid_t pid;
-    const char *const head[] = {"orlop", "build", ROOM_VERB, room->network, room->dir, program};
+    const char *const head[] = {"orlop",       "build",   BUILD_SANDBOX_FLAG,
+                                room->network, room->dir, program};
     *ret_error = 0;
     if (program_self(self, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
@@ -219,7 +221,7 @@ int room_run(const struct room *room, const char *program, const struct strv *ar
     if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
     fd_close(&to);
     struct hearing h = {.error = ret_error, .quiet = room->quiet};
-    buf_init(&h.line, ROOM_LINE_MAX);
+    buf_init(&h.line, BUILD_SANDBOX_LINE_MAX);
     buf_init(&h.shown, 16 << 20);
     hear(&h, from);
     r = exit_code(program_wait(pid));

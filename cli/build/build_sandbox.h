@@ -11,10 +11,10 @@
 #include "proto/base/str.h"
 
 /* Content of DIR/resolv.conf: the DNS server of slirp4netns. */
-#define ROOM_RESOLVER "nameserver 10.0.2.3\n"
-#define ROOM_VERB "--as-room"
+#define BUILD_SANDBOX_RESOLVER "nameserver 10.0.2.3\n"
+#define BUILD_SANDBOX_FLAG "--as-room"
 
-struct room {
+struct build_sandbox {
     const char *network; /* "default": build_net.h; "host"; "none" */
     const char *dir; /* Buildah runs in DIR/empty, as it sometimes reads its working directory */
     const char *own; /* TMPDIR, which holds cache mounts */
@@ -22,14 +22,15 @@ struct room {
     int piped;       /* piped_secret.h */
 };
 
-enum { ROOM_LINE_MAX = 4096 };
+enum { BUILD_SANDBOX_LINE_MAX = 4096 };
 
 /* Runs PROGRAM with ENV added to the environment. Output goes to stderr, except a final "Error: ..." line, which
  * goes to RET_ERROR. Returns the exit code. A setup error is printed and leaves RET_ERROR empty. */
-must_use int room_run(const struct room *room, const char *program, const struct strv *args,
-                      const struct strv *env, char ret_error[static ROOM_LINE_MAX]);
+must_use int build_sandbox_run(const struct build_sandbox *room, const char *program,
+                               const struct strv *args, const struct strv *env,
+                               char ret_error[static BUILD_SANDBOX_LINE_MAX]);
 
 /* Entry point of the intermediate process. Returns an exit code. */
-int room_main(int argc, char **argv);
+int build_sandbox_main(int argc, char **argv);
 
 #endif

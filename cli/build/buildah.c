@@ -33,7 +33,7 @@ static void add_each(struct strv *l, const char *option, char *const *values) {
     }
 }
 
-void build_call_store(const struct build_places *p, struct strv *args) {
+void buildah_store_args(const struct build_paths *p, struct strv *args) {
     add(args, "buildah");
     add_pair(args, "--storage-driver", "overlay");
     add_pair(args, "--root", "%s", p->cache);
@@ -88,7 +88,7 @@ static void add_ssh(const struct compose_build *b, struct strv *args) {
 }
 
 /* As Docker names other images. What is none and no folder of this machine is Buildah's to fetch. */
-static void add_contexts(const struct compose_build *b, const struct build_places *p,
+static void add_contexts(const struct compose_build *b, const struct build_paths *p,
                          struct strv *args) {
     static const char image[] = "docker-image://";
     for (size_t i = 0; b->contexts && b->contexts[i]; i++) {
@@ -117,8 +117,8 @@ static void add_limit(struct strv *args, const char *name, uint64_t max) {
     add_pair(args, "--ulimit", "%s=%lld:%lld", name, n, n);
 }
 
-void build_call_build(const struct compose_build *b, const struct build_places *p,
-                      struct strv *args, struct strv *env) {
+void buildah_build_args(const struct compose_build *b, const struct build_paths *p,
+                        struct strv *args, struct strv *env) {
     /* The capabilities complete Docker's set. The limits: raised without the right to, they end the build. */
     static const char *const always[] = {"build",     "--isolation",    "oci",
                                          "--network", "host",           "--pull=never",
@@ -126,7 +126,7 @@ void build_call_build(const struct compose_build *b, const struct build_places *
                                          "--format",  "docker",         "--cap-add",
                                          "CAP_MKNOD", "--cap-add",      "CAP_NET_RAW",
                                          "--cap-add", "CAP_AUDIT_WRITE"};
-    build_call_store(p, args);
+    buildah_store_args(p, args);
     for (size_t i = 0; i < array_len(always); i++) add(args, always[i]);
     add_pair(args, "--cgroupns", "private"); /* else a step reads the cgroups of all containers */
     add_limit(args, "nofile", p->files_max);
@@ -153,12 +153,12 @@ void build_call_build(const struct compose_build *b, const struct build_places *
     add(args, p->context);
 }
 
-void build_call_without_git(struct strv *env) {
+void buildah_without_git(struct strv *env) {
     static const char none[] = "GIT_ALLOW_PROTOCOL=none";
     if (!strv_has(env, none)) add(env, none);
 }
 
-char *build_call_missing(const char *line) {
+char *buildah_missing_image(const char *line) {
     static const char *const ends[] = {": image not known",
                                        ": no stage or image found with that name"};
     for (size_t i = 0; i < array_len(ends); i++) {
@@ -172,7 +172,7 @@ char *build_call_missing(const char *line) {
 }
 
 /* Of a file that COPY lacks Buildah names the view, which is nobody's folder. */
-char *build_call_why(const char *line) {
+char *buildah_error(const char *line) {
     static const char under[] = "checking on sources under",
                       lacks[] = "copier: stat: ", end[] = ": no such file or directory";
     const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,

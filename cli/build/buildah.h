@@ -7,7 +7,7 @@
 #include "cli/compose/compose.h"
 #include "proto/base/str.h"
 
-struct build_places {        /* absolute */
+struct build_paths {         /* absolute */
     const char *cache, *run; /* Buildah's state, shared by all builds */
     const char *base;        /* the base image store (base.h) */
     const char *context;
@@ -19,20 +19,20 @@ struct build_places {        /* absolute */
 };
 
 /* Adds the storage options that start every Buildah command. */
-void build_call_store(const struct build_places *p, struct strv *args);
+void buildah_store_args(const struct build_paths *p, struct strv *args);
 
 /* ENV gets "NAME=VALUE". */
-void build_call_build(const struct compose_build *b, const struct build_places *p,
-                      struct strv *args, struct strv *env);
+void buildah_build_args(const struct compose_build *b, const struct build_paths *p,
+                        struct strv *args, struct strv *env);
 
 /* Disables all git protocols in ENV; for builds in which an image can influence an ADD source. A newer Buildah
  * clones "ADD https://HOST/x.git#REF:DIR" and follows DIR to any host path. */
-void build_call_without_git(struct strv *env);
+void buildah_without_git(struct strv *env);
 
 /* The missing image that LINE, a failed build's last line, names (mem_free); NULL for other failures. */
-char *build_call_missing(const char *line);
+char *buildah_missing_image(const char *line);
 
 /* Rewrites LINE, a failed build's last line, for users (mem_free). */
-char *build_call_why(const char *line);
+char *buildah_error(const char *line);
 
 #endif

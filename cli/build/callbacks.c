@@ -98,7 +98,7 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
 }
 
 static int digest_of_image(struct build *b, const char *name, char ret[static FILES_HEX]) {
-    if (build__give_image(b, name)) return -ECANCELED;
+    if (build__add_image(b, name)) return -ECANCELED;
     for (size_t i = 0; i < b->given.n; i++)
         if (str_eq(b->given.v[i], name))
             snprintf(ret, FILES_HEX, "%s", b->digests.v[i] + sizeof "sha256:" - 1);
@@ -162,18 +162,18 @@ static int environment(void *ctx, const char *image, struct variables *ret) {
     return 0;
 }
 
-void build__answers(struct build *b, struct dockerfile_asks *ret) {
-    *ret = (struct dockerfile_asks){.host_network =
-                                        b->what->network && str_eq(b->what->network, "host"),
-                                    .arguments = b->what->args,
-                                    .contexts = b->what->contexts,
-                                    .open_source = &b->open_source,
-                                    .named = &b->named,
-                                    .digest = digest_of,
-                                    .environment = environment,
-                                    .find = find_files,
-                                    .is_dir = is_dir,
-                                    .show = show_part,
-                                    .ctx = b};
+void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
+    *ret = (struct dockerfile_ops){.host_network =
+                                       b->what->network && str_eq(b->what->network, "host"),
+                                   .arguments = b->what->args,
+                                   .contexts = b->what->contexts,
+                                   .open_source = &b->open_source,
+                                   .named = &b->named,
+                                   .digest = digest_of,
+                                   .environment = environment,
+                                   .find = find_files,
+                                   .is_dir = is_dir,
+                                   .show = show_part,
+                                   .ctx = b};
     (void) compose_builds_for("", &ret->architecture);
 }

@@ -93,7 +93,7 @@ static int check_platform(const struct reader *r, const char *written, struct er
     const char *own = r->asks->architecture;
     auto_free char *platform = written ? dockerfile__value(r, &r->global, written) : NULL;
     if (!own || str_empty(platform) || dockerfile_is_for(platform, own)) return 0;
-    return dockerfile__wrong(r, err, "cannot build a stage for %.60s: this node is linux/%s",
+    return dockerfile__error(r, err, "cannot build a stage for %.60s: this node is linux/%s",
                              platform, own);
 }
 
@@ -210,7 +210,7 @@ static int healthcheck(struct reader *r, const struct instruction *in, struct er
         if (!str_starts(option, start))
             buf_printf(&head, " %s", option);
         else if (duration_parse(option + sizeof start - 1, &start_ns) < 0 || start_ns < 0)
-            e = dockerfile__wrong(r, err, "invalid duration in %.60s", option);
+            e = dockerfile__error(r, err, "invalid duration in %.60s", option);
         mem_free(option);
     }
     if (strncasecmp(s, "cmd", 3) == 0 && (s[3] == ' ' || s[3] == '\t')) {
@@ -251,7 +251,7 @@ static void note_trigger(const struct reader *r, const char *s) {
 
 static int translate(struct reader *r, struct instruction *in, struct err *err) {
     const char *k = in->keyword;
-    int e = dockerfile__fill(r, in, err);
+    int e = dockerfile__expand(r, in, err);
     if (e < 0) return e;
     dockerfile__learn(r, in);
     if (!leaves_folder(k)) make_folder(r);
@@ -273,7 +273,7 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
     return 0;
 }
 
-int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
+int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
                          struct dockerfile *ret, struct err *err) {
     struct reader r;
     struct instruction in;
@@ -281,7 +281,7 @@ int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
     *ret = (struct dockerfile){0};
     buf_init(&ret->text, 4 * DOCKERFILE_MAX);
     dockerfile__begin(&r, text, asks, ret);
-    dockerfile__taken_unseen(text, asks, &r.unseen);
+    dockerfile__indirect_uses(text, asks, &r.unseen);
     r.asks_images = asks->environment && needs_images(text);
     while ((e = dockerfile__next(&r, &in, err)) > 0) {
         e = translate(&r, &in, err);
@@ -326,7 +326,7 @@ static bool is_plain_option(const char *s, size_t n) {
            is_plain_value(value);
 }
 
-bool dockerfile_is_plain_trigger(const char *s) {
+bool dockerfile_is_safe_trigger(const char *s) {
     size_t n = 0;
     for (const char *at = s; *at; at++)
         if ((unsigned char) *at < ' ' && *at != '\t') return false;

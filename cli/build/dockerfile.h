@@ -55,7 +55,7 @@ struct dockerfile_part {
     struct strv more;
 };
 
-struct dockerfile_asks {
+struct dockerfile_ops {
     const char *name;         /* of the file, for messages */
     bool heredocs;            /* Buildah supports them */
     bool host_network;        /* steps use the host network */
@@ -80,22 +80,22 @@ struct dockerfile_asks {
 /* Empties the stages that TARGET (NULL or "": the last) does not need, preserving line numbers. Free *RET with
  * mem_free. Can fail with -EINVAL. */
 must_use int dockerfile_needed(const char *text, const char *target,
-                               const struct dockerfile_asks *asks, char **ret, struct err *err);
+                               const struct dockerfile_ops *asks, char **ret, struct err *err);
 
 /* True if PLATFORM, in Docker's syntax ("linux/amd64", "amd64", "linux/x86_64"), is exactly ARCHITECTURE. */
 bool dockerfile_is_for(const char *platform, const char *architecture);
 
 /* Fails with -EINVAL and a position in ERR ("Dockerfile:3:7: ..."), or with a callback's error. */
-must_use int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
+must_use int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
                                   struct dockerfile *ret, struct err *err);
 void dockerfile_fini(struct dockerfile *d);
 
 /* True if an ONBUILD trigger is safe: one instruction, with no options except --chown, --chmod, --link, and --from
  * with a name that is not an ID. Buildah runs triggers untranslated and creates host directories for their mounts. */
-bool dockerfile_is_plain_trigger(const char *trigger);
+bool dockerfile_is_safe_trigger(const char *trigger);
 bool dockerfile_is_add(const char *trigger); /* TRIGGER must be safe */
 
 /* Removes the translator's additions from a LINE of Buildah's output. */
-void dockerfile_plain(char *line);
+void dockerfile_clean_output(char *line);
 
 #endif

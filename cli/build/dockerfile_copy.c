@@ -23,7 +23,7 @@ struct copy {
 static int read_from(const struct reader *r, struct copy *c, const char *name, struct err *err) {
     auto_free char *meant =
         strchr(name, '$') ? dockerfile__option_value(r, name, false) : need(mem_strdup(name));
-    if (!meant) return dockerfile__wrong(r, err, "--from=%.100s " NO_PLAIN_VALUE, name);
+    if (!meant) return dockerfile__error(r, err, "--from=%.100s " NO_PLAIN_VALUE, name);
     dockerfile__note_named(r, meant);
     auto_free char *stage = dockerfile__stage(r, meant);
     buf_printf(&c->options, " --from=%s", stage ? stage : meant);
@@ -90,7 +90,7 @@ static void free_copy(struct copy *c) {
 static int copy_heredoc(struct reader *r, const struct copy *c, size_t i, struct err *err) {
     const struct heredoc *d = &c->in->docs[i];
     auto_free char *filled = NULL;
-    int e = dockerfile__fill_heredoc(r, c->in, i, &filled, err);
+    int e = dockerfile__expand_heredoc(r, c->in, i, &filled, err);
     if (e < 0) return e;
     dockerfile__put(r, "COPY --from=" DOCKERFILE_INLINED "%s %u/%s %s\n", buf_str(&c->options),
                     r->n_files, d->name, c->words.v[c->words.n - 1]);
@@ -102,7 +102,7 @@ static int copy_heredoc(struct reader *r, const struct copy *c, size_t i, struct
 static int copy_heredocs(struct reader *r, const struct copy *c, struct err *err) {
     int e = 0;
     if (c->words.n != c->in->n_docs + 1)
-        return dockerfile__wrong(r, err, "use separate %s instructions for files and heredocs",
+        return dockerfile__error(r, err, "use separate %s instructions for files and heredocs",
                                  c->in->keyword);
     for (size_t i = 0; e == 0 && i < c->in->n_docs; i++) e = copy_heredoc(r, c, i, err);
     return e;
@@ -207,7 +207,7 @@ static int copy_parents(struct reader *r, const struct copy *c, const char *sour
     auto_free char *before = need(mem_strndup(source, pivot ? (size_t) (pivot - source) : 0)),
                    *root = ignore_clean(before), *path = ignore_clean(pivot ? pivot + 3 : source);
     struct dockerfile_part part = {.root = root};
-    if (is_pattern(root)) return dockerfile__wrong(r, err, "a pattern before /./ is not supported");
+    if (is_pattern(root)) return dockerfile__error(r, err, "a pattern before /./ is not supported");
     if (*path) ensure(strv_add(&part.more, "*") == 0);
     if (*path) ensure(strv_take(&part.more, need(mem_printf("!%s", path))) == 0);
     for (size_t i = 0; i < c->less.n; i++) ensure(strv_add(&part.more, c->less.v[i]) == 0);
@@ -230,7 +230,7 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     struct strv found = {0};
     bool odd = c->less.n > 0;
     if (strchr(source, '$') && (odd || c->parents))
-        return dockerfile__wrong(r, err, "--exclude and --parents need a source without variables");
+        return dockerfile__error(r, err, "--exclude and --parents need a source without variables");
     auto_free char *cleaned = ignore_clean(source);
     if (!*cleaned && odd) return copy_dir(r, c, "", err);
     int e = strchr(source, '$') ? 0 : r->asks->find(r->asks->ctx, source, &found, err);
@@ -238,14 +238,14 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     if (e == 0 && c->parents) {
         bool missing = !found.n && *cleaned && !is_pattern(source);
         strv_fini(&found);
-        return missing ? dockerfile__wrong(r, err, "%.100s " DOCKERFILE_MISSING, source)
+        return missing ? dockerfile__error(r, err, "%.100s " DOCKERFILE_MISSING, source)
                        : copy_parents(r, c, source, err);
     }
     for (size_t i = 0; i < found.n; i++) odd |= is_pattern(found.v[i]);
     bool renames = found.n == 1 && !str_ends(target, "/") && !str_eq(target, ".") &&
                    !str_ends(target, "/.") && !r->asks->is_dir(r->asks->ctx, found.v[0]);
     if (e == 0 && renames && odd && is_pattern(found.v[0]))
-        e = dockerfile__wrong(r, err,
+        e = dockerfile__error(r, err,
                               "%.100s can only be copied into a directory: end the target with /",
                               found.v[0]);
     else if (e == 0 && odd && !renames && found.n)

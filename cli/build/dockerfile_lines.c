@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-int dockerfile__wrong(const struct reader *r, struct err *err, const char *fmt, ...) {
+int dockerfile__error(const struct reader *r, struct err *err, const char *fmt, ...) {
     va_list ap;
     char *text;
     va_start(ap, fmt);
@@ -178,7 +178,7 @@ static int read_body(struct reader *r, struct heredoc *d, bool marks, struct err
         buf_puts(&body, marks && s[n] == '\r' ? "\r\n" : "\n");
     }
     buf_fini(&body);
-    return dockerfile__wrong(r, err, "unterminated heredoc '%.40s'", d->name);
+    return dockerfile__error(r, err, "unterminated heredoc '%.40s'", d->name);
 }
 
 static int read_heredocs(struct reader *r, struct instruction *in, struct err *err) {
@@ -238,7 +238,7 @@ static void look_for_escape(struct reader *r, const char *s, size_t n) {
     if (str_starts(word, "#escape=") && word[8]) r->escape = word[8];
 }
 
-void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_asks *asks,
+void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_ops *asks,
                        struct dockerfile *out) {
     *r = (struct reader){.at = text, .escape = '\\', .asks = asks, .out = out};
     if (str_starts(r->at, "\xef\xbb\xbf")) r->at += 3;

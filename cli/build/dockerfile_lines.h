@@ -29,10 +29,10 @@ struct reader {
     const char *at;
     unsigned line;
     char escape;
-    const struct dockerfile_asks *asks;
+    const struct dockerfile_ops *asks;
     struct dockerfile *out;
     struct strv stages, shells; /* of the file so far; their SHELL as JSON, "" = the default */
-    struct strv unseen;         /* dockerfile__taken_unseen */
+    struct strv unseen;         /* dockerfile__indirect_uses */
     struct strv volumes;        /* of the current stage */
     char *shell;                /* JSON; NULL: the default */
     bool no_folder;             /* WORKDIR has not been created yet */
@@ -60,11 +60,11 @@ struct instruction {
 };
 
 /* Returns -EINVAL, with the current instruction's position in ERR. */
-int dockerfile__wrong(const struct reader *r, struct err *err, const char *fmt, ...)
+int dockerfile__error(const struct reader *r, struct err *err, const char *fmt, ...)
     printf_like(3, 4);
 
 /* With OUT NULL, nothing is written. Clean up with dockerfile__end_variables. */
-void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_asks *asks,
+void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_ops *asks,
                        struct dockerfile *out);
 /* Returns 1 with the next instruction (dockerfile__free), or 0 at the end. Leading directives are copied unchanged. */
 must_use int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err);
@@ -98,8 +98,8 @@ void dockerfile__note_named(const struct reader *r, const char *name);
 const char *dockerfile__context(const struct reader *r, const char *name);
 
 /* Adds one string per stage to RET: "" unless a later stage's mount or ONBUILD may read that stage. */
-void dockerfile__taken_unseen(const char *text, const struct dockerfile_asks *asks,
-                              struct strv *ret);
+void dockerfile__indirect_uses(const char *text, const struct dockerfile_ops *asks,
+                               struct strv *ret);
 
 /* Writes "RUN" and the options at the start of S. *RET points after them. */
 must_use int dockerfile__run_options(struct reader *r, const char *s, const char **ret,
@@ -107,9 +107,9 @@ must_use int dockerfile__run_options(struct reader *r, const char *s, const char
 
 /* Expand the variable forms in IN that Buildah lacks; or all variables in heredoc I, into *RET (mem_free; NULL if it
  * has none). */
-must_use int dockerfile__fill(struct reader *r, struct instruction *in, struct err *err);
-must_use int dockerfile__fill_heredoc(struct reader *r, const struct instruction *in, size_t i,
-                                      char **ret, struct err *err);
+must_use int dockerfile__expand(struct reader *r, struct instruction *in, struct err *err);
+must_use int dockerfile__expand_heredoc(struct reader *r, const struct instruction *in, size_t i,
+                                        char **ret, struct err *err);
 /* Expands the word TEXT with V (mem_free). NULL: the value is unknown. */
 char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text);
 /* The same for an option value, which must not inject options. SEEN: also use the image's ENV. */

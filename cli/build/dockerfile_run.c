@@ -71,10 +71,10 @@ static char *fill_mount(const struct reader *r, const char *option, struct err *
         if (!strchr(part, '$'))
             buf_puts(&b, part);
         else if (!put_filled(r, part, &b))
-            e = dockerfile__wrong(r, err, "--mount: %.100s " NO_PLAIN_VALUE, part);
+            e = dockerfile__error(r, err, "--mount: %.100s " NO_PLAIN_VALUE, part);
         if (rest) buf_putc(&b, ',');
     }
-    if (e == 0 && buf_error(&b)) e = dockerfile__wrong(r, err, "--mount is too long");
+    if (e == 0 && buf_error(&b)) e = dockerfile__error(r, err, "--mount is too long");
     char *filled = e == 0 ? need(mem_strdup(buf_str(&b))) : NULL;
     buf_fini(&b);
     return filled;
@@ -170,14 +170,14 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     int e = digest_of(r, &m, digest, err);
     set_apart(&m, digest);
     if (e == -ENOENT && !m.from && m.source)
-        e = dockerfile__wrong(r, err, "%.100s " DOCKERFILE_MISSING, m.source);
+        e = dockerfile__error(r, err, "%.100s " DOCKERFILE_MISSING, m.source);
     if (e == 0 && m.writes && !m.from && is_type(&m, "bind"))
         e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = ""}, &m.from, err);
     auto_free char *target =
                        need(mem_printf(STEP_MOUNT "%s/t=%s", digest, m.target ? m.target : "")),
                    *variable = need(mem_printf(STEP_MOUNT "0/e=%s", m.env ? m.env : ""));
     if (e == 0 && m.env && !is_type(&m, "secret"))
-        e = dockerfile__wrong(r, err, "--mount: env= requires type=secret");
+        e = dockerfile__error(r, err, "--mount: env= requires type=secret");
     if (e == 0 && m.env) put_mount(r, &m, variable, to);
     if (e == 0 && m.target) put_mount(r, &m, target, to);
     if (e == 0 && !m.env && !m.target) { /* an ssh agent has a place of its own */
@@ -185,7 +185,7 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
             buf_printf(to, " --mount=type=ssh%s%s%s", m.id ? ",id=" : "", m.id ? m.id : "",
                        buf_str(&m.rest));
         else
-            e = dockerfile__wrong(r, err, "--mount=%.100s lacks a target", option);
+            e = dockerfile__error(r, err, "--mount=%.100s lacks a target", option);
     }
     free_mount(&m);
     return e;
@@ -197,7 +197,7 @@ static int write_network(const struct reader *r, const char *which, struct buf *
     if (none) buf_puts(to, " " NO_NETWORK);
     if (none || str_eq(which, "default") || (str_eq(which, "host") && r->asks->host_network))
         return 0;
-    return dockerfile__wrong(
+    return dockerfile__error(
         r, err, "--network=%.40s: a step can only use the build's network, or none", which);
 }
 
@@ -236,7 +236,7 @@ static void cut(char *line, const char *from, const char *until, const char *to)
     }
 }
 
-void dockerfile_plain(char *line) {
+void dockerfile_clean_output(char *line) {
     static const char owned[] = " --from=" DOCKERFILE_CONTEXT " --chown=0:0",
                       taken[] = " --from=" DOCKERFILE_CONTEXT;
     cut(line, NO_NETWORK, NO_NETWORK, "--network=none");

@@ -122,7 +122,7 @@ static char *write_needed(const struct survey *s, const char *text) {
     return need(buf_take(&b));
 }
 
-int dockerfile_needed(const char *text, const char *target, const struct dockerfile_asks *asks,
+int dockerfile_needed(const char *text, const char *target, const struct dockerfile_ops *asks,
                       char **ret, struct err *err) {
     struct survey s = {0};
     struct reader *r = &s.reader;
@@ -136,8 +136,8 @@ int dockerfile_needed(const char *text, const char *target, const struct dockerf
     return e;
 }
 
-void dockerfile__taken_unseen(const char *text, const struct dockerfile_asks *asks,
-                              struct strv *ret) {
+void dockerfile__indirect_uses(const char *text, const struct dockerfile_ops *asks,
+                               struct strv *ret) {
     struct survey s = {.only_unseen = true};
     struct err err = {0};
     const struct strv *names = &s.reader.stages;

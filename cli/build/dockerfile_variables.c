@@ -40,7 +40,7 @@ static int refuse(const struct reader *r, const struct instruction *in, unsigned
                   const char *text, const char *at, const struct err *why, struct err *err) {
     struct reader there;
     place(r, in, skip, *at, count(text, at, *at), &there);
-    return dockerfile__wrong(
+    return dockerfile__error(
         &there, err, "%s%s", why->text,
         why->code == -ENODATA
             ? ", and Buildah before 1.33 cannot take it from the image: set it with ARG or ENV"
@@ -89,7 +89,7 @@ static int put_value(struct reader *r, const struct instruction *in, const char 
     return 0;
 }
 
-int dockerfile__fill(struct reader *r, struct instruction *in, struct err *err) {
+int dockerfile__expand(struct reader *r, struct instruction *in, struct err *err) {
     struct buf b;
     bool single = false, doubled = false, found = false;
     int e = 0;
@@ -117,8 +117,8 @@ int dockerfile__fill(struct reader *r, struct instruction *in, struct err *err) 
     return e;
 }
 
-int dockerfile__fill_heredoc(struct reader *r, const struct instruction *in, size_t i, char **ret,
-                             struct err *err) {
+int dockerfile__expand_heredoc(struct reader *r, const struct instruction *in, size_t i, char **ret,
+                               struct err *err) {
     const struct heredoc *d = &in->docs[i];
     struct variables_text t = {.at = d->body, .escape = '\\'};
     struct err why = {0};

@@ -10,24 +10,25 @@
 #include "sandbox_root.h"
 
 /* PATHS has one of BETWEEN between each two. */
-static void add_each(struct buf *list, enum root_way way, const char *before, const char *paths,
-                     const char *between) {
+static void add_each(struct buf *list, enum sandbox_root_mode way, const char *before,
+                     const char *paths, const char *between) {
     auto_free char *copy = need(mem_strdup(paths ? paths : ""));
     for (char *rest = copy, *one; (one = strsep(&rest, between)) != NULL;) {
         auto_free char *path = need(mem_printf("%s%s", before, one));
-        if (*one) root_add(list, way, path);
+        if (*one) sandbox_root_add(list, way, path);
     }
 }
 
 /* ---- the system ---- */
 
 static void add_kernel(struct buf *list) {
-    root_add(list, ROOT_WRITE, "/proc");
-    add_each(list, ROOT_READ, "/proc/", "acpi bus fs irq scsi sys sysrq-trigger", " ");
-    root_add(list, ROOT_READ, "/sys");
-    add_each(list, ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " "); /* of the steps */
-    add_each(list, ROOT_FILE, "/dev/", "null zero full random urandom tty shm", " ");
-    add_each(list, ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
+    sandbox_root_add(list, SANDBOX_ROOT_WRITE, "/proc");
+    add_each(list, SANDBOX_ROOT_READ, "/proc/", "acpi bus fs irq scsi sys sysrq-trigger", " ");
+    sandbox_root_add(list, SANDBOX_ROOT_READ, "/sys");
+    add_each(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security",
+             " "); /* of the steps */
+    add_each(list, SANDBOX_ROOT_FILE, "/dev/", "null zero full random urandom tty shm", " ");
+    add_each(list, SANDBOX_ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
 }
 
 static void add_programs(const struct build *b, struct buf *list) {
@@ -36,12 +37,12 @@ static void add_programs(const struct build *b, struct buf *list) {
     char path[PROGRAM_PATH_MAX];
     struct err err = {0};
     for (size_t i = 0; i < array_len(places); i++)
-        add_each(list, ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
-    add_each(list, ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
-    root_add(list, ROOT_FILE, b->program);
-    if (program_self(path, &err) == 0) root_add(list, ROOT_FILE, path);
+        add_each(list, SANDBOX_ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
+    add_each(list, SANDBOX_ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
+    sandbox_root_add(list, SANDBOX_ROOT_FILE, b->program);
+    if (program_self(path, &err) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
     for (size_t i = 0; i < array_len(called); i++)
-        if (program_in_path(called[i], path) == 0) root_add(list, ROOT_FILE, path);
+        if (program_in_path(called[i], path) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
 }
 
 /* Not all of /etc/containers: it has logins, and keys for registries. */
@@ -53,22 +54,22 @@ static void add_settings(struct buf *list) {
     static const char of_buildah[] = "containers.conf containers.conf.d mounts.conf policy.json "
                                      "registries.conf registries.conf.d seccomp.json storage.conf";
     add_each(
-        list, ROOT_READ, "/etc/",
+        list, SANDBOX_ROOT_READ, "/etc/",
         "alternatives apparmor apparmor.d gai.conf gnutls/config group host.conf hosts ld.so.cache "
         "localtime nsswitch.conf passwd resolv.conf ssl/certs ssl/openssl.cnf",
         " ");
-    add_each(list, ROOT_READ, "/usr/share/",
+    add_each(list, SANDBOX_ROOT_READ, "/usr/share/",
              "apparmor-features ca-certificates containers git-core", " ");
-    root_add(list, ROOT_READ, "/usr/local/share/ca-certificates");
-    add_each(list, ROOT_FILE, "/run/",
+    sandbox_root_add(list, SANDBOX_ROOT_READ, "/usr/local/share/ca-certificates");
+    add_each(list, SANDBOX_ROOT_FILE, "/run/",
              "systemd/resolve/resolv.conf NetworkManager/no-stub-resolv.conf", " ");
-    add_each(list, ROOT_READ, "/etc/containers/", of_buildah, " ");
+    add_each(list, SANDBOX_ROOT_READ, "/etc/containers/", of_buildah, " ");
     const char *home = getenv("HOME");
     auto_free char *own = need(mem_printf("%s/.config/containers/", home ? home : "/root"));
-    root_add(list, ROOT_FILE, home);
-    add_each(list, ROOT_READ, own, of_buildah, " ");
+    sandbox_root_add(list, SANDBOX_ROOT_FILE, home);
+    add_each(list, SANDBOX_ROOT_READ, own, of_buildah, " ");
     for (size_t i = 0; i < array_len(variables); i++)
-        add_each(list, ROOT_READ, "", getenv(variables[i]), ":");
+        add_each(list, SANDBOX_ROOT_READ, "", getenv(variables[i]), ":");
 }
 
 /* What the administrator gives to every step: lines of "FOLDER:TARGET". */
@@ -76,7 +77,7 @@ static void add_subscriptions(struct buf *list, const char *file) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, file, DOCKERFILE_MAX, &text, NULL) < 0) return;
     for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;)
-        root_add(list, ROOT_READ, strsep(&line, ":"));
+        sandbox_root_add(list, SANDBOX_ROOT_READ, strsep(&line, ":"));
 }
 
 /* ---- this build ---- */
@@ -90,7 +91,7 @@ static bool clones(const struct build *b) {
         if (*value != '/' && !str_starts(value, "docker-image://") && strstr(value, "git"))
             return true;
     }
-    if (fd_read_file(AT_FDCWD, b->dockerfile, ROOT_LIST_MAX, &text, NULL) < 0) return false;
+    if (fd_read_file(AT_FDCWD, b->dockerfile, SANDBOX_ROOT_LIST_MAX, &text, NULL) < 0) return false;
     for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
         const char *address = strncasecmp(line, "ADD", 3) == 0 ? strstr(line, "://") : NULL;
         if (address && strstr(address, ".git")) return true;
@@ -101,16 +102,17 @@ static bool clones(const struct build *b) {
 static void add_logins_of_git(struct buf *list) {
     const char *home = getenv("HOME");
     auto_free char *own = need(mem_printf("%s/", home ? home : "/root"));
-    root_add(list, ROOT_FILE, "/etc/gitconfig");
-    add_each(list, ROOT_READ, own, ".config/git .git-credentials .gitconfig .netrc", " ");
+    sandbox_root_add(list, SANDBOX_ROOT_FILE, "/etc/gitconfig");
+    add_each(list, SANDBOX_ROOT_READ, own, ".config/git .git-credentials .gitconfig .netrc", " ");
 }
 
 static void add_given(const struct compose_build *w, struct buf *list) {
-    for (size_t i = 0; i < w->n_secrets; i++) root_add(list, ROOT_FILE, w->secrets[i].file);
+    for (size_t i = 0; i < w->n_secrets; i++)
+        sandbox_root_add(list, SANDBOX_ROOT_FILE, w->secrets[i].file);
     for (char **ssh = w->ssh; ssh && *ssh; ssh++) {
         const char *paths = strchr(*ssh, '=') + 1;
-        add_each(list, ROOT_FILE, "", paths, ",");
-        if (!*paths) root_add(list, ROOT_FILE, getenv("SSH_AUTH_SOCK"));
+        add_each(list, SANDBOX_ROOT_FILE, "", paths, ",");
+        if (!*paths) sandbox_root_add(list, SANDBOX_ROOT_FILE, getenv("SSH_AUTH_SOCK"));
     }
 }
 
@@ -122,7 +124,7 @@ static void add_layers(const struct build_base *base, struct buf *list) {
         const char *diff = json_string_value(json_object_get(layer, "diff-digest"));
         auto_free char *path =
             need(mem_printf("%s/layers/%s", base->images, diff + strlen("sha256:")));
-        root_add(list, ROOT_READ, path);
+        sandbox_root_add(list, SANDBOX_ROOT_READ, path);
     }
 }
 
@@ -130,16 +132,17 @@ static void add_layers(const struct build_base *base, struct buf *list) {
 static void add_places(const struct build *b, struct buf *list) {
     auto_free char *out = need(mem_printf("%s/out", b->dir));
     const char *const written[] = {b->cache, b->own, b->run, b->id, out};
-    root_add(list, ROOT_ABOVE, b->dir);
-    for (size_t i = 0; i < array_len(written); i++) root_add(list, ROOT_WRITE, written[i]);
+    sandbox_root_add(list, SANDBOX_ROOT_ABOVE, b->dir);
+    for (size_t i = 0; i < array_len(written); i++)
+        sandbox_root_add(list, SANDBOX_ROOT_WRITE, written[i]);
 }
 
-int build__show(const struct build *b, struct err *err) {
+int build__write_host_paths(const struct build *b, struct err *err) {
     struct buf list;
     int r = fd_mkdirs(AT_FDCWD, b->cache, 0700);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, b->run, 0700);
     if (r < 0) return err_set(err, r, "make %s and %s", b->cache, b->run);
-    buf_init(&list, ROOT_LIST_MAX);
+    buf_init(&list, SANDBOX_ROOT_LIST_MAX);
     add_kernel(&list);
     add_programs(b, &list);
     add_settings(&list);
@@ -149,7 +152,7 @@ int build__show(const struct build *b, struct err *err) {
     add_given(b->what, &list);
     add_layers(&b->base, &list);
     add_places(b, &list);
-    r = root_note(&list, b->dir, err);
+    r = sandbox_root_save(&list, b->dir, err);
     buf_fini(&list);
     return r;
 }

@@ -95,7 +95,7 @@ static json_t *if_it_is(const struct build_base *b, const char *digest, const ch
 
 /* ---- where one is looked for; each gives a new reference, or NULL ---- */
 
-void made_note(const struct build_base *b, const char *diff, const json_t *layer) {
+void layer_blob_record(const struct build_base *b, const char *diff, const json_t *layer) {
     auto_free char *text = need(json_dumps(layer, JSON_COMPACT));
     (void) !files_put(b->made, text, strlen(text), NULL, "%s",
                       diff + PREFIX_LEN); /* it saves time */
@@ -133,13 +133,13 @@ static json_t *of_image(const struct build_base *b, const Orlop__ImageInfo *m, c
     return layer;
 }
 
-json_t *made_find(const struct build_base *b, const Orlop__ImageListAnswer *all, const char *dir,
-                  const char *diff, struct err *err) {
+json_t *layer_blob_find(const struct build_base *b, const Orlop__ImageListAnswer *all,
+                        const char *dir, const char *diff, struct err *err) {
     json_t *layer = noted(b, diff);
     if (layer || (layer = if_empty(dir, diff)) != NULL) return layer;
     for (size_t i = 0; !layer && i < all->n_images; i++) layer = of_image(b, all->images[i], diff);
     if (layer)
-        made_note(b, diff, layer);
+        layer_blob_record(b, diff, layer);
     else
         (void) err_say(err, -ENOENT,
                        "a step reproduced layer %.19s, but no stored blob decompresses to it with "

@@ -8,10 +8,10 @@
 #include "base.h"
 
 /* Records that Buildah exported layer DIFF as the blob LAYER. */
-void made_note(const struct build_base *b, const char *diff, const json_t *layer);
+void layer_blob_record(const struct build_base *b, const char *diff, const json_t *layer);
 
 /* Describes a blob of an image in ALL, or one added to the layout DIR. A new reference, or NULL with ERR. */
-json_t *made_find(const struct build_base *b, const Orlop__ImageListAnswer *all, const char *dir,
-                  const char *diff, struct err *err);
+json_t *layer_blob_find(const struct build_base *b, const Orlop__ImageListAnswer *all,
+                        const char *dir, const char *diff, struct err *err);
 
 #endif

@@ -65,7 +65,7 @@ static bool is_mounted_for_it(const char *store, const struct mounted *m) {
 }
 
 /* A cache mount. Or a context that was fetched, a secret, a socket or a file of /etc, whose paths nobody can guess. */
-static bool is_made_for_it(const char *store, const char *path, const struct origin *o) {
+static bool is_made_for_it(const char *store, const char *path, const struct mount_source *o) {
     const char *at = behind(store, path);
     if (!at) return !o->folder && str_starts(path, "/dev/shm/buildah");
     if (str_starts(at, "/cache/overlay-containers/")) return strstr(at, "/userdata/") != NULL;
@@ -75,7 +75,7 @@ static bool is_made_for_it(const char *store, const char *path, const struct ori
 
 /* FILE: its path in the file system of IN. Each mount of that may show it, and so give it a name. */
 static bool has_own_name(const struct mounted *all, size_t n, const struct mounted *in,
-                         const char *file, const struct origin *o, const char *bundle) {
+                         const char *file, const struct mount_source *o, const char *bundle) {
     auto_free char *bound = joined(bundle, "/mnt"), *store = need(mem_strdup(bundle));
     for (int i = 0; i < 2 && strchr(store, '/'); i++) *strrchr(store, '/') = 0;
     for (const struct mounted *m = all; m < all + n; m++) {
@@ -87,7 +87,7 @@ static bool has_own_name(const struct mounted *all, size_t n, const struct mount
     return false;
 }
 
-bool origin_is_own(const char *mountinfo, const char *bundle, const struct origin *o) {
+bool mount_source_allowed(const char *mountinfo, const char *bundle, const struct mount_source *o) {
     size_t n = 0, lines = 1;
     for (const char *at = mountinfo; *at; at++) lines += *at == '\n';
     auto_free char *text = need(mem_strdup(mountinfo));

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct origin {
+struct mount_source {
     const char *path; /* symlinks resolved */
     uint64_t mount;   /* ID of the containing mount */
     bool folder;
@@ -16,6 +16,6 @@ struct origin {
 };
 
 /* MOUNTINFO: the text of /proc/self/mountinfo. BUNDLE: the step's, STATE/build/tmp/NAME, without links. */
-bool origin_is_own(const char *mountinfo, const char *bundle, const struct origin *o);
+bool mount_source_allowed(const char *mountinfo, const char *bundle, const struct mount_source *o);
 
 #endif

@@ -20,7 +20,7 @@
 
 /* In the memfd, before each secret. */
 struct head {
-    char name[PIPED_NAME];
+    char name[PIPED_SECRET_NAME];
     size_t size;
 };
 
@@ -36,7 +36,7 @@ static int take(const char *path, const struct taken **ret) {
     for (*ret = taken; *ret; *ret = (*ret)->next)
         if (str_eq((*ret)->path, path)) return 0;
     struct taken one = {.next = taken};
-    int r = fd_read_file(AT_FDCWD, path, PIPED_MAX, &one.data, &one.size);
+    int r = fd_read_file(AT_FDCWD, path, PIPED_SECRET_MAX, &one.data, &one.size);
     if (r < 0) return r;
     one.path = need(mem_strdup(path));
     *ret = taken = need(mem_alloc(sizeof one));
@@ -44,44 +44,45 @@ static int take(const char *path, const struct taken **ret) {
     return 0;
 }
 
-int piped_add(int all, const char *path, char ret[static PIPED_NAME + 1]) {
-    unsigned char random[PIPED_NAME / 2];
+int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAME + 1]) {
+    unsigned char random[PIPED_SECRET_NAME / 2];
     const struct taken *one;
     int r = take(path, &one);
     if (r < 0) return r;
     ensure(getrandom(random, sizeof random, 0) == (ssize_t) sizeof random);
     for (size_t i = 0; i < sizeof random; i++) snprintf(ret + 2 * i, 3, "%02x", random[i]);
     struct head h = {.size = one->size};
-    memcpy(h.name, ret, PIPED_NAME);
+    memcpy(h.name, ret, PIPED_SECRET_NAME);
     r = fd_write_all(all, &h, sizeof h);
     return r < 0 ? r : fd_write_all(all, one->data, one->size);
 }
 
 /* ---- in the room ---- */
 
-int piped_unpack(int all, struct err *err) {
+int piped_secret_unpack(int all, struct err *err) {
     struct head h;
     int r = lseek(all, 0, SEEK_SET) < 0 ? err_set(err, -errno, "read the secrets") : 0;
     while (r == 0 && fd_read_full(all, &h, sizeof h) == (ssize_t) sizeof h) {
         auto_free char *data = need(mem_alloc(h.size + 1));
         if (fd_read_full(all, data, h.size) != (ssize_t) h.size)
             return err_set(err, -EIO, "read the secrets");
-        r = files_put(FOLDER, data, h.size, err, "%.*s", PIPED_NAME, h.name);
+        r = files_put(FOLDER, data, h.size, err, "%.*s", PIPED_SECRET_NAME, h.name);
     }
     return r;
 }
 
-int piped_swap(const char *source, char **ret, struct err *err) {
+int piped_secret_swap(const char *source, char **ret, struct err *err) {
     auto_free char *name = NULL, *data = NULL;
     struct stat st;
     size_t n;
     if (*source != '/' || stat(source, &st) < 0 || !S_ISREG(st.st_mode) ||
-        st.st_size != PIPED_NAME || fd_read_file(AT_FDCWD, source, PIPED_NAME, &name, NULL) < 0 ||
-        strspn(name, "0123456789abcdef") != PIPED_NAME)
+        st.st_size != PIPED_SECRET_NAME ||
+        fd_read_file(AT_FDCWD, source, PIPED_SECRET_NAME, &name, NULL) < 0 ||
+        strspn(name, "0123456789abcdef") != PIPED_SECRET_NAME)
         return 0;
     auto_free char *path = need(mem_printf(FOLDER "/%s", name)),
                    *copy = need(mem_strdup(FOLDER "/XXXXXX"));
-    int r = fd_read_file(AT_FDCWD, path, PIPED_MAX, &data, &n);
+    int r = fd_read_file(AT_FDCWD, path, PIPED_SECRET_MAX, &data, &n);
     if (r == -ENOENT) return 0;
     auto_fd int fd = mkostemp(copy, O_CLOEXEC);
     if (r == 0) r = fd < 0 ? -errno : fd_write_all(fd, data, n);
@@ -92,7 +93,7 @@ int piped_swap(const char *source, char **ret, struct err *err) {
     return 0;
 }
 
-int piped_divert(const char *path, struct err *err) {
+int piped_secret_divert(const char *path, struct err *err) {
     char to[] = FOLDER "/XXXXXX";
     auto_fd int fd = mkostemp(to, O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return 0;

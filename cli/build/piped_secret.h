@@ -7,18 +7,18 @@
 
 #include "proto/base/err.h"
 
-enum { PIPED_MAX = 1 << 20, PIPED_NAME = 32 };
+enum { PIPED_SECRET_MAX = 1 << 20, PIPED_SECRET_NAME = 32 };
 
 /* Appends PATH's content to the memfd ALL; RET is the placeholder. PATH is read once and cached for later builds. */
-must_use int piped_add(int all, const char *path, char ret[static PIPED_NAME + 1]);
+must_use int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAME + 1]);
 
 /* Call in the sandbox, after changing its root. */
-must_use int piped_unpack(int all, struct err *err);
+must_use int piped_secret_unpack(int all, struct err *err);
 
 /* In a step: if SOURCE is a placeholder, *RET (mem_free) names the secret, with SOURCE's owner and mode. */
-must_use int piped_swap(const char *source, char **ret, struct err *err);
+must_use int piped_secret_swap(const char *source, char **ret, struct err *err);
 
 /* In a step, before writing a secret to PATH: makes PATH a symlink into tmpfs if any secret is piped. */
-must_use int piped_divert(const char *path, struct err *err);
+must_use int piped_secret_divert(const char *path, struct err *err);
 
 #endif

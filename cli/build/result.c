@@ -90,13 +90,14 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
         if (!build_base_is_digest(digest) || !build_base_is_digest(diff))
             return err_say(err, -EBADMSG, "Buildah's manifest is damaged");
         if (of_base || is_left_out(dir, digest)) {
-            layer = of_base ? need(json_deep_copy(of_base)) : made_find(b, all, dir, diff, err);
+            layer =
+                of_base ? need(json_deep_copy(of_base)) : layer_blob_find(b, all, dir, diff, err);
             if (!layer) return -ENOENT;
             ensure(json_array_set_new(layers, i, layer) == 0);
             int r = bring_if_private(b, dir, layer, err);
             if (r < 0) return r;
         } else {
-            made_note(b, diff, layer);
+            layer_blob_record(b, diff, layer);
         }
         make_oci(layer);
     }
@@ -142,7 +143,7 @@ static void tell_plainly(json_t *config) {
         json_t *step = json_array_get(history, i);
         const char *by = json_string_value(json_object_get(step, "created_by"));
         auto_free char *plain = need(mem_strdup(by ? by : ""));
-        dockerfile_plain(plain);
+        dockerfile_clean_output(plain);
         if (by) ensure(json_object_set_new(step, "created_by", need(json_string(plain))) == 0);
         if (str_starts(plain, BUILD_BASE_MARK) &&
             json_is_true(json_object_get(step, "empty_layer")))

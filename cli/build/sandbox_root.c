@@ -19,13 +19,13 @@ enum { LINKS_MAX = 40 };
 
 /* ---- the list: for each its way, its path and a NUL ---- */
 
-void root_add(struct buf *list, enum root_way way, const char *path) {
+void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *path) {
     if (!path || *path != '/') return;
     buf_putc(list, (char) way);
     buf_add(list, path, strlen(path) + 1);
 }
 
-int root_note(const struct buf *list, const char *dir, struct err *err) {
+int sandbox_root_save(const struct buf *list, const char *dir, struct err *err) {
     if (buf_error(list)) return err_set(err, buf_error(list), "list the files of the build");
     return files_put(dir, buf_str(list), list->len, err, "shown");
 }
@@ -82,7 +82,7 @@ static int make_way(const char *path, char **ret) {
     return r;
 }
 
-static int show(enum root_way way, const char *path) {
+static int show(enum sandbox_root_mode way, const char *path) {
     static const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_free char *real = NULL;
     struct stat st;
@@ -90,12 +90,13 @@ static int show(enum root_way way, const char *path) {
     if (r < 0) return r;
     auto_fd int fd = sys_openat2(AT_FDCWD, real, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0) return fd < 0 ? fd : -errno;
-    if (way == ROOT_FILE && S_ISDIR(st.st_mode)) return 0;
+    if (way == SANDBOX_ROOT_FILE && S_ISDIR(st.st_mode)) return 0;
     auto_fd int tree =
         sys_open_tree(fd, "", AT_EMPTY_PATH | AT_RECURSIVE | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (tree < 0) return tree;
-    unsigned depth = way == ROOT_ABOVE ? 0 : AT_RECURSIVE;
-    if (way != ROOT_WRITE) r = sys_mount_setattr(tree, "", AT_EMPTY_PATH | depth, &read_only);
+    unsigned depth = way == SANDBOX_ROOT_ABOVE ? 0 : AT_RECURSIVE;
+    if (way != SANDBOX_ROOT_WRITE)
+        r = sys_mount_setattr(tree, "", AT_EMPTY_PATH | depth, &read_only);
     return r < 0 ? r : sys_move_mount(tree, "", AT_FDCWD, real + 1, MOVE_MOUNT_F_EMPTY_PATH);
 }
 
@@ -103,7 +104,7 @@ static int show(enum root_way way, const char *path) {
 
 static int show_all(const char *list, size_t n, struct err *err) {
     for (const char *at = list; at < list + n; at += strlen(at) + 1) {
-        int r = show((enum root_way) at[0], at + 1);
+        int r = show((enum sandbox_root_mode) at[0], at + 1);
         if (r < 0 && r != -ENOENT) return err_set(err, r, "mount %s in the build sandbox", at + 1);
     }
     return 0;
@@ -126,11 +127,11 @@ static int change_root(void) {
     return r < 0 ? r : sys_mount(NULL, "/", NULL, MS_PRIVATE, NULL);
 }
 
-int root_enter(const char *dir, struct err *err) {
+int sandbox_root_enter(const char *dir, struct err *err) {
     auto_free char *path = need(mem_printf("%s/shown", dir)), *list = NULL,
                    *root = need(mem_printf("%s/empty", dir));
     size_t n;
-    int r = fd_read_file(AT_FDCWD, path, ROOT_LIST_MAX, &list, &n);
+    int r = fd_read_file(AT_FDCWD, path, SANDBOX_ROOT_LIST_MAX, &list, &n);
     if (r < 0) return err_set(err, r, "read %s", path);
     r = sys_mount("room", root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755");
     /* Else it would come into itself with DIR. */

@@ -8,20 +8,20 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-enum { ROOT_LIST_MAX = 64 << 20 };
+enum { SANDBOX_ROOT_LIST_MAX = 64 << 20 };
 
-enum root_way {
-    ROOT_READ = 'r',
-    ROOT_FILE = 'f',  /* read-only; a directory appears empty */
-    ROOT_ABOVE = 'a', /* read-only, but submounts keep their mode */
-    ROOT_WRITE = 'w',
+enum sandbox_root_mode {
+    SANDBOX_ROOT_READ = 'r',
+    SANDBOX_ROOT_FILE = 'f',  /* read-only; a directory appears empty */
+    SANDBOX_ROOT_ABOVE = 'a', /* read-only, but submounts keep their mode */
+    SANDBOX_ROOT_WRITE = 'w',
 };
 
 /* Later entries are mounted on top. A NULL or relative PATH is ignored. */
-void root_add(struct buf *list, enum root_way way, const char *path);
-must_use int root_note(const struct buf *list, const char *dir, struct err *err);
+void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *path);
+must_use int sandbox_root_save(const struct buf *list, const char *dir, struct err *err);
 
 /* Builds the root on DIR/empty and switches to it. Requires a private mount namespace and /proc. */
-must_use int root_enter(const char *dir, struct err *err);
+must_use int sandbox_root_enter(const char *dir, struct err *err);
 
 #endif

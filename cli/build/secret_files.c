@@ -27,13 +27,14 @@ static int give_file(const char *path, const char *at) {
 
 static int give_secret(struct build *b, const char *file, const char *at, struct err *err) {
     auto_free char *real = realpath(file, NULL); /* a pipe has none, nor a file that is removed */
-    char name[PIPED_NAME + 1];
+    char name[PIPED_SECRET_NAME + 1];
     struct stat st;
     int r = stat(file, &st) < 0 ? -errno : 0;
     bool plain = r == 0 && real && S_ISREG(st.st_mode);
-    if (r == 0) r = plain ? give_file(real, at) : piped_add(b->piped, file, name);
+    if (r == 0) r = plain ? give_file(real, at) : piped_secret_add(b->piped, file, name);
     if (r < 0) return err_set(err, r, "read the secret %s", file);
-    return plain ? 0 : files_put(b->dir, name, PIPED_NAME, err, "%s", at + strlen(b->dir) + 1);
+    return plain ? 0
+                 : files_put(b->dir, name, PIPED_SECRET_NAME, err, "%s", at + strlen(b->dir) + 1);
 }
 
 static int give_secrets(struct build *b, struct compose_build *w, struct err *err) {
@@ -69,7 +70,7 @@ static int give_keys(struct build *b, struct compose_build *w, struct err *err) 
     return 0;
 }
 
-int build__give_files(struct build *b, struct err *err) {
+int build__add_secrets(struct build *b, struct err *err) {
     auto_free char *dir = need(mem_printf("%s/given", b->dir));
     struct compose_build *w = need(arena_alloc(&b->arena, sizeof *w));
     *w = *b->what;

@@ -71,7 +71,7 @@ static int write_config(const char *bundle, const json_t *config, struct err *er
     auto_free char *json = need(json_dumps(config, JSON_COMPACT)),
                    *file = respell(json, OF_JANSSON, OF_FILE),
                    *path = need(mem_printf("%s/config.json", bundle));
-    int r = piped_divert(path, err);
+    int r = piped_secret_divert(path, err);
     return r < 0 ? r : files_put(bundle, file, strlen(file), err, "config.json");
 }
 
@@ -168,7 +168,7 @@ static int finish_source(json_t *mount, struct err *err) {
     if (str_starts(to, has_mode) && stat(source, &st) == 0 && S_ISDIR(st.st_mode) &&
         chmod(source, strtoul(to + sizeof has_mode - 1, NULL, 8) & 07777) < 0)
         return err_set(err, -errno, "change the mode of a cache");
-    int r = piped_swap(source, &secret, err);
+    int r = piped_secret_swap(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
 }
@@ -212,8 +212,8 @@ static bool is_own(const char *mountinfo, const char *bundle, const char *path, 
     auto_free char *real = fd < 0 ? NULL : realpath(path, NULL);
     struct statx x;
     if (!real || statx(fd, "", AT_EMPTY_PATH, STATX_TYPE | STATX_MNT_ID, &x) < 0) return false;
-    const struct origin o = {real, x.stx_mnt_id, S_ISDIR(x.stx_mode), of_cache};
-    return origin_is_own(mountinfo, bundle, &o);
+    const struct mount_source o = {real, x.stx_mnt_id, S_ISDIR(x.stx_mode), of_cache};
+    return mount_source_allowed(mountinfo, bundle, &o);
 }
 
 /* crun follows PATH again. In the stage's root nobody runs by then; outside of it a step of another build may turn a
@@ -326,7 +326,7 @@ static int prepare(const char *bundle, struct err *err) {
     int r =
         fd < 0 || !env ? err_say(err, -EBADMSG, "Buildah's %s/config.json is damaged", bundle) : 0;
     if (r == 0) r = confine_mounts(bundle, config, err);
-    filter_narrow(json_object_get(json_object_get(config, "linux"), "seccomp"));
+    step_seccomp_restrict(json_object_get(json_object_get(config, "linux"), "seccomp"));
     if (r == 0) r = allow_devices(fd, err);
     if (r == 0) r = place_mounts(config, fd, &left, err);
     if (r == 0 && str_empty(home)) r = set_home(env, json_object_get(config, "process"), fd);

@@ -13,7 +13,7 @@
 #define STEP_FROM_NOTHING "0"                   /* as DIGEST: the source is no image or context */
 #define STEP_MODE "m"                           /* plus octal digits, as DIGEST: a cache's mode */
 #define STEP_NO_NETWORK STEP_MOUNT "no-network" /* marker for --network=none */
-#define STEP_VERB "--as-runtime"
+#define STEP_FLAG "--as-runtime"
 
 /* Entry point of the wrapper. Returns an exit code. */
 int step_main(int argc, char **argv);

@@ -64,7 +64,7 @@ static void only_usual_families(json_t *rule) {
     ensure(json_object_set_new(rule, "args", args) == 0);
 }
 
-void filter_narrow(json_t *profile) {
+void step_seccomp_restrict(json_t *profile) {
     json_t *rules = json_object_get(profile, "syscalls");
     for (size_t i = 0; i < array_len(refused); i++)
         if (take_out(rules, refused[i].name))

@@ -8,6 +8,6 @@
 #include <jansson.h>
 
 /* Removes those calls from PROFILE, the `linux.seccomp` of a config.json (NULL for a privileged step). */
-void filter_narrow(json_t *profile);
+void step_seccomp_restrict(json_t *profile);
 
 #endif

@@ -185,7 +185,7 @@ static bool wait_holder(const struct paths *p, const char *role, int64_t deadlin
     return true;
 }
 
-int anchor_renew(const struct paths *p, uint32_t timeout_s) {
+int anchor_restart_daemons(const struct paths *p, uint32_t timeout_s) {
     static const char *const roles[] = {"scheduler", "agent"};
     int64_t deadline = clock_mono_ms() + (int64_t) timeout_s * 1000;
     for (size_t i = 0; i < array_len(roles); i++) {

@@ -27,7 +27,7 @@ must_use int anchor_start(const struct paths *p, pid_t *ret_pid);
 must_use int anchor_stop(const struct paths *p, bool keep, uint32_t timeout_s);
 
 /* Restarts the scheduler and agent, and waits for them. Returns an exit code. */
-must_use int anchor_renew(const struct paths *p, uint32_t timeout_s);
+must_use int anchor_restart_daemons(const struct paths *p, uint32_t timeout_s);
 
 /* Prints to stderr the tail of each daemon log modified since the given time. */
 void anchor_print_logs(const struct paths *p, int64_t since_unix_ms);

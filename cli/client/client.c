@@ -65,7 +65,7 @@ static void arm(struct client *c, unsigned ms) {
     (void) uv_timer_start(&c->timer, on_timer, ms, 0); /* fails without a callback only */
 }
 
-void client_turn(struct client *c) {
+void client_run_once(struct client *c) {
     uv_run(&c->loop, UV_RUN_ONCE);
 }
 
@@ -96,7 +96,7 @@ static int dial(const char *url, const struct identity *id, unsigned wait_ms, bo
     arm(c, wait_ms);
     while (!bus_conn_is_up(c->conn) && !c->timer_fired &&
            (patient || c->dial_failures == 0 || c->dial_err.code == -EAGAIN)) { /* it is busy */
-        client_turn(c);
+        client_run_once(c);
         if (c->timer_fired && !patient && !more && (more = bus_conn_is_reached(c->conn)))
             arm(c, HANDSHAKE_MS);
     }
@@ -123,7 +123,7 @@ static int select_scheduler(struct client *c, struct err *err) {
     failover_start(c->failover);
     (void) uv_timer_start(&c->timer, on_timer, FAILOVER_POLL_MS, FAILOVER_POLL_MS);
     while ((r = failover_poll(c->failover, &c->conn, err)) == -EINPROGRESS && !c->interrupted)
-        client_turn(c);
+        client_run_once(c);
     (void) uv_timer_stop(&c->timer);
     return r == -EINPROGRESS ? err_say(err, -EINTR, "interrupted") : r;
 }
@@ -178,8 +178,8 @@ void client_close(struct client *c) {
         bus_close(c->bus, on_bus_closed, c);
     else
         c->gone = true;
-    while (!c->gone) client_turn(c);
-    while (uv_loop_close(&c->loop) == UV_EBUSY) client_turn(c);
+    while (!c->gone) client_run_once(c);
+    while (uv_loop_close(&c->loop) == UV_EBUSY) client_run_once(c);
     failover_free(c->failover);
     mem_free(c->tenant);
     mem_free(c);
@@ -223,11 +223,11 @@ bool client_interrupted(const struct client *c) {
 
 int client_wait(struct client *c, unsigned ms) {
     arm(c, ms);
-    while (!c->timer_fired && !c->interrupted) client_turn(c);
+    while (!c->timer_fired && !c->interrupted) client_run_once(c);
     return c->interrupted ? -EINTR : 0;
 }
 
-unsigned client_set_patience(struct client *c, unsigned ms) {
+unsigned client_set_retry_ms(struct client *c, unsigned ms) {
     unsigned before = c->patience_ms;
     c->patience_ms = ms;
     return before;
@@ -280,7 +280,7 @@ int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *req
     int r = client_request(c, method, request, &call_ops, &k, &s);
     if (r < 0) return err_set(err, r, "send the request");
     while (!k.over) {
-        client_turn(c);
+        client_run_once(c);
         if (c->interrupted && !k.over && !k.stopped) {
             k.stopped = -EINTR;
             bus_cancel(s);
@@ -304,7 +304,7 @@ static int ask_once(struct client *c, uint32_t method, const ProtobufCMessage *r
                     const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                     struct err *err) {
     struct buf all;
-    buf_init(&all, CLIENT_ANSWER_MAX);
+    buf_init(&all, CLIENT_RESPONSE_MAX);
     int r = client_stream(c, method, request, collect, &all, err);
     if (r == 0) {
         *ret = arena_unpack(a, desc, buf_str(&all), all.len);
@@ -341,10 +341,10 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
         int r = ask_once(c, method, request, desc, a, ret, err);
         if (!deadline) deadline = clock_mono_ms() + c->patience_ms;
         if (!is_passing(c, method, r) || clock_mono_ms() >= deadline) {
-            if (r < 0 && unsure) unsure_say(err);
+            if (r < 0 && unsure) write_outcome_warn(err);
             return r;
         }
-        unsure = unsure || (is_write(request) && unsure_is(err));
+        unsure = unsure || (is_write(request) && write_outcome_unknown(err));
         r = client_wait(c, RETRY_MS);
         if (r < 0) return err_say(err, r, "interrupted");
         /* A recovery makes the scheduler that receives it the only one: it must not move on to another. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Blocking RPC client for the scheduler. Each call runs a private event loop until its stream ends. A response is
- * limited to CLIENT_ANSWER_MAX bytes. Not thread-safe. */
+ * limited to CLIENT_RESPONSE_MAX bytes. Not thread-safe. */
 #ifndef ORLOP_CLI_CLIENT_CLIENT_H
 #define ORLOP_CLI_CLIENT_CLIENT_H
 
@@ -13,7 +13,7 @@
 #include "proto/bus/bus.h"
 #include "proto/codec/arena.h"
 
-enum { CLIENT_ANSWER_MAX = 64 << 20, CLIENT_ARENA_MAX = 512 << 20 };
+enum { CLIENT_RESPONSE_MAX = 64 << 20, CLIENT_ARENA_MAX = 512 << 20 };
 enum { CLIENT_RESTART_MS = 10000 }; /* time for a crashed scheduler to be restarted */
 
 struct client;
@@ -36,11 +36,11 @@ bool client_acts_for_tenant(const struct client *c);
 uv_loop_t *client_loop(struct client *c);
 struct bus_conn *client_conn(struct client *c);
 /* Runs one iteration of the event loop; may block. */
-void client_turn(struct client *c);
+void client_run_once(struct client *c);
 /* 0, or -EINTR when ^C came (after client_catch_interrupt). */
 int client_wait(struct client *c, unsigned ms);
 /* Sets how long client_try retries an unavailable scheduler (default 10 s). */
-unsigned client_set_patience(struct client *c, unsigned ms); /* returns the previous value */
+unsigned client_set_retry_ms(struct client *c, unsigned ms); /* returns the previous value */
 /* Makes SIGINT and SIGTERM cancel current and later calls instead of killing the process. */
 void client_catch_interrupt(struct client *c);
 bool client_interrupted(const struct client *c);

@@ -100,14 +100,14 @@ static bool renew(struct client *c, const char *dir, const struct identity *id) 
         q.keeps_key = true;
         q.ca = (char *) (uintptr_t) own->issuer;
         const Orlop__RenewAnswer *m = NULL;
-        unsigned patience = client_set_patience(c, 0); /* there is time, unless it has expired */
-        if (now_s >= own->until_s) (void) client_set_patience(c, patience);
+        unsigned patience = client_set_retry_ms(c, 0); /* there is time, unless it has expired */
+        if (now_s >= own->until_s) (void) client_set_retry_ms(c, patience);
         if (client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &a,
                        &answer, NULL) == 0)
             m = answer;
         if (m && *m->cert) renewed = identity_save(dir, m->cas, m->cert, key, NULL) == 0;
         if (renewed && !str_eq(m->ca, own->issuer)) say_renewed(c, m->ca, &a);
-        (void) client_set_patience(c, patience);
+        (void) client_set_retry_ms(c, patience);
     }
     arena_fini(&a);
     cert_forget_key(key);

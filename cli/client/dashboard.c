@@ -31,7 +31,7 @@ static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer
     return 0;
 }
 
-int dashboard_open(struct cli *cli, const struct token_wish *wish, struct dashboard *ret) {
+int dashboard_open(struct cli *cli, const struct token_options *wish, struct dashboard *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct client *c = NULL;
     char context[CONTEXT_NAME_MAX];
@@ -44,14 +44,14 @@ int dashboard_open(struct cli *cli, const struct token_wish *wish, struct dashbo
         r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q.base, &orlop__http_open_answer__descriptor,
                         &a, &answer);
     if (!r) r = choose_url(c, context_current(cli, context), answer, ret);
-    if (!r) r = token_make(c, NULL, wish, ret->token);
+    if (!r) r = client_create_token(c, NULL, wish, ret->token);
     arena_fini(&a);
     client_close(c);
     return r;
 }
 
-void dashboard_greet(struct cli *cli) {
-    const struct token_wish wish = {
+void dashboard_print_link(struct cli *cli) {
+    const struct token_options wish = {
         .role = "admin", .ttl_ms = DASHBOARD_LINK_MS, .kind = ORLOP__TOKEN_KIND__TOKEN_LINK};
     const char *wanted = getenv("ORLOP_HTTP");
     char context[CONTEXT_NAME_MAX];

@@ -14,8 +14,9 @@ struct dashboard {
 };
 
 /* Enables the HTTP listener and creates a token. Prints errors and returns an exit code. */
-must_use int dashboard_open(struct cli *cli, const struct token_wish *wish, struct dashboard *ret);
+must_use int dashboard_open(struct cli *cli, const struct token_options *wish,
+                            struct dashboard *ret);
 /* Prints an admin login link for `orlop dev`, only on a terminal, to keep it out of logs. */
-void dashboard_greet(struct cli *cli);
+void dashboard_print_link(struct cli *cli);
 
 #endif

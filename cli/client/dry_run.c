@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 
-void dry_run_say(const char *kind, const char *name, const char *fmt, ...) {
+void dry_run_print(const char *kind, const char *name, const char *fmt, ...) {
     char text[512];
     va_list ap;
     va_start(ap, fmt);
@@ -30,7 +30,7 @@ static const char *word_of(Orlop__DryRunChange__What what) {
     return (size_t) what < array_len(words) ? words[what] : "Changed";
 }
 
-int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q) {
+int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
     struct arena a;
     void *answer;
     arena_init(&a, CLIENT_ARENA_MAX);
@@ -40,8 +40,8 @@ int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q) {
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
         bool placed = !str_empty(e->node);
-        dry_run_say("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
-                    placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
+        dry_run_print("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
+                      placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
     }
     arena_fini(&a);
     return r;

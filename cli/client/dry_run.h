@@ -6,8 +6,8 @@
 #include "client.h"
 
 /* One line on stderr: " DRY-RUN MODE -  Image nginx  Pulled". */
-void dry_run_say(const char *kind, const char *name, const char *fmt, ...) printf_like(3, 4);
+void dry_run_print(const char *kind, const char *name, const char *fmt, ...) printf_like(3, 4);
 /* Prints one line per container that Q would change. Returns an exit code. */
-int dry_run_ask(struct client *c, const Orlop__DryRunRequest *q);
+int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q);
 
 #endif

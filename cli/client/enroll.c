@@ -182,8 +182,8 @@ static int ask(struct client *c, const struct token *t, const char *name, struct
     return check_clock(a->answer->time_unix_ms);
 }
 
-int admission_ask(const char *dir, const char *address, const char *token, const char *name,
-                  struct admission *ret) {
+int enroll_request(const char *dir, const char *address, const char *token, const char *name,
+                   struct admission *ret) {
     char full[ADDRESS_MAX], url[ADDRESS_MAX + 8];
     struct token t;
     struct identity *pinned = NULL;
@@ -204,27 +204,27 @@ int admission_ask(const char *dir, const char *address, const char *token, const
     r = r < 0 ? say_no_scheduler(full, &err) : ask(c, &t, name, ret);
     char host[HOST_MAX];
     struct host_ip lasting; /* a connection may have a temporary one */
-    if (!r && host_is_v6(&ret->own_address) && host_towards(host_of(full, host, NULL), &lasting))
+    if (!r && host_is_v6(&ret->own_address) && host_source_ip(host_of(full, host, NULL), &lasting))
         ret->own_address = lasting;
     client_close(c);
     return r;
 }
 
-void admission_forget(const char *dir) {
+void enroll_forget(const char *dir) {
     char path[PATHS_FULL_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", dir, key_file);
     (void) unlink(path); /* it may never have been there */
 }
 
-int admission_save(const char *dir, const struct admission *a) {
+int enroll_save(const char *dir, const struct admission *a) {
     struct err err = {0};
     if (identity_save(dir, a->answer->cas, a->answer->cert, a->key, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    admission_forget(dir);
+    enroll_forget(dir);
     return 0;
 }
 
-void admission_fini(struct admission *a) {
+void enroll_fini(struct admission *a) {
     cert_forget_key(a->key);
     arena_fini(&a->arena);
 }

@@ -15,13 +15,13 @@ struct admission {
 };
 
 /* ADDRESS is HOST[:PORT]; NAME is the preferred name. Prints errors and returns an exit code. */
-must_use int admission_ask(const char *dir, const char *address, const char *token,
-                           const char *name, struct admission *ret);
+must_use int enroll_request(const char *dir, const char *address, const char *token,
+                            const char *name, struct admission *ret);
 /* Saves the certificate, key and CAs in DIR. */
-must_use int admission_save(const char *dir, const struct admission *a);
+must_use int enroll_save(const char *dir, const struct admission *a);
 /* Deletes the pending key, so that the next request can get another name and role. */
-void admission_forget(const char *dir);
-void admission_fini(struct admission *a); /* accepts a zeroed struct */
+void enroll_forget(const char *dir);
+void enroll_fini(struct admission *a); /* accepts a zeroed struct */
 
 /* Adds the default port to HOST[:PORT]. IPv6 needs brackets before a port. Returns "" if invalid. */
 enum { ADDRESS_MAX = 264 };

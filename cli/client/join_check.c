@@ -49,7 +49,7 @@ static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
     int64_t deadline = clock_mono_ms() + TIMEOUT_MS;
     int r = client_try_open(cli, TIMEOUT_MS, &c, err);
     if (r < 0) return r;
-    client_set_patience(c, 0);
+    client_set_retry_ms(c, 0);
     do {
         struct arena a;
         arena_init(&a, CLIENT_ARENA_MAX);

@@ -13,14 +13,14 @@ static const char *text(const char *s) {
     return s ? s : "";
 }
 
-int pools_check_wish(const struct pools_wish *w, const struct usage *u) {
+int pools_check_options(const struct pools_options *w, const struct usage *u) {
     struct pools p = POOLS_FIXED;
     struct err err = {0};
     int r = pools_parse(text(w->networks), text(w->vips), &p, &err);
-    return r < 0 ? args_wrong(u, "%s", err.text) : 0;
+    return r < 0 ? args_error(u, "%s", err.text) : 0;
 }
 
-int pools_set(struct client *c, const struct pools_wish *w) {
+int pools_set(struct client *c, const struct pools_options *w) {
     if (!w->networks && !w->vips) return 0;
     Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
     Orlop__RequestId id;
@@ -37,7 +37,7 @@ int pools_set(struct client *c, const struct pools_wish *w) {
     return r;
 }
 
-int pools_set_here(struct cli *cli, const struct pools_wish *w) {
+int pools_set_here(struct cli *cli, const struct pools_options *w) {
     struct client *c = NULL;
     if (!w->networks && !w->vips) return 0;
     int r = client_open(cli, &c);
@@ -46,7 +46,7 @@ int pools_set_here(struct cli *cli, const struct pools_wish *w) {
     return r;
 }
 
-bool pools_read_noted(const struct paths *p, struct pools *ret) {
+bool pools_read_saved(const struct paths *p, struct pools *ret) {
     char path[PATHS_FULL_MAX];
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, paths_run(p, "pools", path), 256, &text, NULL) < 0) return false;
@@ -59,9 +59,10 @@ bool pools_read_noted(const struct paths *p, struct pools *ret) {
 }
 
 void pools_warn(const struct pools *p) {
-    struct reaches r;
+    struct host_subnets r;
     char sentence[POOLS_TEXT_MAX];
-    if (reach_look(&r, NULL) < 0) return; /* its agent looks, too */
+    if (host_subnets_scan(&r, NULL) < 0) return; /* its agent looks, too */
     for (size_t i = 0; i < r.n; i++)
-        if (pools_meet(p, &r.v[i], sentence)) fprintf(stderr, "orlop: this machine %s\n", sentence);
+        if (pools_overlap(p, &r.v[i], sentence))
+            fprintf(stderr, "orlop: this machine %s\n", sentence);
 }

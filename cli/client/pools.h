@@ -8,7 +8,7 @@
 #include "client.h"
 #include "proto/model/pools.h"
 
-struct pools_wish {
+struct pools_options {
     const char *networks, *vips; /* NULL: unchanged */
 };
 
@@ -25,13 +25,13 @@ struct pools_wish {
     }
 
 /* Validates the options. 0 or EXIT_USAGE. */
-must_use int pools_check_wish(const struct pools_wish *w, const struct usage *u);
+must_use int pools_check_options(const struct pools_options *w, const struct usage *u);
 /* Sends the pools to the scheduler, if any were given. */
-must_use int pools_set(struct client *c, const struct pools_wish *w);
-must_use int pools_set_here(struct cli *cli, const struct pools_wish *w);
+must_use int pools_set(struct client *c, const struct pools_options *w);
+must_use int pools_set_here(struct cli *cli, const struct pools_options *w);
 
 /* Reads the pools that the local agent recorded; false if there are none. */
-bool pools_read_noted(const struct paths *p, struct pools *ret);
+bool pools_read_saved(const struct paths *p, struct pools *ret);
 
 /* Warns if P overlaps networks that this host can reach. */
 void pools_warn(const struct pools *p);

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-int routes_known(struct client *c, const Orlop__App *app, struct arena *a) {
+int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a) {
     static char nothing[] = "";
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
     struct err err = {0};

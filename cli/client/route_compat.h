@@ -9,6 +9,6 @@
 
 /* Call before deploying APP. For an old scheduler, drops routes derived from labels and rejects explicit ones.
  * Returns an exit code. */
-must_use int routes_known(struct client *c, const Orlop__App *app, struct arena *a);
+must_use int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a);
 
 #endif

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-int token_make(struct client *c, const Orlop__Cluster *cluster, const struct token_wish *wish,
-               char ret[static TOKEN_TEXT_MAX]) {
+int client_create_token(struct client *c, const Orlop__Cluster *cluster,
+                        const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]) {
     struct token t;
     struct err err = {0};
     struct arena a;

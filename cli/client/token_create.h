@@ -10,7 +10,7 @@
  * with sudo in front. The token stays last, for scripts that extract it. */
 #define TOKEN_BY_STDIN "--token - <<< %s"
 
-struct token_wish {
+struct token_options {
     const char *role;
     int64_t ttl_ms;
     uint32_t uses; /* 0: any number */
@@ -19,7 +19,7 @@ struct token_wish {
 
 /* Generates the secret locally and sends only its hash. CLUSTER is NULL for an API token. Prints errors and returns
  * an exit code. */
-must_use int token_make(struct client *c, const Orlop__Cluster *cluster,
-                        const struct token_wish *wish, char ret[static TOKEN_TEXT_MAX]);
+must_use int client_create_token(struct client *c, const Orlop__Cluster *cluster,
+                                 const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]);
 
 #endif

@@ -305,12 +305,12 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     if (!with_files)
         r = to_revision(cli, args, to, how.detach, how.timeout_s);
     else if (with_files > 1 || to)
-        r = args_wrong(&rollback_usage,
+        r = args_error(&rollback_usage,
                        "--to, --snapshot, --undo and --accept are mutually exclusive");
     else if (args.n > 1)
-        r = args_wrong(&rollback_usage, "cannot restore individual services from a snapshot");
+        r = args_error(&rollback_usage, "cannot restore individual services from a snapshot");
     else if ((how.snapshot && !*how.snapshot) || (how.app && !*how.app))
-        r = args_wrong(&rollback_usage, "a name must not be empty");
+        r = args_error(&rollback_usage, "a name must not be empty");
     else
         r = app_snapshot_rollback(cli, &how);
     mem_free(args.operands);

@@ -27,7 +27,7 @@ static const struct field fields[] = {
 
 static int app_ls(struct cli *cli, int argc, char **argv) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__APP_LIST,
         .sorted = true,
@@ -38,10 +38,11 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static const struct verb verbs[] = {{"ls", "list the apps", app_ls},
-                                    {"history", "list an app's revisions", app_history},
-                                    {"rollback", "roll back to an older revision", app_rollback},
-                                    {0}};
+static const struct cli_command verbs[] = {
+    {"ls", "list the apps", app_ls},
+    {"history", "list an app's revisions", app_history},
+    {"rollback", "roll back to an older revision", app_rollback},
+    {0}};
 
 int cmd_app(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

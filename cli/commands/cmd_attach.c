@@ -76,7 +76,7 @@ static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
                                     .keeps_signals = !x->proxy,
                                     .leave = x->keys};
     enum console_end end = console_run(x->client, &console, ORLOP__METHOD__ATTACH, &q.base, &code);
-    if (end == CONSOLE_LEFT) return EXIT_OK;
+    if (end == CONSOLE_DETACHED) return EXIT_OK;
     if (end != CONSOLE_CLOSED) return code;
     cli->code_is_the_commands = true;
     return end_of(x, t, &seen);
@@ -100,7 +100,7 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     char keys[16];
     size_t n;
     if (!console_keys(x.keys, keys, sizeof keys, &n))
-        r = args_wrong(&usage, "--detach-keys: invalid key sequence '%s' (example: ctrl-p,ctrl-q)",
+        r = args_error(&usage, "--detach-keys: invalid key sequence '%s' (example: ctrl-p,ctrl-q)",
                        x.keys);
     auto_free char *app = NULL;
     arena_init(&x.arena, CLIENT_ARENA_MAX);

@@ -41,7 +41,7 @@ static int write_part(void *ctx, const uint8_t *data, size_t len) {
     return o->age ? age_add(o->age, data, len) : write_out(o, data, len);
 }
 
-static int write_all(struct client *c, const struct age_who *who, struct output *o,
+static int write_all(struct client *c, const struct age_keys *who, struct output *o,
                      struct err *err) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     int r = who ? age_begin(who, write_out, o, &o->age, err) : 0;
@@ -52,22 +52,22 @@ static int write_all(struct client *c, const struct age_who *who, struct output 
 }
 
 /* WHO: whom it is encrypted for; NULL: it is not. */
-static int backup(struct cli *cli, const char *path, const struct age_who *who) {
+static int backup(struct cli *cli, const char *path, const struct age_keys *who) {
     struct client *c = NULL;
     struct err err = {0};
-    struct part_file f = {.fd = STDOUT_FILENO};
+    struct atomic_file f = {.fd = STDOUT_FILENO};
     char size[RENDER_BYTES_MAX];
     bool to_output = str_eq(path, "-");
     if (to_output && isatty(STDOUT_FILENO))
-        return args_wrong(&usage, "cannot write a backup to a terminal; use a file or a pipe");
+        return args_error(&usage, "cannot write a backup to a terminal; use a file or a pipe");
     int code = client_open(cli, &c);
     if (code) return code;
-    int r = to_output ? 0 : part_file_open(&f, path, 0600, &err);
+    int r = to_output ? 0 : atomic_file_open(&f, path, 0600, &err);
     struct output o = {.fd = f.fd};
     if (r == 0) {
         client_catch_interrupt(c); /* ^C leaves no part of a file */
         r = write_all(c, who, &o, &err);
-        if (!to_output) r = part_file_end(&f, r, &err);
+        if (!to_output) r = atomic_file_end(&f, r, &err);
     }
     bool interrupted = client_interrupted(c);
     client_close(c);
@@ -84,15 +84,15 @@ struct choice {
     struct strv keys;
 };
 
-static int choose(const struct choice *choice, struct age_who *ret, char **ret_passphrase) {
+static int choose(const struct choice *choice, struct age_keys *ret, char **ret_passphrase) {
     struct err err = {0};
     bool words = choice->ask || choice->file;
     if (words && choice->keys.n)
-        return args_wrong(&usage, "cannot combine --recipient with a passphrase");
+        return args_error(&usage, "cannot combine --recipient with a passphrase");
     for (size_t i = 0; i < choice->keys.n; i++)
         if (age_add_public(ret, choice->keys.v[i], &err) < 0)
             return cli_fail(EXIT_USAGE, "%s", err.text);
-    int r = words ? ask_passphrase(choice->file, true, ret_passphrase) : 0;
+    int r = words ? prompt_passphrase(choice->file, true, ret_passphrase) : 0;
     ret->passphrase = *ret_passphrase;
     return r;
 }
@@ -107,13 +107,13 @@ int cmd_backup(struct cli *cli, int argc, char **argv) {
          "encrypt to an age public key, age1... (repeatable)"},
         {0}};
     struct args args;
-    struct age_who who = {0};
+    struct age_keys who = {0};
     char *passphrase = NULL;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = choose(&choice, &who, &passphrase);
     if (!r) r = backup(cli, args.operands[0], who.passphrase || who.n_keys ? &who : NULL);
-    ask_forget(passphrase);
+    prompt_free_secret(passphrase);
     strv_fini(&choice.keys);
     mem_free(args.operands);
     return r;

@@ -48,28 +48,28 @@ static int build_all(struct cli *cli, struct client *c, struct compose_project *
     return r;
 }
 
-static enum folder_choice choose(struct cli *cli, const struct folder_options *f,
-                                 const struct args *args) {
+static enum build_dir_choice choose(struct cli *cli, const struct build_dir_options *f,
+                                    const struct args *args) {
     struct strv services = {0};
-    if (cli->called == CALLED_COMPOSE) return FOLDER_NO;
-    enum folder_choice choice = folder_choose(f, args->operands, args->n, NULL);
-    if (choice == FOLDER_ASK) {
+    if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
+    enum build_dir_choice choice = build_dir_choose(f, args->operands, args->n, NULL);
+    if (choice == BUILD_DIR_ASK) {
         (void) project_services(cli, true, &services); /* without a file there are none */
-        choice = folder_choose(f, args->operands, args->n, &services);
+        choice = build_dir_choose(f, args->operands, args->n, &services);
     }
     strv_fini(&services);
     return choice;
 }
 
-static int build_folder(struct cli *cli, const struct folder_options *f, const struct args *args,
+static int build_folder(struct cli *cli, const struct build_dir_options *f, const struct args *args,
                         const struct build_options *o) {
     const struct strv *files = &cli->project.files;
     struct client *c = NULL;
     if (args->n != 1 || files->n > 1)
-        return args_wrong(&usage,
+        return args_error(&usage,
                           "these options require exactly one directory: 'orlop build -t NAME .'");
     int r = client_open(cli, &c);
-    if (!r) r = folder_build(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
+    if (!r) r = build_dir_run(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
     client_close(c);
     return r;
 }
@@ -94,11 +94,12 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
 }
 
 int cmd_build(struct cli *cli, int argc, char **argv) {
-    if (argc > 2 && str_eq(argv[1], ROOM_VERB)) return room_main(argc - 2, argv + 2);
-    if (argc > 2 && str_eq(argv[1], STEP_VERB)) return step_main(argc - 2, argv + 2);
+    if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_FLAG))
+        return build_sandbox_main(argc - 2, argv + 2);
+    if (argc > 2 && str_eq(argv[1], STEP_FLAG)) return step_main(argc - 2, argv + 2);
     struct strv values = {0}, done = {0};
     struct build_options o = {.args = &values, .done = &done};
-    struct folder_options f = {0};
+    struct build_dir_options f = {0};
     struct args args;
     bool deps = false, so_anyway = false;
     const char *progress = NULL;
@@ -130,14 +131,14 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    enum folder_choice choice = choose(cli, &f, &args);
-    if (choice == FOLDER_BOTH)
+    enum build_dir_choice choice = choose(cli, &f, &args);
+    if (choice == BUILD_DIR_BOTH)
         fprintf(stderr,
                 "orlop: %s is a service of the Compose file; use './%s' for the directory\n",
                 args.operands[0], args.operands[0]);
-    r = choice == FOLDER_YES ? build_folder(cli, &f, &args, &o)
-                             : build_services(cli, &args, deps, &o);
-    folder_options_fini(&f);
+    r = choice == BUILD_DIR_YES ? build_folder(cli, &f, &args, &o)
+                                : build_services(cli, &args, deps, &o);
+    build_dir_options_fini(&f);
     strv_fini(&values);
     strv_fini(&done);
     mem_free(args.operands);

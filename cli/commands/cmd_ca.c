@@ -110,10 +110,10 @@ static int ca_revoke(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &revoke_usage, NULL, revoke_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"ls", "list certificate holders", ca_ls},
-                                    {"revoke", "revoke a user's certificate", ca_revoke},
-                                    {"rotate", "replace the CA", ca_rotate},
-                                    {0}};
+static const struct cli_command verbs[] = {{"ls", "list certificate holders", ca_ls},
+                                           {"revoke", "revoke a user's certificate", ca_revoke},
+                                           {"rotate", "replace the CA", ca_rotate},
+                                           {0}};
 
 int cmd_ca(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

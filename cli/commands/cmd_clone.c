@@ -52,7 +52,7 @@ static void drop_snapshot(struct client *c, struct arena *a, char *name) {
     if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
                    &orlop__write_answer__descriptor, a, &answer, &err) == 0)
         return;
-    render_say("temporary snapshot %s may not have been removed: %s", name, err.text);
+    render_message("temporary snapshot %s may not have been removed: %s", name, err.text);
 }
 
 /* Without a snapshot the first request only looks: nobody stands still for what is refused. */
@@ -88,7 +88,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     q.name = args.operands[1];
     mem_free(args.operands);
     if (!*q.app || !*q.name || (snapshot && !*snapshot) || (node && !*node))
-        return args_wrong(&clone_usage, "a name must not be empty");
+        return args_error(&clone_usage, "a name must not be empty");
     if (snapshot) q.snapshot = snapshot;
     if (node) q.node = node;
     struct client *c = NULL;

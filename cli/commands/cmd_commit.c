@@ -99,7 +99,7 @@ static int write_layer(struct commit *x, const char *path) {
     const struct console console = {.no_stdin = true, .keeps_signals = true, .out = fd};
     int code;
     enum console_end end = console_run(x->client, &console, ORLOP__METHOD__COPY, &q.base, &code);
-    return end == CONSOLE_LEFT ? EXIT_INTERRUPTED : code;
+    return end == CONSOLE_DETACHED ? EXIT_INTERRUPTED : code;
 }
 
 /* --- the layout ----------------------------------------------------------------------------- */
@@ -179,7 +179,7 @@ static int make_image(struct cli *cli, struct commit *x, char *name) {
         return r ? r : back;
     }
     r = write_layout(x, config, layer);
-    return r ? r : image_import_run(x->client, x->dir, name, IMPORT_SAYS_DIGEST);
+    return r ? r : image_import_run(x->client, x->dir, name, IMPORT_PRINT_DIGEST);
 }
 
 static int commit(struct cli *cli, struct commit *x, const struct args *args) {
@@ -202,7 +202,7 @@ static int commit(struct cli *cli, struct commit *x, const struct args *args) {
 /* An image's config is JSON. */
 static int check_text(const char *option, const char *text) {
     if (!text || str_is_utf8(text, strlen(text))) return 0;
-    return args_wrong(&usage, "%s: the value is not UTF-8", option);
+    return args_error(&usage, "%s: the value is not UTF-8", option);
 }
 
 int cmd_commit(struct cli *cli, int argc, char **argv) {

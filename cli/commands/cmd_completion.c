@@ -60,7 +60,7 @@ static const char fish[] =
     "complete -c orlop -f -a '(__orlop_complete)'\n";
 
 static int print_words(struct cli *cli, const struct args *a) {
-    struct complete_found found = {0};
+    struct completions found = {0};
     complete(cli, a->n - 1, a->operands + 1, &found);
     for (size_t i = 0; i < found.list.n; i++) puts(found.list.v[i]);
     if (found.files) puts(":files");
@@ -72,13 +72,13 @@ static int run(struct cli *cli, const struct args *a) {
     const char *what = a->operands[0];
     if (str_eq(what, "words")) return print_words(cli, a);
     if (str_eq(what, "man") && a->n == 2) return man_write(cli, a->operands[1]);
-    if (str_eq(what, "man")) return args_wrong(&usage, "'man' requires an output directory");
-    if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
+    if (str_eq(what, "man")) return args_error(&usage, "'man' requires an output directory");
+    if (a->n > 1) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
     const char *script = str_eq(what, "bash")   ? bash
                          : str_eq(what, "zsh")  ? zsh
                          : str_eq(what, "fish") ? fish
                                                 : NULL;
-    if (!script) return args_wrong(&usage, "unsupported shell '%s'", what);
+    if (!script) return args_error(&usage, "unsupported shell '%s'", what);
     fputs(script, stdout);
     return 0;
 }

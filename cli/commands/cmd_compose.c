@@ -15,7 +15,7 @@ static int help(FILE *out, enum exit_code code) {
 int cmd_compose(struct cli *cli, int argc, char **argv) {
     struct args args = {0};
     if (cli->reader) {
-        cli->reader->group(cli->reader->ctx, cli_verbs);
+        cli->reader->group(cli->reader->ctx, cli_commands);
         return 0;
     }
     cli->called = CALLED_COMPOSE;
@@ -25,10 +25,10 @@ int cmd_compose(struct cli *cli, int argc, char **argv) {
     if (!args.n) {
         r = help(stdout, EXIT_OK);
     } else {
-        const struct verb *v = cli_verbs;
+        const struct cli_command *v = cli_commands;
         while (v->name && !str_eq(v->name, args.operands[0])) v++;
         cli->unknown_option = !v->name;
-        const char *why = mode_missing_verb(args.operands[0]);
+        const char *why = mode_missing_command(args.operands[0]);
         r = v->name ? v->run(cli, args.n, args.operands)
                     : cli_fail(EXIT_USAGE, "unknown command '%s'%s%s", args.operands[0],
                                why ? ": " : "", why ? why : "");

@@ -200,7 +200,7 @@ static void foresee(const struct config *c, const struct compose_options *o,
                     struct compose_project *p) {
     if (o->no_consistency || o->no_interpolate || o->variables) return;
     if (wants_parts(c) || c->environment) return;
-    size_t n = compose_foresee(p);
+    size_t n = compose_check_manifest(p);
     compose_print_issues(p, stderr);
     if (n)
         fprintf(stderr, "orlop: 'orlop up' will refuse this: %zu %s\n", n,
@@ -219,14 +219,15 @@ static void add_hashed(const char *list, struct strv *services) {
 /* Nothing is opened before there is something to write. */
 static int print_to(const struct config *c, const struct compose_options *o,
                     const struct compose_project *p) {
-    struct part_file f;
+    struct atomic_file f;
     struct err err = {0};
     if (!c->output) return print(c, o, p);
-    if (part_file_open_over(&f, c->output, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (atomic_file_open_over(&f, c->output, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
     int code = dup2(f.fd, STDOUT_FILENO) < 0 ? -1 : print(c, o, p);
     if (code < 0 || fflush(stdout) != 0 || ferror(stdout))
         code = cli_fail(EXIT_FAILED, "cannot write %s: %s", c->output, err_text(-errno));
-    int r = part_file_end(&f, code ? -ECANCELED : 0, &err);
+    int r = atomic_file_end(&f, code ? -ECANCELED : 0, &err);
     return r < 0 && !code ? cli_fail(EXIT_FAILED, "%s", err.text) : code;
 }
 
@@ -337,9 +338,9 @@ int cmd_config(struct cli *cli, int argc, char **argv) {
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     add_hashed(c.hash, &extra.services);
     if (c.format && !str_eq(c.format, "yaml") && !str_eq(c.format, "json")) {
-        r = args_wrong(&usage, "--format: '%s' is neither 'yaml' nor 'json'", c.format);
+        r = args_error(&usage, "--format: '%s' is neither 'yaml' nor 'json'", c.format);
     } else if (c.read_env && extra.no_env_resolution) {
-        r = args_wrong(&usage, "--env-resolution and --no-env-resolution are mutually exclusive");
+        r = args_error(&usage, "--env-resolution and --no-env-resolution are mutually exclusive");
     } else if (c.schema) {
         r = printed(compose_print_schema(stdout));
     } else {

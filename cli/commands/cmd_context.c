@@ -94,13 +94,13 @@ static int save(const char *dir, const char *host, const struct admission *a) {
     struct err err = {0};
     enum role role = role_of_name(a->answer->role);
     if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
-        admission_forget(dir);
+        enroll_forget(dir);
         return cli_fail(EXIT_FAILED, "this token is for nodes (role %s): use it with 'orlop join'",
                         a->answer->role);
     }
     if (!a->answer->members || save_members(dir, host, a->answer->members, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    return admission_save(dir, a);
+    return enroll_save(dir, a);
 }
 
 static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
@@ -122,13 +122,13 @@ static int create(const char *name, const char *host, const char *token) {
     int r = find_new_dir(name, dir);
     if (r) return r;
     own_name(who);
-    r = admission_ask(dir, host, token, who, &a);
+    r = enroll_request(dir, host, token, who, &a);
     if (!r) r = save(dir, host, &a);
     if (!r)
         printf("%s: %s, as %s\n'orlop context use %s' makes it the default; '--context %s' selects "
                "it for one command\n",
                name, a.answer->role, a.answer->name, name, name);
-    admission_fini(&a);
+    enroll_fini(&a);
     return r;
 }
 
@@ -143,10 +143,10 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     char *own = NULL;
-    r = host && token ? ask_token(token, &own)
-                      : args_wrong(&create_usage, "--host and --token are required");
+    r = host && token ? prompt_token(token, &own)
+                      : args_error(&create_usage, "--host and --token are required");
     if (!r) r = create(args.operands[0], host, own);
-    ask_forget(own);
+    prompt_free_secret(own);
     mem_free(args.operands);
     return r;
 }
@@ -199,7 +199,7 @@ static int context_export(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = str_to_u32(port, UINT16_MAX, &number) == 0 && number
             ? export(cli, args.operands[0], as, port)
-            : args_wrong(&export_usage, "--port must be between 1 and 65535");
+            : args_error(&export_usage, "--port must be between 1 and 65535");
     mem_free(args.operands);
     return r;
 }
@@ -210,7 +210,7 @@ static int save_imported(const char *dir, const struct docker_context *c, const 
     const Orlop__Members none = ORLOP__MEMBERS__INIT;
     char its[HOST_MAX];
     struct cert_info info;
-    int r = cert_look(c->cert, &info, err);
+    int r = cert_inspect(c->cert, &info, err);
     if (r < 0) return r;
     if (info.role == ROLE_NONE || info.role == ROLE_NODE || info.role == ROLE_SCHEDULER)
         return err_say(err, -EINVAL, "the Docker context has no Orlop user certificate");
@@ -387,14 +387,15 @@ static int context_rm(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"create", "add a remote cluster", context_create},
-                                    {"use", "set the default context", context_use},
-                                    {"ls", "list contexts", context_ls},
-                                    {"show", "print the current context", context_show},
-                                    {"rm", "remove contexts", context_rm},
-                                    {"export", "export a context to Docker", context_export},
-                                    {"import", "import a context from Docker", context_import},
-                                    {0}};
+static const struct cli_command verbs[] = {
+    {"create", "add a remote cluster", context_create},
+    {"use", "set the default context", context_use},
+    {"ls", "list contexts", context_ls},
+    {"show", "print the current context", context_show},
+    {"rm", "remove contexts", context_rm},
+    {"export", "export a context to Docker", context_export},
+    {"import", "import a context from Docker", context_import},
+    {0}};
 
 int cmd_context(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -62,7 +62,7 @@ static int copy(struct cli *cli, const struct cp *x, const char *arg, bool write
                                     .keeps_signals = true};
     enum console_end end = console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code);
     client_close(c);
-    return end == CONSOLE_LEFT ? EXIT_INTERRUPTED : code;
+    return end == CONSOLE_DETACHED ? EXIT_INTERRUPTED : code;
 }
 
 /* Our side runs beside it: which of the two fails first says why. */
@@ -125,7 +125,7 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
     bool from_there = remote_path(from), to_there = remote_path(to);
     (void) signal(SIGPIPE, SIG_IGN);
     if (!from_there && !to_there)
-        r = args_wrong(&usage, "neither '%s' nor '%s' is SERVICE:PATH", from, to);
+        r = args_error(&usage, "neither '%s' nor '%s' is SERVICE:PATH", from, to);
     if (!r) r = project_app(cli, true, &x.app);
     if (!r)
         r = from_there && to_there ? across(cli, &x, from, to)

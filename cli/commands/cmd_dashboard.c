@@ -13,7 +13,7 @@ static const struct usage usage = {
                 "orlop dashboard --role viewer"};
 
 int cmd_dashboard(struct cli *cli, int argc, char **argv) {
-    struct token_wish wish = {
+    struct token_options wish = {
         .role = "admin", .ttl_ms = DASHBOARD_LINK_MS, .kind = ORLOP__TOKEN_KIND__TOKEN_LINK};
     struct dashboard d;
     struct args args;
@@ -22,7 +22,7 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (cli->tenant && !*cli->tenant) return args_wrong(&usage, "--tenant needs a name");
+    if (cli->tenant && !*cli->tenant) return args_error(&usage, "--tenant needs a name");
     r = dashboard_open(cli, &wish, &d);
     if (r) return r;
     printf("%s/#login=%s\n", d.url, d.token);

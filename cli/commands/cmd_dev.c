@@ -39,7 +39,7 @@ static const struct usage usage = {
 struct dev {
     bool detach, stop, keep, shutdown, emulation, docker;
     uint32_t timeout_s;
-    struct pools_wish pools;
+    struct pools_options pools;
     struct dev_cluster cluster;
 };
 
@@ -112,7 +112,7 @@ static bool is_anchored(const struct cli *cli) {
 static int watch_start(const struct cli *cli, struct client *c, const struct ends *e,
                        int64_t deadline) {
     int64_t alone = deadline - READY_MS + ALONE_MS;
-    client_set_patience(c, 0);
+    client_set_retry_ms(c, 0);
     while (clock_mono_ms() < deadline) {
         if (node_is_connected(cli, c) && is_anchored(cli)) return EXIT_OK;
         if (clock_mono_ms() > alone && is_anchored(cli) && waits_for_others(cli, c)) return EXIT_OK;
@@ -203,7 +203,7 @@ static int run_new(struct cli *cli, const struct dev *d, struct ends *e) {
         return stopped ? stopped : r;
     }
     say_ready(cli, d->detach ? "is running" : "is running; Ctrl-C stops it");
-    dashboard_greet(cli);
+    dashboard_print_link(cli);
     return d->detach ? EXIT_OK : stay(cli, e, d->timeout_s);
 }
 
@@ -303,12 +303,12 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (d.keep && !d.stop) return args_wrong(&usage, "--keep requires --stop");
-    if (d.docker && d.stop) return args_wrong(&usage, "--docker-api conflicts with --stop");
+    if (d.keep && !d.stop) return args_error(&usage, "--keep requires --stop");
+    if (d.docker && d.stop) return args_error(&usage, "--docker-api conflicts with --stop");
     if (d.shutdown && (!d.stop || d.keep))
-        return args_wrong(&usage, "--shutdown requires --stop, without --keep");
-    if (d.stop && d.detach) return args_wrong(&usage, "--stop conflicts with --detach");
-    r = pools_check_wish(&d.pools, &usage);
+        return args_error(&usage, "--shutdown requires --stop, without --keep");
+    if (d.stop && d.detach) return args_error(&usage, "--stop conflicts with --detach");
+    r = pools_check_options(&d.pools, &usage);
     d.cluster.pools = d.pools;
     if (!r) r = dev_cluster_check(&d.cluster, &usage, d.stop);
     if (r) return r;
@@ -321,7 +321,7 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     if (geteuid() != 0)
         return cli_fail(EXIT_NOT_PERMITTED,
                         "orlop dev needs root to create namespaces, mounts and network devices");
-    if (dev_cluster_is_meant(cli, &d.cluster))
+    if (dev_cluster_selected(cli, &d.cluster))
         return dev_cluster_run(cli, &d.cluster, d.detach, d.stop);
     return d.stop ? stop(cli, &d) : run(cli, &d);
 }

@@ -27,11 +27,11 @@ struct report {
     bool lacks;
 };
 
-static void say(void *ctx, enum doctor_grade grade, const char *what, const char *text,
+static void say(void *ctx, enum doctor_severity grade, const char *what, const char *text,
                 const char *mend) {
     static const char *const grades[] = {"ok", "note", "lacks"};
     struct report *r = ctx;
-    r->lacks |= grade == DOCTOR_LACKS;
+    r->lacks |= grade == DOCTOR_ERROR;
     if (r->list) {
         json_t *j = need(json_pack("{s:s, s:s, s:s, s:s}", "check", what, "state", grades[grade],
                                    "text", text, "mend", mend));
@@ -43,7 +43,7 @@ static void say(void *ctx, enum doctor_grade grade, const char *what, const char
 }
 
 /* Of PATH, or of what it would be made in. */
-static void look_at_state(const char *path, struct doctor_machine *m) {
+static void look_at_state(const char *path, struct doctor_host *m) {
     struct statfs fs;
     auto_free char *at = need(mem_strdup(path));
     while (statfs(at, &fs) < 0) {
@@ -60,16 +60,16 @@ static int look(struct cli *cli, struct report *r) {
     struct timex clock = {.modes = 0};
     int e = cli_paths(cli);
     if (e) return e;
-    struct doctor_machine m = {.root = "", .state = cli->paths.state, .release = "?"};
+    struct doctor_host m = {.root = "", .state = cli->paths.state, .release = "?"};
     if (uname(&u) == 0) m.release = u.release;
     m.clock_is_set = adjtimex(&clock) >= 0 && !(clock.status & STA_UNSYNC);
     m.orlop_runs = anchor_holder(&cli->paths, "anchor") > 0;
     look_at_state(m.state, &m);
-    struct reaches reaches;
+    struct host_subnets reaches;
     struct pools pools;
-    if (reach_look(&reaches, NULL) == 0) m.reaches = &reaches;
-    if (m.orlop_runs && pools_read_noted(&cli->paths, &pools)) m.pools = &pools;
-    doctor_look(&m, say, r);
+    if (host_subnets_scan(&reaches, NULL) == 0) m.reaches = &reaches;
+    if (m.orlop_runs && pools_read_saved(&cli->paths, &pools)) m.pools = &pools;
+    doctor_check(&m, say, r);
     return 0;
 }
 

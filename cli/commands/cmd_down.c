@@ -35,7 +35,7 @@ static int remove_app(struct client *c, char *app, bool volumes, bool dry_run, s
     if (dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.remove = &q;
-        return dry_run_ask(c, &dry);
+        return dry_run_preview(c, &dry);
     }
     void *answer;
     struct err err = {0};
@@ -53,7 +53,7 @@ static void say_kept(struct client *c, char *app, struct arena *a) {
                    &answer, NULL) < 0)
         return;
     const Orlop__AppStatusAnswer *status = answer;
-    if (!str_empty(status->volumes_kept)) render_say("orlop: %s", status->volumes_kept);
+    if (!str_empty(status->volumes_kept)) render_message("orlop: %s", status->volumes_kept);
 }
 
 /* What a node says of a volume decides about its own copy alone. TOLD: the names of those that were removed. */
@@ -69,9 +69,9 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
                        &answer, &err);
     if (r == 0 && !strv_has(told, v->name)) {
         ensure(strv_add(told, v->name) == 0);
-        render_say("%s: volume %s removed", v->app, v->name);
+        render_message("%s: volume %s removed", v->app, v->name);
     }
-    if (r == -EBUSY) render_say("orlop: %s", err.text);
+    if (r == -EBUSY) render_message("orlop: %s", err.text);
     if (r < 0 && r != -EBUSY && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);
     return EXIT_OK;
 }
@@ -157,7 +157,7 @@ static void remove_images(struct client *c, const struct strv *images) {
         if (r == 0)
             fprintf(stderr, " Image %s  Removed\n", q.name);
         else if (r != -ENOENT)
-            render_say("orlop: cannot remove image %s: %s", q.name, err.text);
+            render_message("orlop: cannot remove image %s: %s", q.name, err.text);
         arena_fini(&a);
     }
 }
@@ -175,7 +175,7 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
     if (!r) r = remove_app(c, app, d->volumes, cli->dry_run, a);
     if (cli->dry_run) {
         if (r == -ENOENT && images.n) r = 0;
-        for (size_t i = 0; !r && i < images.n; i++) dry_run_say("Image", images.v[i], "Removed");
+        for (size_t i = 0; !r && i < images.n; i++) dry_run_print("Image", images.v[i], "Removed");
     } else if (r == -ENOENT) {
         size_t left = 0;
         r = d->volumes ? remove_left_volumes(c, app, a, &left) : EXIT_OK;
@@ -200,7 +200,7 @@ static int remove_services(struct cli *cli, const struct down *d, const char *ti
                            .force = true,
                            .timeout = timeout,
                            .wait_timeout_s = d->wait_s};
-    return life_run(cli, &usage, &l, args);
+    return lifecycle_run(cli, &usage, &l, args);
 }
 
 /* Called as Docker Compose, what the file does not have stays, and all that the app shares with it.
@@ -228,7 +228,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     }
     client_close(c);
     arena_fini(&a);
-    orphans_say(&orphans);
+    orphans_warn(&orphans);
     *ret_some = orphans.n > 0;
     if (*ret_some && (d->volumes || d->rmi))
         fputs("orlop: volumes and images are kept while orphan containers exist\n", stderr);
@@ -262,14 +262,14 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     bool some = args.n > 0;
     if (d.rmi && !str_eq(d.rmi, "local") && !str_eq(d.rmi, "all"))
-        r = args_wrong(&usage, "--rmi: '%s' is neither 'local' nor 'all'", d.rmi);
+        r = args_error(&usage, "--rmi: '%s' is neither 'local' nor 'all'", d.rmi);
     else if (d.rmi && (d.detach || some))
-        r = args_wrong(&usage, "--rmi cannot be combined with --detach or service names");
+        r = args_error(&usage, "--rmi cannot be combined with --detach or service names");
     else if (some)
         r = remove_services(cli, &d, stop.timeout, &args);
     else if (!orphans)
         r = leave_orphans(cli, &d, stop.timeout, &some);
-    if (!r && !some && stop.timeout && !cli->dry_run) r = life_run(cli, &usage, &stop, &args);
+    if (!r && !some && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     mem_free(args.operands);
     if (r || some) return r;
     auto_free char *app = NULL;

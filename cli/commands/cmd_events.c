@@ -193,7 +193,7 @@ static void on_message(struct sink *s, const uint8_t *body, size_t len) {
 static int parse_time(const char *option, const char *text, int64_t *ret_unix_ms) {
     int64_t ns = 0;
     if (text && duration_parse_time(text, clock_unix_ns(), &ns) < 0)
-        return args_wrong(&usage, "%s: '%s' is neither a duration nor a time", option, text);
+        return args_error(&usage, "%s: '%s' is neither a duration nor a time", option, text);
     *ret_unix_ms = ns / 1000000;
     return 0;
 }

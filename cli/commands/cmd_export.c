@@ -33,15 +33,15 @@ static int export(struct cli *cli, char *name, uint32_t index, int out) {
     const struct console console = {.no_stdin = true, .keeps_signals = true, .out = out};
     enum console_end end = console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code);
     client_close(c);
-    return end == CONSOLE_LEFT ? EXIT_INTERRUPTED : code;
+    return end == CONSOLE_DETACHED ? EXIT_INTERRUPTED : code;
 }
 
 static int export_to(struct cli *cli, char *name, uint32_t index, const char *path) {
-    struct part_file f;
+    struct atomic_file f;
     struct err err = {0};
-    if (part_file_open_over(&f, path, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (atomic_file_open_over(&f, path, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     int code = export(cli, name, index, f.fd);
-    int r = part_file_end(&f, code ? -ECANCELED : 0, &err);
+    int r = atomic_file_end(&f, code ? -ECANCELED : 0, &err);
     return r < 0 && !code ? cli_fail(EXIT_FAILED, "%s", err.text) : code;
 }
 
@@ -59,7 +59,7 @@ int cmd_export(struct cli *cli, int argc, char **argv) {
     if (file)
         r = export_to(cli, args.operands[0], index, file);
     else if (isatty(STDOUT_FILENO))
-        r = args_wrong(&usage, "cannot write a tar archive to a terminal; use '-o FILE'");
+        r = args_error(&usage, "cannot write a tar archive to a terminal; use '-o FILE'");
     else
         r = export(cli, args.operands[0], index, STDOUT_FILENO);
     mem_free(args.operands);

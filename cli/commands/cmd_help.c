@@ -39,8 +39,8 @@ static int list_topics(void) {
     return EXIT_OK;
 }
 
-static const struct verb *verb_of(const char *name) {
-    for (const struct verb *v = cli_verbs; v->name; v++)
+static const struct cli_command *verb_of(const char *name) {
+    for (const struct cli_command *v = cli_commands; v->name; v++)
         if (str_eq(v->name, name)) return v;
     return NULL;
 }
@@ -50,7 +50,8 @@ static int no_topic(const char *name) {
     size_t n = 0;
     for (const struct help_topic *t = help_topics; t->name && n < NAMES_MAX; t++)
         names[n++] = t->name;
-    for (const struct verb *v = cli_verbs; v->name && n < NAMES_MAX; v++) names[n++] = v->name;
+    for (const struct cli_command *v = cli_commands; v->name && n < NAMES_MAX; v++)
+        names[n++] = v->name;
     const char *near = nearest_name(name, names, n);
     if (near) return cli_fail(EXIT_USAGE, "no help for '%s'; did you mean '%s'?", name, near);
     return cli_fail(EXIT_USAGE, "no help for '%s'; 'orlop help' lists the pages", name);
@@ -62,19 +63,19 @@ static void no_group(void *ctx, const struct usage *u, const struct opt *opts, i
     (void) ctx, (void) u, (void) opts, (void) n;
 }
 
-static void is_group(void *ctx, const struct verb *verbs) {
+static void is_group(void *ctx, const struct cli_command *verbs) {
     (void) verbs;
     *(bool *) ctx = true;
 }
 
 /* Only a group gets the second word: `exec web --help` would run something. */
-static int show_verb(struct cli *cli, const struct verb *v, const struct args *a) {
+static int show_verb(struct cli *cli, const struct cli_command *v, const struct args *a) {
     bool group = false;
     char help[] = "--help", *argv[] = {a->operands[0], NULL, NULL, NULL};
     cli->reader = &(struct cli_reader){no_group, is_group, &group};
     (void) v->run(cli, 1, argv); /* only says what it takes */
     cli->reader = NULL;
-    if (a->n > 1 && !group) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
+    if (a->n > 1 && !group) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
     argv[1] = a->operands[1];
     argv[a->n] = help;
     return v->run(cli, a->n + 1, argv);
@@ -83,11 +84,11 @@ static int show_verb(struct cli *cli, const struct verb *v, const struct args *a
 static int show(struct cli *cli, const struct args *a) {
     const char *name = a->operands[0];
     const struct help_topic *t = help_topic(name);
-    const struct verb *v = verb_of(name);
+    const struct cli_command *v = verb_of(name);
     if (v && (!t || a->n > 1)) return show_verb(cli, v, a);
     if (!t) return no_topic(name);
-    if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
-    page_print(stdout, t->markdown, width());
+    if (a->n > 1) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
+    markdown_print(stdout, t->markdown, width());
     if (v) printf("\n'orlop %s --help' explains the command of this name.\n", name);
     return EXIT_OK;
 }

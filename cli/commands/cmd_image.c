@@ -91,7 +91,7 @@ static size_t names_shown(const json_t *list) {
     size_t i, n = 0;
     json_array_foreach(list, i, image) n += json_array_size(json_object_get(image, "names"));
     if (n <= NAMES_MAX) return SIZE_MAX;
-    render_say("orlop: list truncated: the images have %zu names; --format json shows all", n);
+    render_message("orlop: list truncated: the images have %zu names; --format json shows all", n);
     return NAMES_MAX / json_array_size(list) + 1;
 }
 
@@ -121,7 +121,7 @@ static int filter(const struct usage *u, const struct strv *texts, void *answer)
 
 static int image_ls(struct cli *cli, int argc, char **argv) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__IMAGE_LIST,
         .request = &q.base,
@@ -146,7 +146,7 @@ static int image_import(struct cli *cli, int argc, char **argv) {
     r = client_open(cli, &c);
     if (!r)
         r = image_import_run(c, args.operands[0], args.n > 1 ? args.operands[1] : NULL,
-                             quiet ? IMPORT_SAYS_DIGEST : IMPORT_SAYS_ALL);
+                             quiet ? IMPORT_PRINT_DIGEST : IMPORT_PRINT_ALL);
     client_close(c);
     mem_free(args.operands);
     return r;
@@ -218,7 +218,7 @@ static int image_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"ls", "list the images", image_ls},
     {"build", "build an image from a Dockerfile", cmd_build},
     {"pull", "pull images from a registry", cmd_pull},

@@ -92,9 +92,9 @@ static int own_address(char ret[static ADDRESS_MAX]) {
 
 static int print_command(struct client *c, const Orlop__Cluster *cluster, const char *role,
                          const char *why) {
-    const struct token_wish wish = {.role = role, .ttl_ms = TOKENS_MS};
+    const struct token_options wish = {.role = role, .ttl_ms = TOKENS_MS};
     char token[TOKEN_TEXT_MAX], host[ADDRESS_MAX];
-    int r = token_make(c, cluster, &wish, token);
+    int r = client_create_token(c, cluster, &wish, token);
     if (r) return r;
     const char *address = cluster->n_members ? cluster->members[0]->address : "HOST";
     printf("\n%s, run there:\n\n    orlop join %s " TOKEN_BY_STDIN "\n", why,
@@ -105,7 +105,7 @@ static int print_command(struct client *c, const Orlop__Cluster *cluster, const 
 /* Behind address translation it is meant so. Mistyped, it is found by the others only when they join. */
 static void check_given(const char *address) {
     char host[HOST_MAX];
-    if (!host_is_here(host_of(address, host, NULL)))
+    if (!host_is_local(host_of(address, host, NULL)))
         fprintf(stderr,
                 "orlop: %s is not a local address; if other nodes cannot reach this one there, "
                 "correct it with 'orlop init --address'\n",
@@ -118,7 +118,8 @@ static bool has_address(const Orlop__Cluster *cluster, const char *address) {
     return false;
 }
 
-static int init(struct client *c, const char *address, bool given, const struct pools_wish *pools) {
+static int init(struct client *c, const char *address, bool given,
+                const struct pools_options *pools) {
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
     struct arena a;
     void *answer = NULL;
@@ -151,7 +152,7 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     const char *given = NULL;
     char own[ADDRESS_MAX], full[ADDRESS_MAX];
     struct client *c = NULL;
-    struct pools_wish pools = {0};
+    struct pools_options pools = {0};
     struct args args;
     const struct opt opts[] = {
         {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "address to advertise to other nodes"},
@@ -160,11 +161,11 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    r = pools_check_wish(&pools, &usage);
+    r = pools_check_options(&pools, &usage);
     if (!r && !given) r = own_address(own);
     if (r) return r;
     if (!*address_full(given ? given : own, full))
-        return args_wrong(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
+        return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
     r = client_open(cli, &c);
     if (!r) r = init(c, full, given != NULL, &pools);
     client_close(c);

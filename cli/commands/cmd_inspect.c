@@ -63,7 +63,7 @@ static json_t *container(struct inspect *x, char *name) {
     const Orlop__TaskInspectAnswer *t =
         ask(x, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor);
     if (!t || !t->info) return NULL;
-    struct docker_around around = {.app = spec(x, t->info->app), .volumes = volumes(x)};
+    struct docker_related around = {.app = spec(x, t->info->app), .volumes = volumes(x)};
     const Orlop__NetworkListAnswer *all = networks(x, (char[]){""});
     if (all) around.networks = all->networks, around.n_networks = all->n_networks;
     return docker_container(t, &around);
@@ -116,7 +116,7 @@ static json_t *find(struct inspect *x, const char *type, char *name) {
 static int check_type(const char *type) {
     for (size_t i = 0; i < array_len(kinds); i++)
         if (!type || str_eq(type, kinds[i].type)) return 0;
-    return args_wrong(&usage, "--type: '%s' is not container, service, volume, network or node",
+    return args_error(&usage, "--type: '%s' is not container, service, volume, network or node",
                       type);
 }
 

@@ -100,7 +100,7 @@ static int list(struct cli *cli, struct rows *rows, const char *name, int argc, 
     arena_init(&a, CLIENT_ARENA_MAX);
     r = rows_check(rows->usage, rows->format);
     if (!r && args.n && !*q.service)
-        r = args_wrong(rows->usage, "the name of the service is empty");
+        r = args_error(rows->usage, "the name of the service is empty");
     if (!r) r = project_app(cli, !args.n, &app);
     if (app) q.app = app;
     if (!r) r = client_open(cli, &c);
@@ -133,9 +133,9 @@ static void say_why(struct client *c, char *app, char *name, struct arena *a) {
     if (client_try(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, a, &answer,
                    NULL) < 0)
         return;
-    last_words_add(c, answer, a);
+    exit_logs_add(c, answer, a);
     const Orlop__WhyAnswer *why = answer;
-    for (size_t i = 0; i < why->n_lines; i++) render_say("%s", why->lines[i]);
+    for (size_t i = 0; i < why->n_lines; i++) render_message("%s", why->lines[i]);
 }
 
 /* One that was told to end has not done its work, whatever it says itself. */
@@ -155,13 +155,14 @@ static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s,
         uint64_t before = seen;
         int r = container_poll(c, name, &seen, &w, a, &now, &err);
         if (r == -EDEADLK) {
-            render_say("orlop: %s is blocked: %s", name, now->info->blocker);
+            render_message("orlop: %s is blocked: %s", name, now->info->blocker);
             return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; 'orlop stop %s' cancels the run",
                             name);
         }
         if (r == -EINTR) return cli_fail(EXIT_INTERRUPTED, "no longer waiting; %s continues", name);
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-        if (seen != before && *now->info->waiting) render_say("%s: %s", name, now->info->waiting);
+        if (seen != before && *now->info->waiting)
+            render_message("%s: %s", name, now->info->waiting);
     } while (!container_has_ended(now->info));
     int code = exit_code(now->info);
     if (code) say_why(c, app, name, a);
@@ -208,10 +209,10 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"ls", "list scheduled jobs", job_ls},
-                                    {"history", "list a job's runs", job_history},
-                                    {"run", "run a job now", job_run},
-                                    {0}};
+static const struct cli_command verbs[] = {{"ls", "list scheduled jobs", job_ls},
+                                           {"history", "list a job's runs", job_history},
+                                           {"run", "run a job now", job_run},
+                                           {0}};
 
 int cmd_job(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -102,7 +102,7 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
     const Orlop__SnapListAnswer *list = response;
     for (size_t i = 0; i < list->n_snapshots; i++) {
         if (list->snapshots[i]->n_copies) continue;
-        render_say("this machine has the only copy of snapshot %s", list->snapshots[i]->name);
+        render_message("this machine has the only copy of snapshot %s", list->snapshots[i]->name);
         any = true;
     }
     if (!any || j->force) return 0;
@@ -182,16 +182,16 @@ static int take_up(const struct join *j, const struct admission *a) {
     struct err err = {0};
     enum role role = role_of_name(m->role);
     if (role != ROLE_NODE && role != ROLE_SCHEDULER) {
-        admission_forget(j->dir);
+        enroll_forget(j->dir);
         return cli_fail(EXIT_FAILED,
                         "this token is for users (role %s): use it with 'orlop context create'",
                         m->role);
     }
-    int r = fresh_mark(j->dir, &err);
+    int r = state_reset_mark(j->dir, &err);
     if (!r) r = save_members(j, a, &err);
     if (!r && m->key.len == SEAL_KEY_LEN) r = seal_save_key(j->dir, m->key.data, &err);
     if (!r && m->key.len) r = seal_save_others(j->dir, m->more_keys.data, m->more_keys.len, &err);
-    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : admission_save(j->dir, a);
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : enroll_save(j->dir, a);
 }
 
 /* It was let in by the address that was typed; from then on it uses those that the cluster has. */
@@ -222,10 +222,10 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     if (!j->name && gethostname(host, sizeof host - 1) == 0) j->name = host;
     r = anchor_make_dirs(&cli->paths);
     if (r) return r;
-    r = admission_ask(j->dir, to, j->token, j->name, &a);
+    r = enroll_request(j->dir, to, j->token, j->name, &a);
     if (!r) r = take_up(j, &a);
     if (!r) {
-        r = runs ? anchor_renew(&cli->paths, RESTART_S) : start_here(cli);
+        r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_here(cli);
         if (!r) r = join_check(cli, a.answer);
         if (r && a.answer->members) say_members(a.answer->members);
     }
@@ -236,7 +236,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
         say_taken(j->name, a.answer->name);
         pools_warn(&pools);
     }
-    admission_fini(&a);
+    enroll_fini(&a);
     return r;
 }
 
@@ -257,18 +257,18 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     char own[ADDRESS_MAX], *token = NULL;
-    r = j.token ? ask_token(j.token, &token)
-                : args_wrong(&usage,
+    r = j.token ? prompt_token(j.token, &token)
+                : args_error(&usage,
                              "--token is missing: 'orlop token create' on a scheduler prints one");
     j.token = token;
     if (!r && j.address && !*address_full(j.address, own))
-        r = args_wrong(&usage, "--address: '%s' is not a valid HOST[:PORT]", j.address);
+        r = args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", j.address);
     if (!r) r = cli_paths(cli);
     if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
     cli->context = "default"; /* it is about this machine */
     paths_state(&cli->paths, "cluster", j.dir);
     if (!r) r = join(cli, &j, args.operands[0]);
-    ask_forget(token);
+    prompt_free_secret(token);
     mem_free(args.operands);
     return r;
 }

@@ -24,10 +24,10 @@ int cmd_kill(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (signal) {
         struct err err;
-        l.signal = words_signal(signal, &err);
-        if (l.signal < 0) r = args_wrong(&usage, "%s", err.text);
+        l.signal = os_signal(signal, &err);
+        if (l.signal < 0) r = args_error(&usage, "%s", err.text);
     }
-    if (!r) r = life_run(cli, &usage, &l, &args);
+    if (!r) r = lifecycle_run(cli, &usage, &l, &args);
     mem_free(args.operands);
     return r;
 }

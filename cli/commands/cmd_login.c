@@ -68,11 +68,11 @@ static int ask_for(const char *key, const char *user, bool from_stdin, struct re
     if (user)
         l->user = need(mem_strdup(user));
     else
-        r = ask_line("Username: ", false, otherwise, &l->user);
+        r = prompt_line("Username: ", false, otherwise, &l->user);
     if (!r && !*l->user) r = cli_fail(EXIT_USAGE, "a user name is required for %s", key);
     if (!r)
         r = from_stdin ? read_stdin(&l->secret)
-                       : ask_line("Password: ", true, otherwise, &l->secret);
+                       : prompt_line("Password: ", true, otherwise, &l->secret);
     l->refresh = false;
     return r;
 }
@@ -109,7 +109,7 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
             registry_login_fini(&l);
             return 0;
         }
-        render_say("orlop: %s", err.text);
+        render_message("orlop: %s", err.text);
         registry_login_fini(&l);
     }
     r = ask_for(key, user, from_stdin, &l);
@@ -135,7 +135,7 @@ static int run(struct cli *cli, int argc, char **argv) {
     struct client *c = NULL;
     struct err err = {0};
     auto_free char *key = registry_key(args.n ? args.operands[0] : "");
-    if (from_stdin && !user) r = args_wrong(&usage, "--password-stdin needs --username");
+    if (from_stdin && !user) r = args_error(&usage, "--password-stdin needs --username");
     if (authfile) (void) setenv("REGISTRY_AUTH_FILE", authfile, 1);
     if (!r && registry_auths_open(&auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (!r && !registry_auths_home(&auths)->doc) /* before somebody types a password in vain */

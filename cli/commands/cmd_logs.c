@@ -28,7 +28,7 @@ struct options {
 static int parse_time(const char *option, const char *text, int64_t *ret) {
     *ret = 0;
     if (!text || duration_parse_time(text, clock_unix_ns(), ret) == 0) return 0;
-    return args_wrong(
+    return args_error(
         &usage, "%s: '%s' is neither a duration like 10m nor a time like 2026-01-31T12:00:00Z",
         option, text);
 }
@@ -42,7 +42,7 @@ static int fill(const struct options *o, Orlop__LogsRequest *q) {
     q->tail = LOGVIEW_ALL;
     if (!o->tail || str_eq(o->tail, "all")) return 0;
     if (str_to_u32(o->tail, INT32_MAX, &tail) < 0)
-        return args_wrong(&usage, "--tail: '%s' is neither a number nor 'all'", o->tail);
+        return args_error(&usage, "--tail: '%s' is neither a number nor 'all'", o->tail);
     q->tail = (int32_t) tail;
     return 0;
 }
@@ -54,7 +54,7 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
     struct client *c = NULL;
     struct arena a;
     void *answer;
-    if (args->n != 1) return args_wrong(&usage, "--index requires exactly one service");
+    if (args->n != 1) return args_error(&usage, "--index requires exactly one service");
     int r = client_open(cli, &c);
     if (r) return r;
     arena_init(&a, CLIENT_ARENA_MAX);
@@ -101,7 +101,7 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     r = fill(&o, &q);
     o.how.json = o.format && str_eq(o.format, "json");
     if (!r && o.format && !o.how.json && !str_eq(o.format, "text"))
-        r = args_wrong(&usage, "--format: '%s' is neither text nor json", o.format);
+        r = args_error(&usage, "--format: '%s' is neither text nor json", o.format);
     if (!r) r = project_app(cli, args.n > 0, &app);
     if (!r && o.index) r = choose_replica(cli, o.index, app, &args, &replica);
     o.how.short_names = mode_of(cli)->attaches;

@@ -84,10 +84,10 @@ static int take_filter(struct ls *q, const char *text) {
     static const char key[] = "name=";
     if (!text) return 0;
     if (!str_starts(text, key))
-        return args_wrong(&usage, "--filter '%s': only name=EXPRESSION is supported", text);
+        return args_error(&usage, "--filter '%s': only name=EXPRESSION is supported", text);
     q->filtered = regcomp(&q->name, text + sizeof key - 1, REG_EXTENDED | REG_NOSUB) == 0;
     return q->filtered ? 0
-                       : args_wrong(&usage, "--filter: invalid regular expression '%s'",
+                       : args_error(&usage, "--filter: invalid regular expression '%s'",
                                     text + sizeof key - 1);
 }
 

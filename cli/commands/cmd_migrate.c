@@ -42,12 +42,12 @@ static void print_apps(json_t *apps, json_t *moves) {
     table_begin(&t, head, array_len(head));
     for (size_t i = 0; i < names.n; i++) {
         const json_t *app = json_object_get(apps, names.v[i]);
-        const char *phase = shape_text(moves, names.v[i]);
+        const char *phase = schema_text(moves, names.v[i]);
         str_make_printable(names.v[i], "");
         table_cell(&t, "%s", names.v[i]);
-        table_cell(&t, "%s", !app ? "gone" : shape_flag(app, "Stack") ? "stack" : "compose");
+        table_cell(&t, "%s", !app ? "gone" : schema_flag(app, "Stack") ? "stack" : "compose");
         table_cell(&t, "%zu", json_array_size(json_object_get(app, "Services")));
-        table_cell(&t, "%lld", (long long) shape_integer(app, "Running"));
+        table_cell(&t, "%lld", (long long) schema_integer(app, "Running"));
         table_cell(&t, "%s", *phase ? phase : "not started");
     }
     table_print(&t);
@@ -58,7 +58,7 @@ static int list_movable(struct cli *cli, const char *host) {
     struct engine engine;
     json_t *apps = NULL, *moves = journal_all(&cli->paths);
     int r = engine_open(&engine, host, &cli->paths);
-    if (!r) r = survey_apps(&engine, &apps);
+    if (!r) r = discover_apps(&engine, &apps);
     if (!r) print_apps(apps, moves);
     json_decref(apps);
     json_decref(moves);
@@ -77,16 +77,16 @@ static int check_here(struct cli *cli) {
 
 static int move_named(struct move *m, const char *host, bool undo, bool confirm) {
     if (!check_is_app_name(m->name))
-        return args_wrong(&usage,
+        return args_error(&usage,
                           "invalid app name '%s': use up to %d characters of [a-z0-9][a-z0-9_-]",
                           m->name, CHECK_NAME_MAX);
     int r = journal_open(&m->journal, &m->cli->paths, m->name);
     if (!r && (undo || confirm) && !m->journal.phase)
         r = cli_fail(EXIT_NOT_FOUND, "no migration of %s to %s", m->name,
                      undo ? "undo" : "confirm");
-    if (!r && m->journal.phase && !host) host = shape_text(m->journal.steps, "Host");
+    if (!r && m->journal.phase && !host) host = schema_text(m->journal.steps, "Host");
     if (!r) r = engine_open(&m->engine, host, &m->cli->paths);
-    if (!r) r = undo ? move_undo(m) : confirm ? move_confirm(m) : move_over(m);
+    if (!r) r = undo ? migrate_undo(m) : confirm ? migrate_confirm(m) : migrate_run(m);
     journal_close(&m->journal);
     return r;
 }
@@ -117,17 +117,17 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     }
     m.name = args.n ? args.operands[0] : cli->project.name;
     if (undo + confirm + cli->dry_run > 1)
-        r = args_wrong(&usage, "--undo, --confirm and --dry-run are mutually exclusive");
+        r = args_error(&usage, "--undo, --confirm and --dry-run are mutually exclusive");
     else if ((undo || confirm) && !m.name)
-        r = args_wrong(&usage, "an app name is required; 'orlop migrate' lists the apps");
+        r = args_error(&usage, "an app name is required; 'orlop migrate' lists the apps");
     else if (args.n && cli->project.name && !str_eq(m.name, cli->project.name))
-        r = args_wrong(&usage, "-p: cannot rename an app during migration");
+        r = args_error(&usage, "-p: cannot rename an app during migration");
     else if (cli->project.profiles.n)
-        r = args_wrong(
+        r = args_error(
             &usage,
             "--profile: all services deployed in Docker are migrated, regardless of profiles");
     else if (!cli->project.files.n && (cli->project.env_files.n || cli->project.directory))
-        r = args_wrong(&usage, "--env-file and --project-directory require -f");
+        r = args_error(&usage, "--env-file and --project-directory require -f");
     if (!r) r = check_here(cli);
     if (!r) r = m.name ? move_named(&m, host, undo, confirm) : list_movable(cli, host);
     strv_fini(&m.skipped);

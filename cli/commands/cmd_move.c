@@ -31,7 +31,7 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     q.service = args.operands[0];
     q.node = args.operands[1];
     mem_free(args.operands);
-    if (!*q.service || !*q.node) return args_wrong(&move_usage, "a name must not be empty");
+    if (!*q.service || !*q.node) return args_error(&move_usage, "a name must not be empty");
     auto_free char *app = NULL;
     struct client *c = NULL;
     r = project_app(cli, false, &app);

@@ -98,7 +98,7 @@ static int check_option(const Orlop__KeyValue *o) {
 static int check(const struct creation *k, const char *name, struct arena *a) {
     const char *why = unsupported(k, name);
     if (why) return cli_fail(EXIT_USAGE, "%s", why);
-    Orlop__KeyValue **options = verb_pairs(&k->options, a);
+    Orlop__KeyValue **options = subcommand_pairs(&k->options, a);
     for (size_t i = 0; i < k->options.n; i++) {
         int r = check_option(options[i]);
         if (r) return r;
@@ -126,7 +126,7 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     if (k->ranges.n) n.ip_range = k->ranges.v[0];
     n.aux_addresses = addresses(&k->aux, a);
     n.n_aux_addresses = k->aux.n;
-    n.labels = verb_pairs(&k->labels, a);
+    n.labels = subcommand_pairs(&k->labels, a);
     n.n_labels = k->labels.n;
     struct client *c = NULL;
     int r = client_open(cli, &c);
@@ -210,7 +210,7 @@ static const struct field fields[] = {
 
 static int network_ls(struct cli *cli, int argc, char **argv) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__NETWORK_LIST,
         .sorted = true,
@@ -299,7 +299,7 @@ static int network_prune(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (!force && !verb_confirm("all unused manually created networks")) return 0;
+    if (!force && !subcommand_confirm("all unused manually created networks")) return 0;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
     r = prune(cli, &a);
@@ -307,7 +307,7 @@ static int network_prune(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"create", "create a network for apps to join", network_create},
     {"ls", "list the networks", network_ls},
     {"inspect", "show networks and their containers", network_inspect},

@@ -110,20 +110,21 @@ static bool is_cluster(const void *answer) {
 
 static void say_note(const void *answer) {
     const Orlop__NodeListAnswer *a = answer;
-    if (is_cluster(a) && *a->note) render_say("%s", a->note);
+    if (is_cluster(a) && *a->note) render_message("%s", a->note);
     for (size_t i = 0; i < a->n_nodes; i++) {
         char text[DISK_TEXT_MAX];
         struct disk_space d = disk_space_from_pb(a->nodes[i]->disk);
         if (disk_level(&d) != DISK_OK)
-            render_say("the disk of node %s is %s: %s; see 'orlop system df'", a->nodes[i]->name,
-                       disk_level_name(disk_level(&d)), disk_describe(&d, text));
+            render_message("the disk of node %s is %s: %s; see 'orlop system df'",
+                           a->nodes[i]->name, disk_level_name(disk_level(&d)),
+                           disk_describe(&d, text));
     }
     node_placement_note(a->placing);
 }
 
 static int node_ls(struct cli *cli, int argc, char **argv) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__NODE_LIST,
         .request = &q.base,
@@ -159,7 +160,7 @@ static int parse_label(char *text, Orlop__NodeLabelRequest *q, struct arena *a) 
         q->remove[q->n_remove++] = text;
         return 0;
     }
-    if (!eq || eq == text) return args_wrong(&label_usage, "'%s' is not KEY=VALUE or KEY-", text);
+    if (!eq || eq == text) return args_error(&label_usage, "'%s' is not KEY=VALUE or KEY-", text);
     Orlop__KeyValue *kv = need(arena_alloc(a, sizeof *kv));
     orlop__key_value__init(kv);
     *eq = 0;
@@ -196,7 +197,7 @@ static int node_label(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"ls", "list the nodes", node_ls},
     {"label", "set or remove node labels", node_label},
     {"inspect", "show node details", node_inspect},

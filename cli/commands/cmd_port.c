@@ -109,9 +109,9 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (!str_eq(q.protocol, "tcp") && !str_eq(q.protocol, "udp"))
-        r = args_wrong(&usage, "--protocol: '%s' is neither tcp nor udp", q.protocol);
+        r = args_error(&usage, "--protocol: '%s' is neither tcp nor udp", q.protocol);
     else if (args.n > 1 && (str_to_u32(args.operands[1], UINT16_MAX, &q.target) < 0 || !q.target))
-        r = args_wrong(&usage, "invalid port '%s'", args.operands[1]);
+        r = args_error(&usage, "invalid port '%s'", args.operands[1]);
     else
         r = rows_check(&usage, q.rows.format);
     if (!q.rows.format)

@@ -30,7 +30,7 @@ static int parse_ports(const char *text, uint32_t *ret_local, uint32_t *ret_port
     *ret_local = 0;
     if (str_to_u32(colon ? colon + 1 : text, UINT16_MAX, ret_port) < 0 || !*ret_port ||
         (*local && str_to_u32(local, UINT16_MAX, ret_local) < 0))
-        return args_wrong(&usage, "'%s' is neither PORT nor LOCAL:PORT", text);
+        return args_error(&usage, "'%s' is neither PORT nor LOCAL:PORT", text);
     return 0;
 }
 
@@ -40,7 +40,7 @@ static int listen_at(const char *address, uint32_t port, int *ret) {
     char service[12];
     snprintf(service, sizeof service, "%u", port);
     if (getaddrinfo(address, service, &hints, &a) != 0)
-        return args_wrong(&usage, "--address: invalid IP address '%s'", address);
+        return args_error(&usage, "--address: invalid IP address '%s'", address);
     *ret = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     bool listens = *ret >= 0 &&
                    setsockopt(*ret, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&

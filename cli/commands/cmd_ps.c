@@ -37,7 +37,7 @@ struct ps {
 
 /* Each container once, as it is now. */
 static bool is_listed(const struct ps *ps, const Orlop__TaskInfo *t) {
-    if (!render_is_now(t)) return false;
+    if (!render_is_current(t)) return false;
     if (ps->counts && !str_empty(t->unknown)) return false;
     return !ps->status.n || strv_has(&ps->status, render_container_state(t));
 }
@@ -112,12 +112,12 @@ static int take_status(struct ps *ps, const struct strv *filters) {
     static const char key[] = "status=";
     for (size_t i = 0; i < filters->n; i++) {
         if (!str_starts(filters->v[i], key))
-            return args_wrong(&usage, "--filter: '%s' is not status=STATUS", filters->v[i]);
+            return args_error(&usage, "--filter: '%s' is not status=STATUS", filters->v[i]);
         ensure(strv_add(&ps->status, filters->v[i] + sizeof key - 1) == 0);
     }
     for (size_t i = 0; i < ps->status.n; i++)
         if (!render_is_container_state(ps->status.v[i]))
-            return args_wrong(&usage, "--status: '%s' is not one of " RENDER_CONTAINER_STATES,
+            return args_error(&usage, "--status: '%s' is not one of " RENDER_CONTAINER_STATES,
                               ps->status.v[i]);
     return 0;
 }

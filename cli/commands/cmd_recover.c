@@ -26,7 +26,7 @@ static int wait_until_it_leads(struct client *c) {
     struct arena a;
     void *answer;
     arena_init(&a, CLIENT_ARENA_MAX);
-    client_set_patience(c, PATIENCE_MS);
+    client_set_retry_ms(c, PATIENCE_MS);
     int r = client_call(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor,
                         &a, &answer);
     arena_fini(&a);

@@ -12,7 +12,7 @@ static const struct usage usage = {
 };
 
 int cmd_restart(struct cli *cli, int argc, char **argv) {
-    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_RESTART, .wait = LIFE_HEALTHY};
+    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_RESTART, .wait = LIFECYCLE_HEALTHY};
     bool wait = false;
     struct args args;
     const struct opt opts[] = {
@@ -28,10 +28,10 @@ int cmd_restart(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    if (wait) l.wait = LIFE_SUCCEEDED;
+    if (wait) l.wait = LIFECYCLE_SUCCEEDED;
     l.detach &= !wait;
-    r = life_run(cli, &usage, &l, &args);
-    if (!r && !cli->dry_run) file_changed_say(cli, &args);
+    r = lifecycle_run(cli, &usage, &l, &args);
+    if (!r && !cli->dry_run) file_changed_warn(cli, &args);
     mem_free(args.operands);
     return r;
 }

@@ -86,7 +86,7 @@ static int upload(struct client *c, struct upload *u, bool force) {
     int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
     if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
     pump(u, s);
-    while (!u->over) client_turn(c);
+    while (!u->over) client_run_once(c);
     if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
     wait_for_nodes(c);
     puts("restored: containers start as capacity allows; 'orlop ps' shows them");
@@ -100,24 +100,24 @@ struct choice {
 };
 
 /* The private keys in FILE, as 'age-keygen' writes it: one a line, beside comments. */
-static int read_keys(const char *file, struct age_who *ret) {
+static int read_keys(const char *file, struct age_keys *ret) {
     struct err err = {0};
     char *text, *save = NULL;
     int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, NULL);
     if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
     for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
         if (*l != '#') r = age_add_private(ret, l, &err);
-    ask_forget(text);
+    prompt_free_secret(text);
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }
 
 static int find_key(const char *file, enum age_lock lock, const struct choice *choice,
-                    struct age_who *ret, char **ret_passphrase) {
+                    struct age_keys *ret, char **ret_passphrase) {
     if (lock == AGE_KEY && !choice->identity)
         return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
                         file);
     if (lock == AGE_KEY) return read_keys(choice->identity, ret);
-    int r = ask_passphrase(choice->passphrase_file, false, ret_passphrase);
+    int r = prompt_passphrase(choice->passphrase_file, false, ret_passphrase);
     ret->passphrase = *ret_passphrase;
     return r;
 }
@@ -125,8 +125,8 @@ static int find_key(const char *file, enum age_lock lock, const struct choice *c
 /* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
  * for it is not given another file in its place. */
 static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
-    enum age_lock lock = age_look((const uint8_t *) *data, u->len);
-    struct age_who who = {0};
+    enum age_lock lock = age_detect((const uint8_t *) *data, u->len);
+    struct age_keys who = {0};
     char *passphrase = NULL;
     uint8_t *plain = NULL;
     struct err err = {0};
@@ -138,7 +138,7 @@ static int decrypt(const char *file, const struct choice *choice, struct upload 
                         file);
     int r = find_key(file, lock, choice, &who, &passphrase);
     int e = r ? 0 : age_open((const uint8_t *) *data, u->len, &who, &plain, &u->len, &err);
-    ask_forget(passphrase);
+    prompt_free_secret(passphrase);
     explicit_bzero(&who, sizeof who);
     if (e < 0) return cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
     if (r) return r;

@@ -72,13 +72,13 @@ static void say_troubled_proxies(const void *answer) {
 
 static int route_ls(struct cli *cli, int argc, char **argv) {
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
-    const struct list_verb verb = {.usage = &route_ls_usage,
-                                   .method = ORLOP__METHOD__ROUTE_LIST,
-                                   .request = &q.base,
-                                   .answer = &orlop__route_list_answer__descriptor,
-                                   .fields = route_fields,
-                                   .key = "URL",
-                                   .after = say_troubled_proxies};
+    const struct list_command verb = {.usage = &route_ls_usage,
+                                      .method = ORLOP__METHOD__ROUTE_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__route_list_answer__descriptor,
+                                      .fields = route_fields,
+                                      .key = "URL",
+                                      .after = say_troubled_proxies};
     return list_run(cli, &verb, argc, argv);
 }
 
@@ -106,7 +106,7 @@ static int take_root(const char *file, struct arena *a, Orlop__Routing *to) {
 
 static int take_port(const char *option, const char *text, uint32_t *to) {
     if (!text || (str_to_u32(text, UINT16_MAX, to) == 0 && *to)) return 0;
-    return args_wrong(&route_set_usage, "--%s: invalid port '%s'", option, text);
+    return args_error(&route_set_usage, "--%s: invalid port '%s'", option, text);
 }
 
 static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routing *to) {
@@ -222,7 +222,7 @@ static int route_retry(struct cli *cli, int argc, char **argv) {
     return run_routing(cli, &(struct routing_wish){0});
 }
 
-static const struct verb route_verbs[] = {
+static const struct cli_command route_verbs[] = {
     {"ls", "list routes and their certificates", route_ls},
     {"set", "set the proxy nodes and the ACME server", route_set},
     {"retry", "retry failed certificate requests", route_retry},

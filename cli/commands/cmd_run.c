@@ -145,7 +145,7 @@ static int apply(struct run *x, const struct strv *only) {
     q.n_keep = keep.n;
     q.start = true;
     void *answer;
-    int r = routes_known(x->client, x->app, &x->arena);
+    int r = route_compat_check(x->client, x->app, &x->arena);
     if (!r)
         r = client_call(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
                         &orlop__app_apply_answer__descriptor, &x->arena, &answer);
@@ -242,13 +242,14 @@ static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, stru
 static void remove_it(struct run *x, const char *name) {
     struct err err = {0};
     int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
-    if (r < 0 && r != -ENOENT) render_say("orlop: %s will be removed later: %s", name, err.text);
+    if (r < 0 && r != -ENOENT)
+        render_message("orlop: %s will be removed later: %s", name, err.text);
 }
 
 /* A command that was reported as failed must not start unattended when the blocker is lifted. */
 static int cancel_blocked(struct run *x, const Orlop__TaskInfo *t) {
     struct err err = {0};
-    render_say("orlop: %s is blocked: %s", t->name, t->blocker);
+    render_message("orlop: %s is blocked: %s", t->name, t->blocker);
     if (t->status->state >= ORLOP__TASK_STATE__RUNNING) return EXIT_DEPLOYMENT;
     if (send_verb(x, t->name, ORLOP__LIFE_VERB__LIFE_STOP, &err) < 0)
         return cli_fail(EXIT_DEPLOYMENT, "cannot cancel %s, so it may start later: %s", t->name,
@@ -283,7 +284,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
         bool slow = now->state < ORLOP__TASK_STATE__RUNNING && clock_mono_ms() >= slow_at_ms;
         const char *why = slow && str_empty(a->info->waiting) ? now->reason : a->info->waiting;
         if (!str_empty(why) && !str_eq(why, said) && !x->quiet)
-            render_say("orlop: %s: %s", name, why);
+            render_message("orlop: %s: %s", name, why);
         snprintf(said, sizeof said, "%s", why);
     }
 }
@@ -304,9 +305,10 @@ static int attach(struct cli *cli, struct run *x, char *name) {
             console_run(x->client, &console, ORLOP__METHOD__ATTACH, &q.base, &code);
         /* As with Docker: it may be in the midst of work that is worth more than its output. */
         if (unread && !x->quiet)
-            render_say("orlop: the output was closed, but the container keeps running; remove it "
-                       "with 'orlop rm -f %s'",
-                       name);
+            render_message(
+                "orlop: the output was closed, but the container keeps running; remove it "
+                "with 'orlop rm -f %s'",
+                name);
         r = end == CONSOLE_FAILED ? code
                                   : wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, &seen, &t);
     }
@@ -415,7 +417,7 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     const char *pull = x.images.pull;
     if (pull && !str_eq(pull, "always") && !str_eq(pull, "missing") && !str_eq(pull, "never"))
-        r = args_wrong(&usage, "--pull: '%s' is not always, missing or never", pull);
+        r = args_error(&usage, "--pull: '%s' is not always, missing or never", pull);
     x.images.quiet |= x.quiet || quiet_build;
     w->service = args.operands[0];
     w->command = args.operands + 1;

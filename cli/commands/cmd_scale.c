@@ -24,7 +24,7 @@ static int parse_target(const char *text, Orlop__ScaleTo *to, struct arena *a) {
     const char *eq = strchr(text, '=');
     orlop__scale_to__init(to);
     if (!eq || eq == text || str_to_u32(eq + 1, UINT32_MAX, &to->replicas) < 0)
-        return args_wrong(&usage, "'%s' is not SERVICE=NUMBER", text);
+        return args_error(&usage, "'%s' is not SERVICE=NUMBER", text);
     to->service = need(arena_strdup(a, text));
     to->service[eq - text] = 0;
     return 0;
@@ -42,7 +42,7 @@ static int scale(struct client *c, bool dry_run, char *app, Orlop__ScaleTo **tar
     if (dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.scale = &q;
-        return dry_run_ask(c, &dry);
+        return dry_run_preview(c, &dry);
     }
     void *answer;
     return client_call(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor, a,
@@ -64,8 +64,8 @@ static void say_shared_volumes(const Orlop__App *app, Orlop__ScaleTo *const *to,
     for (size_t i = 0; app && i < n; i++)
         for (size_t k = 0; k < app->n_services; k++)
             if (str_eq(app->services[k]->name, to[i]->service))
-                shared_volumes_say(app, app->services[k], app->services[k]->replicas,
-                                   to[i]->replicas);
+                shared_volumes_warn(app, app->services[k], app->services[k]->replicas,
+                                    to[i]->replicas);
 }
 
 int cmd_scale(struct cli *cli, int argc, char **argv) {

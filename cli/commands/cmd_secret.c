@@ -85,7 +85,7 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
         content.name = args.operands[0];
         content.config = config;
         content.data.data = (uint8_t *) data;
-        content.labels = verb_pairs(&labels, &a);
+        content.labels = subcommand_pairs(&labels, &a);
         content.n_labels = labels.n;
         r = create(cli, &content);
         explicit_bzero(data, content.data.len);
@@ -109,7 +109,7 @@ static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},
 
 static int secret_ls(struct cli *cli, int argc, char **argv) {
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__CONTENT_LIST,
         .request = &q.base,
@@ -158,7 +158,7 @@ static int secret_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, opts, remove_one, &config, argc, argv);
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"create", "create an external secret or config", secret_create},
     {"ls", "list secrets and configs", secret_ls},
     {"inspect", "show their metadata", secret_inspect},

@@ -84,7 +84,7 @@ static int begin(struct run *r, const struct wish *w) {
                : w->backup     ? read_file(w->backup, BACKUP_MAX, &data, &len)
                                : 0;
     if (code) return code;
-    if (data && age_look((const uint8_t *) data, len) != AGE_OPEN)
+    if (data && age_detect((const uint8_t *) data, len) != AGE_OPEN)
         return cli_fail(EXIT_FAILED,
                         "the backup is encrypted: age -d FILE | orlop sim --from-backup - ...");
     if (r->cli->simulator->open((const uint8_t *) data, len, &r->sim, &why) == 0) return 0;
@@ -209,7 +209,7 @@ static int print(struct run *r, const char *format) {
     }
     ensure(r->cli->simulator->cluster(r->sim, &r->arena, &cluster) == 0);
     if (str_eq(format, "svg")) {
-        picture_print(&cluster, stdout);
+        svg_print(&cluster, stdout);
         print_troubles(&r->last, stderr);
         return 0;
     }
@@ -237,12 +237,12 @@ static int simulate(struct cli *cli, const struct wish *w, const struct args *ar
 
 static int check(const struct cli *cli, const struct wish *w, const struct args *args) {
     if (!str_eq(w->format, "table") && !str_eq(w->format, "json") && !str_eq(w->format, "svg"))
-        return args_wrong(&usage, "--format must be table, json or svg");
+        return args_error(&usage, "--format must be table, json or svg");
     if (w->from_cluster && w->backup)
-        return args_wrong(&usage, "--from-cluster and --from-backup are mutually exclusive");
+        return args_error(&usage, "--from-cluster and --from-backup are mutually exclusive");
     if (!w->from_cluster && !w->backup && !w->nodes && !w->steps && !args->n)
-        return args_wrong(&usage, "no nodes to simulate; use --nodes N or --from-cluster");
-    return cli->tenant ? args_wrong(&usage, "cannot simulate a single tenant; omit --tenant") : 0;
+        return args_error(&usage, "no nodes to simulate; use --nodes N or --from-cluster");
+    return cli->tenant ? args_error(&usage, "cannot simulate a single tenant; omit --tenant") : 0;
 }
 
 int cmd_sim(struct cli *cli, int argc, char **argv) {

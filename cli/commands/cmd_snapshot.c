@@ -41,7 +41,7 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
     fprintf(stderr, "%s: %s saved%s, %s of it new; paused for %u ms\n", m->app,
             render_bytes(m->bytes, all), m->memory ? " with memory" : "",
             render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
-    for (size_t i = 0; i < m->n_left_out; i++) render_say("not included: %s", m->left_out[i]);
+    for (size_t i = 0; i < m->n_left_out; i++) render_message("not included: %s", m->left_out[i]);
     puts(m->name);
 }
 
@@ -61,7 +61,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     if (args.n) q.subject = args.operands[0];
     mem_free(args.operands);
     if ((args.n && !*q.subject) || (name && !*name))
-        return args_wrong(&create_usage, "a name must not be empty");
+        return args_error(&create_usage, "a name must not be empty");
     auto_free char *app = NULL;
     struct client *c = NULL;
     r = project_app(cli, args.n > 0, &app);
@@ -108,11 +108,11 @@ static const struct field snapshot_fields[] = {
 
 static int snapshot_ls(struct cli *cli, int argc, char **argv) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    const struct list_verb verb = {.usage = &ls_usage,
-                                   .method = ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST,
-                                   .request = &q.base,
-                                   .answer = &orlop__snap_list_answer__descriptor,
-                                   .fields = snapshot_fields};
+    const struct list_command verb = {.usage = &ls_usage,
+                                      .method = ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__snap_list_answer__descriptor,
+                                      .fields = snapshot_fields};
     return list_run(cli, &verb, argc, argv);
 }
 
@@ -120,7 +120,7 @@ static int inspect_snapshot(void *ctx, struct client *c, char *name, struct aren
     const char *const *format = ctx;
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     void *answer;
-    if (!*name) return args_wrong(&inspect_usage, "a name must not be empty");
+    if (!*name) return args_error(&inspect_usage, "a name must not be empty");
     q.name = name;
     int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
                         &orlop__snap_list_answer__descriptor, a, &answer);
@@ -155,7 +155,7 @@ static int snapshot_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_snapshot, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"create", "take a snapshot of an app", snapshot_create},
     {"ls", "list the snapshots", snapshot_ls},
     {"inspect", "show snapshot details", snapshot_inspect},

@@ -23,8 +23,8 @@ int cmd_start(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    if (wait) l.wait = LIFE_SUCCEEDED;
-    r = life_run(cli, &usage, &l, &args);
+    if (wait) l.wait = LIFECYCLE_SUCCEEDED;
+    r = lifecycle_run(cli, &usage, &l, &args);
     mem_free(args.operands);
     return r;
 }

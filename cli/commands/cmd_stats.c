@@ -67,16 +67,16 @@ static json_t *row(const Orlop__TaskInfo *t, const Orlop__TaskUsage *now,
                           json_sprintf("%llu", (unsigned long long) now->pids)));
 }
 
-static int print(void *ctx, const struct live_look *seen) {
+static int print(void *ctx, const struct usage_poll_sample *seen) {
     const struct stats *q = ctx;
     struct rows how = q->rows;
     json_t *rows = need(json_array());
     for (size_t i = 0; i < seen->containers->n_tasks; i++) {
         const Orlop__TaskInfo *t = seen->containers->tasks[i];
-        const Orlop__TaskUsage *now = live_usage(seen->now, t->task);
+        const Orlop__TaskUsage *now = usage_poll_find(seen->now, t->task);
         if (now || q->live.of.all)
-            ensure(json_array_append_new(rows, row(t, now, live_usage(seen->before, t->task))) ==
-                   0);
+            ensure(json_array_append_new(rows,
+                                         row(t, now, usage_poll_find(seen->before, t->task))) == 0);
     }
     how.several = seen->containers->nodes > 1;
     how.stream = q->live.stream;
@@ -103,7 +103,7 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     if (quiet) q.rows.only = "ID";
     r = rows_check(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.live.of.app);
-    if (!r) r = live_run(cli, &q.live);
+    if (!r) r = usage_poll_run(cli, &q.live);
     mem_free(q.live.of.app);
     mem_free(args.operands);
     return r;

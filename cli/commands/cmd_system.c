@@ -206,7 +206,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     mem_free(args.operands);
     if (cli->context || cli->tenant)
-        return args_wrong(&usage, "dial-stdio does not support --context or --tenant");
+        return args_error(&usage, "dial-stdio does not support --context or --tenant");
     r = cli_paths(cli);
     if (r) return r;
     r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), &err);
@@ -215,7 +215,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
     return r < 0 ? cli_fail(r == -EACCES ? EXIT_NOT_PERMITTED : EXIT_FAILED, "%s", err.text) : 0;
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"df", "show disk use", system_df},
     {"dial-stdio", "proxy stdio to docker.sock, for Docker clients using SSH", system_dial_stdio},
     {0}};

@@ -74,14 +74,14 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
                         &orlop__task_inspect_answer__descriptor, a, &answer);
     return r ? r
              : inspect_print(&inspect_usage, *format, render_json_of(answer),
-                             docker_container(answer, &(struct docker_around){0}));
+                             docker_container(answer, &(struct docker_related){0}));
 }
 
 static int task_inspect(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
-static const struct verb verbs[] = {
+static const struct cli_command verbs[] = {
     {"ls", "list the tasks", task_ls}, {"inspect", "show task details", task_inspect}, {0}};
 
 int cmd_task(struct cli *cli, int argc, char **argv) {

@@ -63,25 +63,25 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"connections", w->connections, &t->connections}};
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
-    if (w->cpuset && !*w->cpuset) return args_wrong(u, "--cpuset needs a list (0-2,5) or 'all'");
+    if (w->cpuset && !*w->cpuset) return args_error(u, "--cpuset needs a list (0-2,5) or 'all'");
     if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
         t->hosts = w->hosts.v;
         t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
     }
-    if (w->cpus && amount_cpus(w->cpus, &t->cpu_millis) < 0)
-        return args_wrong(u, "--cpus: invalid number '%s' (examples: 2, 0.5)", w->cpus);
-    if (w->memory && amount_bytes(w->memory, &t->memory_bytes) < 0)
-        return args_wrong(u, "--memory: invalid size '%s' (examples: 512m, 4g)", w->memory);
-    if (w->disk && amount_bytes(w->disk, &t->disk_bytes) < 0)
-        return args_wrong(u, "--disk: invalid size '%s' (examples: 500m, 20g)", w->disk);
-    if (w->bandwidth && amount_bytes(w->bandwidth, &t->link_bytes) < 0)
-        return args_wrong(u, "--bandwidth: invalid size '%s' (examples: 10m, 1g)", w->bandwidth);
-    if (w->disk_rate && amount_bytes(w->disk_rate, &t->device_bytes) < 0)
-        return args_wrong(u, "--disk-rate: invalid size '%s' (examples: 50m, 1g)", w->disk_rate);
+    if (w->cpus && quantity_cpus(w->cpus, &t->cpu_millis) < 0)
+        return args_error(u, "--cpus: invalid number '%s' (examples: 2, 0.5)", w->cpus);
+    if (w->memory && quantity_bytes(w->memory, &t->memory_bytes) < 0)
+        return args_error(u, "--memory: invalid size '%s' (examples: 512m, 4g)", w->memory);
+    if (w->disk && quantity_bytes(w->disk, &t->disk_bytes) < 0)
+        return args_error(u, "--disk: invalid size '%s' (examples: 500m, 20g)", w->disk);
+    if (w->bandwidth && quantity_bytes(w->bandwidth, &t->link_bytes) < 0)
+        return args_error(u, "--bandwidth: invalid size '%s' (examples: 10m, 1g)", w->bandwidth);
+    if (w->disk_rate && quantity_bytes(w->disk_rate, &t->device_bytes) < 0)
+        return args_error(u, "--disk-rate: invalid size '%s' (examples: 50m, 1g)", w->disk_rate);
     for (size_t i = 0; i < array_len(counts); i++)
         if (counts[i].text && str_to_u32(counts[i].text, UINT32_MAX, counts[i].to) < 0)
-            return args_wrong(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
+            return args_error(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
     if (w->requests && !t->requests) t->requests = WITHOUT_LIMIT;
     if (w->connections && !t->connections) t->connections = WITHOUT_LIMIT;
     return 0;
@@ -120,7 +120,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     Orlop__TenantInfo *old = NULL;
     Orlop__RequestId id;
     struct client *c = NULL;
-    struct tenant_offers offers = {0};
+    struct tenant_support offers = {0};
     static char microvm[] = "microvm";
     struct arena a;
     void *answer;
@@ -133,7 +133,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (!r && !create) r = find(c, name, &a, &old);
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = fill(u, w, q.wanted);
-    if (!r && (create || w->disk || w->cpuset)) tenant_offers_look(c, q.wanted, &offers);
+    if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
         client_request_id(c, &id);
@@ -142,8 +142,8 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
                         &answer);
     }
     if (!r) puts(name);
-    if (!r && create) tenant_offers_say(&offers, &fresh, w->isolation != NULL);
-    if (!r && !create) tenant_offers_say_refusals(&offers, q.wanted);
+    if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
+    if (!r && !create) tenant_support_warn(&offers, q.wanted);
     if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
     arena_fini(&a);
     client_close(c);
@@ -185,7 +185,7 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     int r = args_parse(cli, u, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (!create && is_empty(&w))
-        r = args_wrong(u, "nothing to update: specify at least one option, such as --cpus");
+        r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
         r = set(cli, u, &w, args.operands[0], create);
     mem_free(args.operands);
@@ -286,7 +286,7 @@ static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL
 
 static int tenant_ls(struct cli *cli, int argc, char **argv) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__TENANT_LIST,
         .request = &q.base,
@@ -325,12 +325,12 @@ static int tenant_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"create", "create a tenant", tenant_create},
-                                    {"ls", "list tenants and their usage", tenant_ls},
-                                    {"inspect", "show tenant details", tenant_inspect},
-                                    {"update", "change a tenant's quotas", tenant_update},
-                                    {"rm", "remove them", tenant_rm},
-                                    {0}};
+static const struct cli_command verbs[] = {{"create", "create a tenant", tenant_create},
+                                           {"ls", "list tenants and their usage", tenant_ls},
+                                           {"inspect", "show tenant details", tenant_inspect},
+                                           {"update", "change a tenant's quotas", tenant_update},
+                                           {"rm", "remove them", tenant_rm},
+                                           {0}};
 
 int cmd_tenant(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -40,13 +40,13 @@ static const struct usage rm_usage = {
 static const char *where_to(const struct cli *cli, const Orlop__Cluster *cluster,
                             char buf[static ADDRESS_MAX]) {
     char context[CONTEXT_NAME_MAX];
-    if (!context_current(cli, context) && cluster_is_there(&cli->paths)) return "127.0.0.1";
+    if (!context_current(cli, context) && dev_cluster_exists(&cli->paths)) return "127.0.0.1";
     return cluster->n_members ? address_short(cluster->members[0]->address, buf) : "HOST";
 }
 
 /* On stderr: the token alone is what scripts take. */
 static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
-                    const struct token_wish *wish, const char *token) {
+                    const struct token_options *wish, const char *token) {
     char buf[ADDRESS_MAX], left[DURATION_TEXT_MAX];
     const char *role = wish->role;
     const char *host = where_to(cli, cluster, buf), *tenant = cli->tenant;
@@ -61,7 +61,7 @@ static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
     fprintf(stderr, "It is valid for %s.\n", duration_text(wish->ttl_ms, left));
 }
 
-static int create(struct cli *cli, const struct token_wish *wish) {
+static int create(struct cli *cli, const struct token_options *wish) {
     struct client *c = NULL;
     struct arena a;
     char text[TOKEN_TEXT_MAX];
@@ -72,7 +72,7 @@ static int create(struct cli *cli, const struct token_wish *wish) {
     if (!r)
         r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &a,
                         &cluster);
-    if (!r) r = token_make(c, cluster, wish, text);
+    if (!r) r = client_create_token(c, cluster, wish, text);
     if (!r) {
         puts(text);
         fflush(stdout);
@@ -83,7 +83,7 @@ static int create(struct cli *cli, const struct token_wish *wish) {
     return r;
 }
 
-static int create_for_api(struct cli *cli, struct token_wish *wish) {
+static int create_for_api(struct cli *cli, struct token_options *wish) {
     char left[DURATION_TEXT_MAX];
     struct dashboard d;
     wish->kind = ORLOP__TOKEN_KIND__TOKEN_API;
@@ -100,7 +100,7 @@ static int create_for_api(struct cli *cli, struct token_wish *wish) {
 }
 
 static int token_create(struct cli *cli, int argc, char **argv) {
-    struct token_wish wish = {.uses = 1};
+    struct token_options wish = {.uses = 1};
     const char *ttl = "24h";
     int64_t ns;
     bool api = false;
@@ -116,13 +116,13 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (cli->tenant && !*cli->tenant) return args_wrong(&create_usage, "--tenant needs a name");
-    if (api && wish.uses != 1) return args_wrong(&create_usage, "--uses conflicts with --api");
+    if (cli->tenant && !*cli->tenant) return args_error(&create_usage, "--tenant needs a name");
+    if (api && wish.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
     if (api && !wish.role) wish.role = "viewer";
     if (!wish.role)
         wish.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
     if (duration_parse(ttl, &ns) < 0)
-        return args_wrong(&create_usage, "--ttl: invalid duration '%s' (examples: 30m, 24h, 7d)",
+        return args_error(&create_usage, "--ttl: invalid duration '%s' (examples: 30m, 24h, 7d)",
                           ttl);
     wish.ttl_ms = ns / 1000000;
     return api ? create_for_api(cli, &wish) : create(cli, &wish);
@@ -170,7 +170,7 @@ static const struct field fields[] = {{"ID", "id", NULL, COLUMN, NULL},
 
 static int token_ls(struct cli *cli, int argc, char **argv) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__TOKEN_LIST,
         .request = &q.base,
@@ -199,10 +199,10 @@ static int token_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"create", "create a token", token_create},
-                                    {"ls", "list tokens", token_ls},
-                                    {"rm", "remove tokens", token_rm},
-                                    {0}};
+static const struct cli_command verbs[] = {{"create", "create a token", token_create},
+                                           {"ls", "list tokens", token_ls},
+                                           {"rm", "remove tokens", token_rm},
+                                           {0}};
 
 int cmd_token(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -40,13 +40,13 @@ static void say_rest(FILE *to, const Orlop__TaskInfo *task, const Orlop__TaskUsa
         fprintf(to, "and %u more\n", u->unlisted);
 }
 
-static int print(void *ctx, const struct live_look *seen) {
+static int print(void *ctx, const struct usage_poll_sample *seen) {
     const struct rows *rows = ctx;
     bool tables = !rows->only && (!rows->format || str_eq(rows->format, "table"));
     json_t *all = need(json_array());
     for (size_t i = 0; i < seen->containers->n_tasks; i++) {
         const Orlop__TaskInfo *task = seen->containers->tasks[i];
-        const Orlop__TaskUsage *u = live_usage(seen->now, task->task);
+        const Orlop__TaskUsage *u = usage_poll_find(seen->now, task->task);
         if (!u) continue;
         json_t *list = processes(task, u);
         if (tables) {
@@ -82,7 +82,7 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     rows.stream = q.stream;
     r = rows_check(&usage, rows.format);
     if (!r) r = project_app(cli, true, &q.of.app);
-    if (!r) r = live_run(cli, &q);
+    if (!r) r = usage_poll_run(cli, &q);
     mem_free(q.of.app);
     mem_free(args.operands);
     return r;

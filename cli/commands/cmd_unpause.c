@@ -17,7 +17,7 @@ int cmd_unpause(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = life_run(cli, &usage, &l, &args);
+    r = lifecycle_run(cli, &usage, &l, &args);
     mem_free(args.operands);
     return r;
 }

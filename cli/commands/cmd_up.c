@@ -42,7 +42,7 @@ static int apply_scale(const struct strv *scale, Orlop__App *app) {
         const char *text = scale->v[i], *eq = strchr(text, '=');
         uint32_t n;
         if (!eq || str_to_u32(eq + 1, UINT32_MAX, &n) < 0)
-            return args_wrong(&usage, "--scale: '%s' is not SERVICE=NUMBER", text);
+            return args_error(&usage, "--scale: '%s' is not SERVICE=NUMBER", text);
         Orlop__Service *s = up_find_service(app, text, (size_t) (eq - text));
         if (!s)
             return cli_fail(EXIT_NOT_FOUND, "no such service '%.*s' to start", (int) (eq - text),
@@ -88,7 +88,7 @@ static void say_shared_volumes(const struct up *up, const Orlop__App *app,
         for (size_t k = 0; up->before && k < up->before->n_services; k++)
             if (str_eq(up->before->services[k]->service, s->name))
                 before = up->before->services[k]->replicas;
-        if (!only->n || strv_has(only, s->name)) shared_volumes_say(app, s, before, s->replicas);
+        if (!only->n || strv_has(only, s->name)) shared_volumes_warn(app, s, before, s->replicas);
     }
 }
 
@@ -124,25 +124,25 @@ static int settle(const struct cli *cli, struct up *up) {
     bool ends = up->any_exit || up->any_failure || up->attached.code_from;
     bool attaches = ends || up->attach.n || up->no_attach.n || up->attach_deps;
     if (up->detach && (attaches || up->follow))
-        return args_wrong(&usage, "--detach and %s are mutually exclusive",
+        return args_error(&usage, "--detach and %s are mutually exclusive",
                           up->follow ? "--follow" : "options that attach to containers");
     if (up->wait && attaches)
-        return args_wrong(&usage,
+        return args_error(&usage,
                           "--wait and options that attach to containers are mutually exclusive");
     if (up->any_exit && up->any_failure)
-        return args_wrong(
+        return args_error(
             &usage,
             "--abort-on-container-exit and --abort-on-container-failure are mutually exclusive");
     if (up->recreate_deps && up->no_recreate)
-        return args_wrong(&usage,
+        return args_error(&usage,
                           "--always-recreate-deps and --no-recreate are mutually exclusive");
     if (up->force_recreate && up->no_recreate)
-        return args_wrong(&usage, "--force-recreate and --no-recreate are mutually exclusive");
+        return args_error(&usage, "--force-recreate and --no-recreate are mutually exclusive");
     if (up->watch && (up->detach || up->creates))
-        return args_wrong(&usage, "--watch conflicts with --detach and --no-start");
+        return args_error(&usage, "--watch conflicts with --detach and --no-start");
     if (up->creates && (attaches || up->wait || up->follow))
-        return args_wrong(&usage, "--no-start conflicts with options that wait, follow or attach");
-    if (life_timeout(&usage, up->attached.timeout, &up->timeout_ms)) return EXIT_USAGE;
+        return args_error(&usage, "--no-start conflicts with options that wait, follow or attach");
+    if (lifecycle_parse_timeout(&usage, up->attached.timeout, &up->timeout_ms)) return EXIT_USAGE;
     if (up->creates) up->detach = true;
     if (!mode_of(cli)->by_file) up->remove_orphans = true;
     up->any_exit |= up->attached.code_from != NULL;
@@ -214,14 +214,14 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     r = settle(cli, &up);
     const char *pull = up.images.pull;
     if (pull && !str_eq(pull, "always") && !str_eq(pull, "missing") && !str_eq(pull, "never"))
-        r = args_wrong(&usage, "--pull: '%s' is not always, missing or never", pull);
+        r = args_error(&usage, "--pull: '%s' is not always, missing or never", pull);
     if (up.images.build && up.images.no_build)
-        r = args_wrong(&usage, "--build and --no-build are mutually exclusive");
+        r = args_error(&usage, "--build and --no-build are mutually exclusive");
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     bool beside = up.watch && !cli->dry_run && (up.attaches || up.follow);
     struct compose_project *p = NULL;
     struct arena a;
-    if (!r && up.watch && !cli->dry_run) project_hold(cli, &extra.services);
+    if (!r && up.watch && !cli->dry_run) project_freeze(cli, &extra.services);
     if (!r && beside) r = up_watch_begin(cli, &args, &up.watcher);
     arena_init(&a, CLIENT_ARENA_MAX);
     extra.only = args.n > 0;

@@ -59,7 +59,7 @@ static bool has_nodes(const void *answer) {
 
 static int volume_ls(struct cli *cli, int argc, char **argv) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const struct list_verb verb = {
+    const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__VOLUME_LIST,
         .sorted = true,
@@ -90,7 +90,7 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
         if (str_eq(m->volumes[i]->name, name))
             return inspect_print(&inspect_usage, *format, render_json_of(&m->volumes[i]->base),
                                  docker_volume(m->volumes[i]));
-    verb_say_down(c, a);
+    subcommand_warn_down(c, a);
     return cli_fail(EXIT_NOT_FOUND, "no such volume %s", name);
 }
 
@@ -117,9 +117,9 @@ static int create(struct cli *cli, const char *name, const struct strv *labels,
     Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
     q.unnamed = !name;
     q.name = name ? need(arena_strdup(&a, name)) : made_up_name(&a);
-    q.labels = verb_pairs(labels, &a);
+    q.labels = subcommand_pairs(labels, &a);
     q.n_labels = labels->n;
-    q.options = verb_pairs(options, &a);
+    q.options = subcommand_pairs(options, &a);
     q.n_options = options->n;
     void *answer;
     int r = client_open(cli, &c);
@@ -174,7 +174,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
     const struct volume_removal *how = ctx;
     struct err err = {0};
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
-    if (how->node && !*how->node) return args_wrong(&rm_usage, "--node needs a node's name");
+    if (how->node && !*how->node) return args_error(&rm_usage, "--node needs a node's name");
     q.name = name;
     if (how->node) q.node = need(arena_strdup(a, how->node));
     int r = try_remove(c, &q, a, &err);
@@ -229,8 +229,8 @@ static int volume_prune(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (!force && !verb_confirm(all ? "all volumes that no app refers to, with their data"
-                                    : "all unnamed volumes that no app refers to"))
+    if (!force && !subcommand_confirm(all ? "all volumes that no app refers to, with their data"
+                                          : "all unnamed volumes that no app refers to"))
         return 0;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
@@ -239,12 +239,12 @@ static int volume_prune(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"create", "create an external volume", volume_create},
-                                    {"ls", "list the named volumes", volume_ls},
-                                    {"inspect", "show volume details", volume_inspect},
-                                    {"rm", "remove named volumes", volume_rm},
-                                    {"prune", "remove unused volumes", volume_prune},
-                                    {0}};
+static const struct cli_command verbs[] = {{"create", "create an external volume", volume_create},
+                                           {"ls", "list the named volumes", volume_ls},
+                                           {"inspect", "show volume details", volume_inspect},
+                                           {"rm", "remove named volumes", volume_rm},
+                                           {"prune", "remove unused volumes", volume_prune},
+                                           {0}};
 
 int cmd_volume(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

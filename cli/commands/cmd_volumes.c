@@ -59,7 +59,7 @@ static int find_services(struct client *c, struct volumes *q, const struct args 
     void *answer;
     Orlop__AppSpecRequest m = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!services->n) return 0;
-    if (!q->app) return args_wrong(&usage, "no app selected; specify one with -p");
+    if (!q->app) return args_error(&usage, "no app selected; specify one with -p");
     m.app = q->app;
     int r = client_call(c, ORLOP__METHOD__APP_SPEC, &m.base, &orlop__app_spec_answer__descriptor, a,
                         &answer);
@@ -120,7 +120,7 @@ static int ask(struct cli *cli, struct volumes *q, const struct args *services) 
         r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m.base,
                         &orlop__volume_list_answer__descriptor, &a, &answer);
     if (!r) r = print(q, services->n > 0, answer);
-    if (!r) verb_say_down(c, &a);
+    if (!r) subcommand_warn_down(c, &a);
     arena_fini(&a);
     client_close(c);
     return r;

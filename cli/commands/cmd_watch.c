@@ -397,7 +397,7 @@ static int follow(struct watch *w) {
 
 static int run(struct watch *w, enum up_watch from) {
     const struct compose_options some = {0};
-    project_hold(w->cli, &(struct strv){.v = w->args->operands, .n = (size_t) w->args->n});
+    project_freeze(w->cli, &(struct strv){.v = w->args->operands, .n = (size_t) w->args->n});
     int r = project_load(w->cli, &some, &w->project);
     if (!r) r = add_services(w, w->args);
     w->unbuilt = from == UP_WATCH_UNBUILT;

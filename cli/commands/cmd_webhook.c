@@ -135,12 +135,12 @@ static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},
 
 static int webhook_ls(struct cli *cli, int argc, char **argv) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const struct list_verb verb = {.usage = &ls_usage,
-                                   .method = ORLOP__METHOD__WEBHOOK_LIST,
-                                   .request = &q.base,
-                                   .answer = &orlop__webhook_list_answer__descriptor,
-                                   .fields = fields,
-                                   .sorted = true};
+    const struct list_command verb = {.usage = &ls_usage,
+                                      .method = ORLOP__METHOD__WEBHOOK_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__webhook_list_answer__descriptor,
+                                      .fields = fields,
+                                      .sorted = true};
     return list_run(cli, &verb, argc, argv);
 }
 
@@ -162,10 +162,11 @@ static int webhook_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_webhook, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"add", "send events to a URL", webhook_add},
-                                    {"ls", "list webhooks and their last results", webhook_ls},
-                                    {"rm", "remove them", webhook_rm},
-                                    {0}};
+static const struct cli_command verbs[] = {
+    {"add", "send events to a URL", webhook_add},
+    {"ls", "list webhooks and their last results", webhook_ls},
+    {"rm", "remove them", webhook_rm},
+    {0}};
 
 int cmd_webhook(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

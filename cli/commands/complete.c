@@ -13,7 +13,7 @@ struct walk {
     char **words;
     int n; /* of those that are whole; words[n] is being typed */
     int at;
-    struct complete_found *found;
+    struct completions *found;
 };
 
 static void add(struct walk *w, const char *word, const char *about) {
@@ -89,7 +89,7 @@ static bool means_nothing_to_a_shell(const char *name) {
 }
 
 static void add_names(struct walk *w, const char *what) {
-    struct complete_found names = {0};
+    struct completions names = {0};
     complete_names(w->cli, what, &names);
     for (size_t i = 0; i < names.list.n; i++)
         if (means_nothing_to_a_shell(names.list.v[i])) add(w, names.list.v[i], NULL);
@@ -150,10 +150,10 @@ static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, in
     }
 }
 
-static void on_group(void *ctx, const struct verb *verbs) {
+static void on_group(void *ctx, const struct cli_command *verbs) {
     struct walk *w = ctx;
     const char *name = w->at < w->n ? w->words[w->at++] : NULL;
-    for (const struct verb *v = verbs; v->name; v++) {
+    for (const struct cli_command *v = verbs; v->name; v++) {
         if (!name) add(w, v->name, v->summary);
         if (!name || !str_eq(v->name, name)) continue;
         char *argv[] = {w->words[w->at - 1], NULL};
@@ -174,11 +174,11 @@ static void on_global(void *ctx, const struct usage *u, const struct opt *opts, 
     } else {
         if (operands) w->at--;
         w->reader.verb = on_verb;
-        on_group(w, cli_verbs);
+        on_group(w, cli_commands);
     }
 }
 
-void complete(struct cli *cli, int n, char **words, struct complete_found *ret) {
+void complete(struct cli *cli, int n, char **words, struct completions *ret) {
     struct args none;
     struct walk w = {.cli = cli, .words = words, .n = n - 1, .found = ret};
     char *argv[] = {words[0], NULL};

@@ -5,15 +5,15 @@
 
 #include "cli/core/cli.h"
 
-struct complete_found {
+struct completions {
     struct strv list; /* "word" or "word\tdescription" */
     bool files;       /* also complete file names */
 };
 
 /* WORDS are the arguments after `orlop`; the last is incomplete. Failed lookups are silently omitted. */
-void complete(struct cli *cli, int n, char **words, struct complete_found *ret);
+void complete(struct cli *cli, int n, char **words, struct completions *ret);
 
 /* Adds the candidates for WHAT, a placeholder of a usage line: "SERVICE|CONTAINER", "table|json", "FILE". */
-void complete_names(struct cli *cli, const char *what, struct complete_found *ret);
+void complete_names(struct cli *cli, const char *what, struct completions *ret);
 
 #endif

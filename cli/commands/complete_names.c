@@ -42,7 +42,7 @@ static void ask(struct cli *cli, uint32_t method, const ProtobufCMessage *reques
     void *answer;
     arena_init(&a, CLIENT_ARENA_MAX);
     if (client_open(cli, &c) == 0) {
-        client_set_patience(c, PATIENCE_MS);
+        client_set_retry_ms(c, PATIENCE_MS);
         if (client_try(c, method, request, desc, &a, &answer, &err) == 0) take(answer, ret);
     }
     arena_fini(&a);
@@ -147,7 +147,7 @@ static bool is_file(const char *what) {
     return str_eq(what, "FILE") || str_eq(what, "DIR") || str_eq(what, "PATH");
 }
 
-static void add_one(struct cli *cli, char *what, struct complete_found *ret) {
+static void add_one(struct cli *cli, char *what, struct completions *ret) {
     what[strcspn(what, "=[:")] = 0; /* "SERVICE=NUM" begins with the service */
     if (islower((unsigned char) *what)) ensure(strv_add(&ret->list, what) == 0);
     ret->files |= is_file(what);
@@ -155,7 +155,7 @@ static void add_one(struct cli *cli, char *what, struct complete_found *ret) {
         if (str_eq(what, names[i].what)) names[i].add(cli, &ret->list);
 }
 
-void complete_names(struct cli *cli, const char *what, struct complete_found *ret) {
+void complete_names(struct cli *cli, const char *what, struct completions *ret) {
     auto_free char *copy = need(mem_strdup(what));
     for (char *save = NULL, *one = strtok_r(copy, "|", &save); one;
          one = strtok_r(NULL, "|", &save))

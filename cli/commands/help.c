@@ -33,17 +33,17 @@ static void print_options(void *out, const struct usage *u, const struct opt *op
     args_print_options(out, opts, n);
 }
 
-static void print_code(void *out, const struct page_part *part) {
+static void print_code(void *out, const struct markdown_part *part) {
     char lead[CODE_COLUMN];
     snprintf(lead, sizeof lead, "  %.3s", part->lead);
-    if (part->kind == PAGE_ROW) page_wrap(out, lead, CODE_COLUMN, part->text, WIDTH);
+    if (part->kind == MARKDOWN_ROW) markdown_wrap(out, lead, CODE_COLUMN, part->text, WIDTH);
 }
 
 void help_print(struct cli *cli, FILE *out) {
     struct args none;
     char *argv[] = {(char[]){"orlop"}, NULL};
     fprintf(out, "usage: orlop [OPTIONS] COMMAND ...\n\n%s\n", help_about);
-    for (const struct verb *v = cli_verbs; v->name; v++) {
+    for (const struct cli_command *v = cli_commands; v->name; v++) {
         if (help_heading(v)) fprintf(out, "\n%s:\n", help_heading(v));
         fprintf(out, "  %-10s %s\n", v->name, v->summary);
     }
@@ -52,7 +52,7 @@ void help_print(struct cli *cli, FILE *out) {
     cli->reader = NULL;
     args_print_examples(out, help_examples);
     fputs("\nexit codes ('orlop help exit-codes' has the exceptions):\n", out);
-    page_read(need(help_topic("exit-codes"))->markdown, print_code, out);
+    markdown_read(need(help_topic("exit-codes"))->markdown, print_code, out);
     fputs("\n'orlop COMMAND --help' explains a command. 'orlop help' lists the manual pages.\n",
           out);
 }

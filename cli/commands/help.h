@@ -19,8 +19,8 @@ extern const struct help_topic help_topics[]; /* ends with a NULL name */
 extern const char help_about[], help_examples[], help_compose[];
 
 const struct help_topic *help_topic(const char *name); /* NULL if not found */
-/* The heading of the command group that starts at V, an element of cli_verbs; NULL if none starts there. */
-const char *help_heading(const struct verb *v);
+/* The heading of the command group that starts at V, an element of cli_commands; NULL if none starts there. */
+const char *help_heading(const struct cli_command *v);
 
 /* `orlop --help` */
 void help_print(struct cli *cli, FILE *out);

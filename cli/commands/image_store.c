@@ -47,9 +47,9 @@ int cmd_image_load(struct cli *cli, int argc, char **argv) {
     struct client *c = NULL;
     auto_free char *source = need(mem_strdup(input));
     if (str_eq(input, "-") && isatty(STDIN_FILENO))
-        r = args_wrong(&load_usage, "the standard input is a terminal: use --input FILE");
+        r = args_error(&load_usage, "the standard input is a terminal: use --input FILE");
     if (!r) r = client_open(cli, &c);
-    if (!r) r = image_import_run(c, source, NULL, IMPORT_SAYS_LOADED);
+    if (!r) r = image_import_run(c, source, NULL, IMPORT_PRINT_LOADED);
     client_close(c);
     mem_free(args.operands);
     return r;
@@ -69,7 +69,7 @@ static void say_platforms(struct client *c, const Orlop__ImageSaveRequest *saved
         q.name = saved->names[i];
         if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &a,
                        &answer, NULL) == 0)
-            image_say_platforms(q.name, answer, "saved");
+            image_warn_platforms(q.name, answer, "saved");
     }
     arena_fini(&a);
 }
@@ -77,12 +77,12 @@ static void say_platforms(struct client *c, const Orlop__ImageSaveRequest *saved
 /* PATH NULL: to the standard output. */
 static int save_to(struct client *c, const Orlop__ImageSaveRequest *q, const char *path) {
     struct err err = {0};
-    struct part_file f = {.fd = STDOUT_FILENO};
-    int r = path ? part_file_open(&f, path, 0666, &err) : 0;
+    struct atomic_file f = {.fd = STDOUT_FILENO};
+    int r = path ? atomic_file_open(&f, path, 0666, &err) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     client_catch_interrupt(c); /* ^C leaves no part of a file */
     r = client_stream(c, ORLOP__METHOD__IMAGE_SAVE, &q->base, write_piece, &f.fd, &err);
-    if (path) r = part_file_end(&f, r, &err);
+    if (path) r = atomic_file_end(&f, r, &err);
     if (client_interrupted(c)) return EXIT_INTERRUPTED;
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", *err.text ? err.text : err_text(r)) : 0;
 }
@@ -99,7 +99,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
     q.n_names = (size_t) args.n;
     struct client *c = NULL;
     if (!output && isatty(STDOUT_FILENO))
-        r = args_wrong(&save_usage, "the standard output is a terminal: use --output FILE");
+        r = args_error(&save_usage, "the standard output is a terminal: use --output FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = save_to(c, &q, output);
     if (!r) say_platforms(c, &q);
@@ -267,16 +267,16 @@ static int prune(struct cli *cli, const struct prune *p) {
     int r = image_filter_check(&prune_usage, &p->filters, true);
     if (r) return r;
     if (p->unused && duration_parse(p->unused, &unused_ns) < 0)
-        return args_wrong(&prune_usage, "--unused: invalid duration '%s'", p->unused);
+        return args_error(&prune_usage, "--unused: invalid duration '%s'", p->unused);
     if (p->unused && !p->unused[strspn(p->unused, "0123456789")])
         fprintf(stderr, "orlop: --unused %s is %s seconds: %sd would be days\n", p->unused,
                 p->unused, p->unused);
     if (p->builds && p->filters.n)
-        return args_wrong(&prune_usage, "--filter is for images, not for --builds");
+        return args_error(&prune_usage, "--filter is for images, not for --builds");
     const char *what = p->builds ? "the build cache"
                        : p->all  ? "all unused images"
                                  : "all unused untagged images";
-    if (!p->force && !verb_confirm(what)) return EXIT_OK;
+    if (!p->force && !subcommand_confirm(what)) return EXIT_OK;
     r = p->builds ? prune_builds(cli, &freed)
                   : prune_images(cli, p, (uint64_t) (unused_ns / 1000000), &freed);
     if (!r) printf("freed %s\n", render_bytes(freed, text));

@@ -100,9 +100,9 @@ static void put_examples(FILE *f, const char *examples) {
     fputs("\n.fi\n", f);
 }
 
-static void put_part(void *f, const struct page_part *part) {
-    if (part->kind == PAGE_TITLE || part->kind == PAGE_HEAD) return;
-    fputs(part->kind == PAGE_HEADING ? ".SS " : *part->lead ? ".TP\n" : ".PP\n", f);
+static void put_part(void *f, const struct markdown_part *part) {
+    if (part->kind == MARKDOWN_TITLE || part->kind == MARKDOWN_HEAD) return;
+    fputs(part->kind == MARKDOWN_HEADING ? ".SS " : *part->lead ? ".TP\n" : ".PP\n", f);
     put(f, part->lead);
     if (*part->lead) fputc('\n', f);
     put(f, part->text);
@@ -112,7 +112,7 @@ static void put_part(void *f, const struct page_part *part) {
 /* A page of the manual, as a section. */
 static void put_topic(FILE *f, const char *name, const char *topic) {
     section(f, name);
-    page_read(need(help_topic(topic))->markdown, put_part, f);
+    markdown_read(need(help_topic(topic))->markdown, put_part, f);
 }
 
 /* --- pages ------------------------------------------------------------------------------------ */
@@ -131,9 +131,9 @@ static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, in
     end(m, f);
 }
 
-static void each(struct man *m, const struct verb *verbs) {
+static void each(struct man *m, const struct cli_command *verbs) {
     struct man one = *m;
-    for (const struct verb *v = verbs; v->name; v++) {
+    for (const struct cli_command *v = verbs; v->name; v++) {
         char name[32];
         snprintf(name, sizeof name, "%s", v->name);
         char *argv[] = {name, NULL};
@@ -146,10 +146,10 @@ static void each(struct man *m, const struct verb *verbs) {
     }
 }
 
-static void put_verbs(struct man *m, FILE *f, const struct verb *verbs) {
+static void put_verbs(struct man *m, FILE *f, const struct cli_command *verbs) {
     section(f, "COMMANDS");
-    for (const struct verb *v = verbs; v->name; v++) {
-        if (verbs == cli_verbs && help_heading(v)) fprintf(f, ".SS %s\n", help_heading(v));
+    for (const struct cli_command *v = verbs; v->name; v++) {
+        if (verbs == cli_commands && help_heading(v)) fprintf(f, ".SS %s\n", help_heading(v));
         fputs(".TP\n.BR ", f);
         put(f, m->name);
         fputs("\\-", f);
@@ -161,19 +161,19 @@ static void put_verbs(struct man *m, FILE *f, const struct verb *verbs) {
 }
 
 /* `orlop compose` has all verbs once more, which have their pages. */
-static void on_group(void *ctx, const struct verb *verbs) {
+static void on_group(void *ctx, const struct cli_command *verbs) {
     struct man *m = ctx;
     FILE *f = begin(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     for (const char *p = m->name; *p; p++) fputc(*p == '-' ? ' ' : *p, f);
     fputs(" COMMAND [OPTIONS]\n", f);
-    if (verbs == cli_verbs)
+    if (verbs == cli_commands)
         put_text(f, "DESCRIPTION", help_compose);
     else
         put_verbs(m, f, verbs);
     end(m, f);
-    if (verbs != cli_verbs) each(m, verbs);
+    if (verbs != cli_commands) each(m, verbs);
 }
 
 /* The first page: what stands before a verb, and all verbs. */
@@ -187,7 +187,7 @@ static void on_global(void *ctx, const struct usage *u, const struct opt *opts, 
     fputc('\n', f);
     put_text(f, "DESCRIPTION", help_about);
     fputs(".PP\n.B orlop help\nlists the pages of its manual.\n", f);
-    put_verbs(m, f, cli_verbs);
+    put_verbs(m, f, cli_commands);
     put_options(f, opts, n);
     put_topic(f, "EXIT STATUS", "exit-codes");
     put_topic(f, "ENVIRONMENT", "environment");
@@ -208,7 +208,7 @@ int man_write(struct cli *cli, const char *dir) {
     cli->reader = &m.reader;
     (void) !args_parse_global(cli, 1, argv, &none);
     m.reader.verb = on_verb;
-    each(&m, cli_verbs);
+    each(&m, cli_commands);
     cli->reader = NULL;
     return m.failed;
 }

@@ -109,7 +109,7 @@ static bool note_progress(struct drain *d, const Orlop__NodeInfo *n) {
 
 static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
     for (size_t i = 0; i < n->n_stays; i++)
-        if (!strv_has(&d->said, n->stays[i])) render_say("%s: %s", node, n->stays[i]);
+        if (!strv_has(&d->said, n->stays[i])) render_message("%s: %s", node, n->stays[i]);
     strv_fini(&d->said);
     for (size_t i = 0; i < n->n_stays; i++) ensure(strv_add(&d->said, n->stays[i]) == 0);
 }

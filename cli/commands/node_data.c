@@ -13,12 +13,12 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
                         &response);
     const Orlop__NodeInfo *info = response;
     size_t n = r ? 0 : info->n_only_copies;
-    if (n) render_say("%s has the only copy of:", node);
-    for (size_t i = 0; i < n; i++) render_say("  %s", info->only_copies[i]);
+    if (n) render_message("%s has the only copy of:", node);
+    for (size_t i = 0; i < n; i++) render_message("  %s", info->only_copies[i]);
     if (n && advise)
-        render_say("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
-                   "'orlop snapshot copy' for snapshots while %s is up.",
-                   node);
+        render_message("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
+                       "'orlop snapshot copy' for snapshots while %s is up.",
+                       node);
     if (ret_any) *ret_any = n > 0;
     arena_fini(&a);
     return r;

@@ -24,14 +24,14 @@ static int percent(const char *option, const char *text, uint32_t *ret) {
     if (n < sizeof digits && str_to_u32(digits, LIMIT_OVERCOMMIT_PERCENT, ret) == 0 &&
         *ret >= LIMIT_OVERCOMMIT_LEAST_PERCENT)
         return 0;
-    return args_wrong(&usage, "--%s takes %d%% to %d%%, not '%s'", option,
+    return args_error(&usage, "--%s takes %d%% to %d%%, not '%s'", option,
                       LIMIT_OVERCOMMIT_LEAST_PERCENT, LIMIT_OVERCOMMIT_PERCENT, text);
 }
 
 static int strategy_of(const char *text, Orlop__Placing *ret) {
     if (!text) return 0;
     if (!str_eq(text, "spread") && !str_eq(text, "pack"))
-        return args_wrong(&usage, "--strategy takes spread or pack, not '%s'", text);
+        return args_error(&usage, "--strategy takes spread or pack, not '%s'", text);
     ret->strategy =
         *text == 'p' ? ORLOP__PLACING__STRATEGY__PACK : ORLOP__PLACING__STRATEGY__SPREAD;
     return 0;

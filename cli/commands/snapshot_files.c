@@ -72,7 +72,7 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     for (size_t i = 0; i < m->n_left_out; i++)
         if (str_eq(m->left_out[i], SNAP_FILE_NO_MEMORY) ||
             str_eq(m->left_out[i], SNAP_FILE_PARTIAL))
-            render_say("not included: %s", m->left_out[i]);
+            render_message("not included: %s", m->left_out[i]);
     for (size_t i = 0; r == 0 && i < m->n_parts; i++) {
         part.tree = m->parts[i]->tree;
         r = client_stream(c, ORLOP__PACK_METHOD__SNAPSHOT_READ, &part.base, write_pack, &fd, err);
@@ -82,15 +82,15 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
 
 static int export_to(struct client *c, char *name, const char *path) {
     struct err err = {0};
-    struct part_file f = {.fd = STDOUT_FILENO};
+    struct atomic_file f = {.fd = STDOUT_FILENO};
     struct arena a;
-    if (path && part_file_open(&f, path, 0600, &err) < 0)
+    if (path && atomic_file_open(&f, path, 0600, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     client_catch_interrupt(c); /* ^C leaves no part of a file */
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = write_snapshot(c, name, f.fd, &a, &err);
     arena_fini(&a);
-    if (path) r = part_file_end(&f, r, &err);
+    if (path) r = atomic_file_end(&f, r, &err);
     return exit_of_transfer(c, r, &err);
 }
 
@@ -101,7 +101,7 @@ int snapshot_export(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     const char *path = str_eq(args.operands[1], "-") ? NULL : args.operands[1];
     if (!path && isatty(STDOUT_FILENO))
-        r = args_wrong(&export_usage, "the standard output is a terminal");
+        r = args_error(&export_usage, "the standard output is a terminal");
     if (!r) r = client_open(cli, &c);
     if (!r) r = export_to(c, args.operands[0], path);
     client_close(c);
@@ -161,7 +161,7 @@ static int tell_imported(const struct buf *answer, struct arena *a, struct err *
     const Orlop__SnapInfo *m =
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
     if (!m || !*m->name) return err_say(err, -EBADMSG, "malformed response from the scheduler");
-    for (size_t i = 0; i < m->n_left_out; i++) render_say("not included: %s", m->left_out[i]);
+    for (size_t i = 0; i < m->n_left_out; i++) render_message("not included: %s", m->left_out[i]);
     str_make_printable(m->name, "");
     puts(m->name);
     return 0;
@@ -173,12 +173,12 @@ static int upload_packs(struct client *c, uint32_t method, const Orlop__SnapImpo
         .data = on_import_answer, .writable = send_pending, .closed = on_import_closed};
     struct packs_upload u = {0};
     buf_init(&u.pending, BUS_FRAME_MAX);
-    buf_init(&u.answer, CLIENT_ANSWER_MAX);
+    buf_init(&u.answer, CLIENT_RESPONSE_MAX);
     int r = inlet_open(&u.in, client_loop(c), fd, on_file_bytes, &u);
     if (r < 0) return cli_fail(EXIT_FAILED, "read the file: %s", err_text(r));
     r = client_request(c, method, &q->base, &ops, &u, &u.stream);
     if (r == 0) inlet_on(&u.in);
-    while (r == 0 && u.stream) client_turn(c);
+    while (r == 0 && u.stream) client_run_once(c);
     inlet_close(&u.in);
     uv_run(client_loop(c), UV_RUN_NOWAIT);
     if (r == 0) r = u.err.code ? u.err.code : tell_imported(&u.answer, a, &u.err);
@@ -206,7 +206,7 @@ static int open_with_keys(const char *dir, Orlop__SnapFileHead *head, struct are
     auto_free uint8_t *plain = NULL;
     size_t len = 0;
     int r = seal_new(dir, &seal, err);
-    if (r == 0) r = seal_open(seal, head->sealed.data, head->sealed.len, &plain, &len, err);
+    if (r == 0) r = seal_decrypt(seal, head->sealed.data, head->sealed.len, &plain, &len, err);
     seal_free(seal);
     if (r == -ENOKEY)
         return err_say(err, r, "%s does not have the key that encrypted this file", dir);
@@ -229,7 +229,7 @@ static int import_from(struct cli *cli, const char *path, const struct import_ch
     auto_fd int own = str_eq(path, "-") ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     int fd = str_eq(path, "-") ? STDIN_FILENO : own;
     if (fd < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
-    if (isatty(fd)) return args_wrong(&import_usage, "the standard input is a terminal");
+    if (isatty(fd)) return args_error(&import_usage, "the standard input is a terminal");
     if (read_file_head(fd, a, &q.head, &err) < 0 ||
         (o->keys && open_with_keys(o->keys, q.head, a, &err) < 0))
         return cli_fail(EXIT_FAILED, "%s: %s", path, err.text);

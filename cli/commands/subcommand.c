@@ -49,10 +49,10 @@ struct filters {
 /* "name=EXPRESSION", as `docker ... ls` has it: it may match a part. */
 static int add_filter(const struct usage *u, struct filters *f, const char *text) {
     if (!str_starts(text, "name="))
-        return args_wrong(u, "--filter '%s': only name=EXPRESSION is supported", text);
-    if (f->n == FILTERS_MAX) return args_wrong(u, "too many filters (limit %d)", FILTERS_MAX);
+        return args_error(u, "--filter '%s': only name=EXPRESSION is supported", text);
+    if (f->n == FILTERS_MAX) return args_error(u, "too many filters (limit %d)", FILTERS_MAX);
     if (regcomp(&f->names[f->n], text + 5, REG_EXTENDED | REG_NOSUB) != 0)
-        return args_wrong(u, "--filter: invalid regular expression '%s'", text + 5);
+        return args_error(u, "--filter: invalid regular expression '%s'", text + 5);
     f->n++;
     return 0;
 }
@@ -76,7 +76,7 @@ struct list_options {
     bool quiet;
 };
 
-static int parse_list(struct cli *cli, const struct list_verb *verb, int argc, char **argv,
+static int parse_list(struct cli *cli, const struct list_command *verb, int argc, char **argv,
                       struct list_options *o) {
     struct args args;
     bool all = false;
@@ -115,7 +115,7 @@ static int by_name(const void *a, const void *b) {
     return strcmp(name_of(*(ProtobufCMessage *const *) a), name_of(*(ProtobufCMessage *const *) b));
 }
 
-static int print_list(const struct list_verb *verb, const struct list_options *o,
+static int print_list(const struct list_command *verb, const struct list_options *o,
                       const ProtobufCMessage *answer) {
     ProtobufCMessage **items;
     size_t n = items_of(answer, &items);
@@ -134,7 +134,7 @@ static int print_list(const struct list_verb *verb, const struct list_options *o
     return r;
 }
 
-void verb_say_down(struct client *c, struct arena *a) {
+void subcommand_warn_down(struct client *c, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
     void *answer;
@@ -151,7 +151,8 @@ void verb_say_down(struct client *c, struct arena *a) {
     }
 }
 
-static int list_items(struct cli *cli, const struct list_verb *verb, const struct list_options *o) {
+static int list_items(struct cli *cli, const struct list_command *verb,
+                      const struct list_options *o) {
     struct client *c = NULL;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
@@ -160,13 +161,13 @@ static int list_items(struct cli *cli, const struct list_verb *verb, const struc
     if (!r) r = client_call(c, verb->method, verb->request, verb->answer, &a, &answer);
     if (!r && verb->filter) r = verb->filter(verb->usage, &o->filter_texts, answer);
     if (!r) r = print_list(verb, o, answer);
-    if (!r && verb->of_nodes) verb_say_down(c, &a);
+    if (!r && verb->of_nodes) subcommand_warn_down(c, &a);
     arena_fini(&a);
     client_close(c);
     return r;
 }
 
-int list_run(struct cli *cli, const struct list_verb *verb, int argc, char **argv) {
+int list_run(struct cli *cli, const struct list_command *verb, int argc, char **argv) {
     struct list_options o = {0};
     int r = parse_list(cli, verb, argc, argv, &o);
     if (!r) r = list_items(cli, verb, &o);
@@ -213,7 +214,7 @@ int inspect_run(struct cli *cli, const struct usage *usage, each_cb one, int arg
     return r;
 }
 
-Orlop__KeyValue **verb_pairs(const struct strv *texts, struct arena *a) {
+Orlop__KeyValue **subcommand_pairs(const struct strv *texts, struct arena *a) {
     Orlop__KeyValue **list = need(arena_alloc(a, (texts->n + 1) * sizeof *list));
     for (size_t i = 0; i < texts->n; i++) {
         list[i] = need(arena_alloc(a, sizeof *list[i]));
@@ -226,7 +227,7 @@ Orlop__KeyValue **verb_pairs(const struct strv *texts, struct arena *a) {
     return list;
 }
 
-bool verb_confirm(const char *what) {
+bool subcommand_confirm(const char *what) {
     char line[8] = "";
     fprintf(stderr, "This removes %s.\nContinue? [y/N] ", what);
     fflush(stderr);

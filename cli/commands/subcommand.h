@@ -10,7 +10,7 @@
 #include "cli/core/cli.h"
 #include "cli/output/rows.h"
 
-struct list_verb {
+struct list_command {
     const struct usage *usage;
     uint32_t method;
     const ProtobufCMessage *request;
@@ -18,8 +18,8 @@ struct list_verb {
     const struct field *fields;               /* rows.h; a row is an item as JSON */
     const char *key;                          /* the field that -q prints; NULL: Name */
     bool sorted;                              /* by `name`; otherwise in response order */
-    bool of_nodes;                            /* collected from the nodes; see verb_say_down */
-    bool (*several)(const void *answer);      /* rows.several; NULL: never */
+    bool of_nodes;                       /* collected from the nodes; see subcommand_warn_down */
+    bool (*several)(const void *answer); /* rows.several; NULL: never */
     json_t *(*spread)(json_t *list);   /* expands items into table rows; takes ownership of LIST */
     void (*after)(const void *answer); /* called after the table is printed */
     /* Custom --filter syntax; NULL for "name=EXPRESSION". Called before the request with ANSWER NULL to validate
@@ -30,10 +30,10 @@ struct list_verb {
 };
 
 /* Sends the request and prints the response according to --format and -q. Returns the exit code. */
-int list_run(struct cli *cli, const struct list_verb *verb, int argc, char **argv);
+int list_run(struct cli *cli, const struct list_command *verb, int argc, char **argv);
 
 /* Warns that a list omits the nodes that are down. Prints nothing for tenants, who cannot see nodes. */
-void verb_say_down(struct client *c, struct arena *a);
+void subcommand_warn_down(struct client *c, struct arena *a);
 
 /* Collects the names of all items in the list response ANSWER. */
 void list_names(const void *answer, struct strv *ret);
@@ -50,9 +50,9 @@ int inspect_run(struct cli *cli, const struct usage *usage,
                 char **argv);
 
 /* Parses "KEY=VALUE" or "KEY" strings into messages allocated in A. */
-Orlop__KeyValue **verb_pairs(const struct strv *texts, struct arena *a);
+Orlop__KeyValue **subcommand_pairs(const struct strv *texts, struct arena *a);
 
 /* Prompts for confirmation to remove WHAT, and reads a line from stdin. The default is no. */
-bool verb_confirm(const char *what);
+bool subcommand_confirm(const char *what);
 
 #endif

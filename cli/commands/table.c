@@ -4,7 +4,7 @@
 #include "help.h"
 #include "proto/base/mem.h"
 
-const struct verb cli_verbs[] = {
+const struct cli_command cli_commands[] = {
     {"up", "deploy a Compose file and wait until the app is ready", cmd_up},
     {"down", "remove an app", cmd_down},
     {"scale", "set the number of replicas of a service", cmd_scale},
@@ -84,7 +84,7 @@ const struct verb cli_verbs[] = {
     {0},
 };
 
-const char *help_heading(const struct verb *v) {
+const char *help_heading(const struct cli_command *v) {
     static const struct {
         const char *first, *heading;
     } groups[] = {

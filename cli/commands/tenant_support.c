@@ -20,7 +20,7 @@ static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
     return *cpuset && value_cpuset_is_within(all, all) && !value_cpuset_is_within(cpuset, all);
 }
 
-static void add_node(struct tenant_offers *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
+static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
     const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
     o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
@@ -29,12 +29,12 @@ static void add_node(struct tenant_offers *o, const Orlop__Tenant *t, const Orlo
     if (lacks_cpus(has, t->cpuset)) add_name(o->no_cpus, sizeof o->no_cpus, n->name);
 }
 
-void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_offers *ret) {
+void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenant_support *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
     struct arena a;
     void *answer;
-    *ret = (struct tenant_offers){0};
+    *ret = (struct tenant_support){0};
     arena_init(&a, CLIENT_ARENA_MAX);
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
                    &answer, &err) == 0) {
@@ -44,22 +44,23 @@ void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_
     arena_fini(&a);
 }
 
-void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bool chosen) {
+void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
     if (!chosen && o->microvms)
         fprintf(stderr,
                 "orlop: each container of %s runs in a micro-VM; `orlop tenant update --isolation "
                 "any %s` lets its Compose files choose\n",
                 t->name, t->name);
     else if (!chosen)
-        render_say("orlop: containers of %s share the kernel of their node, so a kernel exploit "
-                   "exposes every container there. No node runs micro-VMs%s%s",
-                   t->name, *o->no_microvms ? ": " : "", o->no_microvms);
+        render_message(
+            "orlop: containers of %s share the kernel of their node, so a kernel exploit "
+            "exposes every container there. No node runs micro-VMs%s%s",
+            t->name, *o->no_microvms ? ": " : "", o->no_microvms);
     if (!t->disk_bytes)
         fprintf(stderr, "orlop: tenant %s has no disk quota; set one with --disk\n", t->name);
-    tenant_offers_say_refusals(o, t);
+    tenant_support_warn(o, t);
 }
 
-void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t) {
+void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t) {
     if (t->disk_bytes && *o->no_disk)
         fprintf(stderr,
                 "orlop: %s cannot enforce disk quotas, and will reject containers of %s except "

@@ -6,17 +6,17 @@
 
 #include "cli/client/client.h"
 
-struct tenant_offers {
+struct tenant_support {
     bool microvms;         /* some node runs them with KVM */
     char no_microvms[256]; /* one node's reason for lacking them; "" if unknown */
     char no_disk[256];     /* nodes that cannot enforce disk quotas, or "" */
     char no_cpus[256];     /* nodes that lack CPUs of the cpuset, or "" */
 };
 
-void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_offers *ret);
+void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenant_support *ret);
 /* CHOSEN: the user passed --isolation, so the default is not explained. */
-void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bool chosen);
+void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen);
 /* Warns about nodes that will reject the tenant's containers. */
-void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t);
+void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t);
 
 #endif

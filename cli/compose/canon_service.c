@@ -202,7 +202,7 @@ struct cf_node *cf_canon_ulimits(struct compose_project *c, const struct cf_node
     return map;
 }
 
-bool cf_is_described_device(const char *s) {
+bool cf_is_cdi_device(const char *s) {
     size_t vendor = strcspn(s, "/");
     return vendor > 0 && strchr(s + vendor, '=');
 }
@@ -212,7 +212,7 @@ static struct cf_node *device(struct compose_project *c, const struct cf_node *n
     if (cf_is_unknown(c, n)) return cf_new_str(c, n->s, n);
     struct cf_node *o = object(c, n);
     const char *p = n->s;
-    bool whole = cf_is_described_device(p); /* part of a GPU is named "0:1" */
+    bool whole = cf_is_cdi_device(p); /* part of a GPU is named "0:1" */
     for (size_t i = 0;; i++) {
         size_t len = whole ? strlen(p) : strcspn(p, ":");
         if (i == array_len(names)) {
@@ -256,7 +256,7 @@ const char *cf_id_device(struct compose_project *c, const struct cf_node *n) {
         return target ? target : cf_get_str(n, "source");
     }
     const char *colon = strchr(n->s, ':');
-    if (!colon || cf_is_described_device(n->s)) return n->s;
+    if (!colon || cf_is_cdi_device(n->s)) return n->s;
     return cf_strndup(c, colon + 1, strcspn(colon + 1, ":"));
 }
 

@@ -23,12 +23,12 @@
 enum {
     CF_ARENA_BYTES = 256 << 20,
     CF_FILE_BYTES = 16 << 20,
-    CF_NODES = 1000000,             /* of one document, aliases expanded */
-    CF_DEPTH = 256,                 /* nesting depth */
-    CF_SENT_ARENA_BYTES = 32 << 20, /* for uploads, which share one process */
-    CF_FILES = 1000,                /* read in one load */
-    CF_PORTS = 65536,               /* of a service, before the next entry is read */
-    CF_ISSUES = 200,                /* kept; the rest is counted */
+    CF_NODES = 1000000,               /* of one document, aliases expanded */
+    CF_DEPTH = 256,                   /* nesting depth */
+    CF_UPLOAD_ARENA_BYTES = 32 << 20, /* for uploads, which share one process */
+    CF_FILES = 1000,                  /* read in one load */
+    CF_PORTS = 65536,                 /* of a service, before the next entry is read */
+    CF_ISSUES = 200,                  /* kept; the rest is counted */
     CF_PATH = 2048,
     CF_STEPS = 300, /* of a path */
 };
@@ -112,9 +112,9 @@ struct compose_project {
 
     const struct compose_options *options; /* only while loading */
     bool permissive;
-    const struct compose_sent *sent; /* uploaded files, under CF_SENT_FOLDER */
+    const struct compose_upload *sent; /* uploaded files, under CF_UPLOAD_DIR */
     size_t n_sent;
-    struct compose_held *held; /* options.held */
+    struct compose_frozen *held; /* options.held */
     struct cf_file **files;
     uint32_t n_files, cap_files;
 
@@ -156,8 +156,8 @@ void cf_charge(struct compose_project *c, size_t n);
 bool cf_is_late(const struct compose_project *c);
 _Noreturn void cf_no_time(struct compose_project *c);
 static inline void cf_tick(struct compose_project *c) {
-    enum { TICKS_A_LOOK = 32 };
-    if (c->until_ns && ++c->ticks % TICKS_A_LOOK == 0 && cf_is_late(c)) cf_no_time(c);
+    enum { TICKS_PER_CHECK = 32 };
+    if (c->until_ns && ++c->ticks % TICKS_PER_CHECK == 0 && cf_is_late(c)) cf_no_time(c);
 }
 /* Run FN; 0, or -ENOMEM with an issue when it ran out of memory or time. */
 must_use int cf_guard(struct compose_project *c, void (*fn)(struct compose_project *c, void *arg),
@@ -238,7 +238,7 @@ const char *cf_path(struct compose_project *c); /* as text; one that is too long
 /* yaml.c: the documents of a file, one tree each, into SEQ. False after an issue. */
 bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq);
 
-#define CF_SENT_FOLDER "/(sent)"
+#define CF_UPLOAD_DIR "/(sent)"
 /* file.c: access(2) and fd_read_file, for local or uploaded files. */
 must_use int cf_file_exists(struct compose_project *c, const char *path);
 must_use int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
@@ -256,10 +256,10 @@ const struct cf_file *cf_file(const struct compose_project *c, uint32_t file);
 
 /* frozen_files.c: tests whether PATH is frozen, reads through c->held, and records the mounts of MODEL (before profiles
  * apply). */
-bool cf_is_held(const struct compose_project *c, const char *path);
-must_use int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
-                           size_t *ret_len);
-void cf_held_note_mounts(struct compose_project *c, const struct cf_node *model);
+bool cf_is_frozen(const struct compose_project *c, const char *path);
+must_use int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
+                             size_t *ret_len);
+void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model);
 
 /* path.c: lexical work on paths */
 char *cf_path_clean(struct compose_project *c, const char *path);

@@ -20,12 +20,12 @@
 #define COMPOSE_MORE "command line" /* file name in issues about options.more */
 
 /* A file uploaded through the API. */
-struct compose_sent {
+struct compose_upload {
     const char *path; /* relative */
     const char *text;
 };
 
-struct compose_held;
+struct compose_frozen;
 
 struct compose_options {
     struct strv files; /* -f; empty: compose.yaml, compose.yml, docker-compose.y(a)ml here or above,
@@ -41,10 +41,10 @@ struct compose_options {
     const char *more;              /* YAML overrides from the command line; may be NULL */
     bool no_files;                 /* load only `more`: no directory, no .env */
     /* Used instead of local files, unless NULL. Must outlive the project. */
-    const struct compose_sent *sent;
+    const struct compose_upload *sent;
     size_t n_sent;
-    struct compose_held *held; /* from compose_hold(), or NULL; must outlive the project */
-    unsigned time_ms;          /* CPU time limit for loading and conversion; 0: none */
+    struct compose_frozen *held; /* from compose_freeze(), or NULL; must outlive the project */
+    unsigned time_ms;            /* CPU time limit for loading and conversion; 0: none */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */
@@ -76,8 +76,8 @@ void compose_project_free(struct compose_project *p);
 
 /* Freezes the files that the app's containers can write through a mount. Unattended reloads with options.held use
  * their current contents, and reject new files there. Returns NULL if out of memory. */
-struct compose_held *compose_hold(const struct compose_options *o);
-void compose_held_free(struct compose_held *h); /* NULL allowed */
+struct compose_frozen *compose_freeze(const struct compose_options *o);
+void compose_frozen_free(struct compose_frozen *h); /* NULL allowed */
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
 /* "file:line:col: path: text", then the source line and a caret, like a compiler: each issue that
  * has not been printed before. */
@@ -184,7 +184,7 @@ must_use int compose_environment(const struct compose_project *p, struct strv *r
 /* Reads an env file relative to the working directory, interpolating the project's variables. -EINVAL with issues. */
 must_use int compose_read_env(struct compose_project *p, const char *path, struct strv *ret);
 /* Tries compose_to_manifest(), and reports its errors as warnings. Returns their number. */
-size_t compose_foresee(struct compose_project *p);
+size_t compose_check_manifest(struct compose_project *p);
 /* Markdown tables of the keys that differ from the specification, and of Orlop's own. */
 void compose_print_keys(FILE *out);
 /* A JSON schema of what this version accepts. */

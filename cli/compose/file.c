@@ -31,8 +31,8 @@ static uint32_t record(struct compose_project *c, const char *path, const char *
     return c->n_files++;
 }
 
-static const struct compose_sent *find_sent(struct compose_project *c, const char *path) {
-    static const char folder[] = CF_SENT_FOLDER "/";
+static const struct compose_upload *find_sent(struct compose_project *c, const char *path) {
+    static const char folder[] = CF_UPLOAD_DIR "/";
     for (size_t i = 0; str_starts(path, folder) && i < c->n_sent; i++)
         if (str_eq(c->sent[i].path, path + strlen(folder))) return &c->sent[i];
     return NULL;
@@ -40,14 +40,14 @@ static const struct compose_sent *find_sent(struct compose_project *c, const cha
 
 int cf_file_exists(struct compose_project *c, const char *path) {
     if (c->sent) return find_sent(c, path) ? 0 : -ENOENT;
-    return !cf_is_held(c, path) && access(path, F_OK) < 0 ? -errno : 0;
+    return !cf_is_frozen(c, path) && access(path, F_OK) < 0 ? -errno : 0;
 }
 
 int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
                   size_t *ret_len) {
-    if (c->held) return cf_held_bytes(c, path, max, ret, ret_len);
+    if (c->held) return cf_frozen_bytes(c, path, max, ret, ret_len);
     if (!c->sent) return fd_read_file(AT_FDCWD, path, max, ret, ret_len);
-    const struct compose_sent *f = find_sent(c, path);
+    const struct compose_upload *f = find_sent(c, path);
     if (!f) return -ENOENT;
     size_t len = strlen(f->text);
     if (len > max) return -EFBIG;
@@ -57,7 +57,7 @@ int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char 
 }
 
 void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, const char *path) {
-    if (c->sent && path && str_starts(path, CF_SENT_FOLDER))
+    if (c->sent && path && str_starts(path, CF_UPLOAD_DIR))
         cf_issue(c, at, "volume-spec",
                  "uploaded files cannot be mounted: use `configs`, a volume, or an absolute path");
 }

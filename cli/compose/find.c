@@ -15,7 +15,7 @@
 /* Is there a file that nobody has named? In a folder like /tmp anybody could have put one, to be deployed by the next
  * who works there. */
 static bool is_found(struct compose_project *c, const char *full) {
-    int r = c->sent || cf_is_held(c, full) ? 0 : owner_check(full);
+    int r = c->sent || cf_is_frozen(c, full) ? 0 : owner_check(full);
     if (r == -EPERM)
         cf_warn(c, NULL, "owner",
                 "%s is not read: it is in a shared directory and belongs to another user", full);
@@ -46,7 +46,7 @@ struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_nod
     for (uint32_t i = 0; i < paths->n; i++) {
         const char *full = cf_full_path(c, paths->items[i]->s);
         struct stat st; /* .env may be the folder of a Python environment */
-        if (optional && !cf_is_held(c, full) &&
+        if (optional && !cf_is_frozen(c, full) &&
             (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
             continue;
         int64_t file = cf_file_read(c, full, paths->items[i]->s, ".", at);
@@ -209,7 +209,7 @@ static void choose_directory(struct compose_project *c, struct cf_node *paths) {
 
 bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
     struct cf_node *paths = cf_new(c, CF_SEQ, NULL);
-    char cwd[4096] = CF_SENT_FOLDER;
+    char cwd[4096] = CF_UPLOAD_DIR;
     if (c->options->no_files) {
         c->cwd = c->directory = c->given_directory = "/";
         take_environ(c);

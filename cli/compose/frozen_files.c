@@ -17,7 +17,7 @@ struct held_file {
     bool exposed; /* for good: a link that is put on its way later does not end that */
 };
 
-struct compose_held {
+struct compose_frozen {
     struct map files;    /* path -> struct held_file, as it was read last */
     struct strv folders; /* that containers write; each also without its links */
     bool begun;          /* the first load is over */
@@ -25,7 +25,7 @@ struct compose_held {
 
 /* --- what containers can write ------------------------------------------------------------------ */
 
-static bool is_in_folders(const struct compose_held *h, const char *path) {
+static bool is_in_folders(const struct compose_frozen *h, const char *path) {
     for (size_t i = 0; i < h->folders.n; i++) {
         const char *folder = h->folders.v[i];
         size_t n = strlen(folder);
@@ -35,7 +35,7 @@ static bool is_in_folders(const struct compose_held *h, const char *path) {
 }
 
 /* The file, or a folder on the way to it. */
-static bool is_exposed(const struct compose_held *h, const char *path) {
+static bool is_exposed(const struct compose_frozen *h, const char *path) {
     for (const char *end = path; *end;) {
         end = strchrnul(end + 1, '/');
         auto_free char *part = mem_strndup(path, (size_t) (end - path));
@@ -55,7 +55,7 @@ static void add_folder(struct compose_project *c, const char *written) {
     if (r < 0) cf_no_memory(c);
 }
 
-void cf_held_note_mounts(struct compose_project *c, const struct cf_node *model) {
+void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model) {
     const struct cf_node *services = cf_get(model, "services"), *all = cf_get(model, "volumes");
     for (uint32_t i = 0; i < services->n; i++) {
         const struct cf_node *mounts = cf_get(services->entries[i].value, "volumes");
@@ -112,15 +112,15 @@ static bool has_changed(const char *path, const struct held_file *f) {
     return !same;
 }
 
-bool cf_is_held(const struct compose_project *c, const char *path) {
+bool cf_is_frozen(const struct compose_project *c, const char *path) {
     const struct held_file *f = c->held ? map_get(&c->held->files, path) : NULL;
     return f && (f->exposed || f->piped);
 }
 
-int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
-                  size_t *ret_len) {
+int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
+                    size_t *ret_len) {
     struct held_file *f = map_get(&c->held->files, path);
-    bool held = cf_is_held(c, path);
+    bool held = cf_is_frozen(c, path);
     if (held ? has_changed(path, f) : c->held->begun && is_exposed(c->held, path)) {
         cf_warn(c, NULL, "held",
                 "%.300s %s, and is ignored because a container can write it: review it, then "
@@ -140,17 +140,17 @@ int cf_held_bytes(struct compose_project *c, const char *path, size_t max, char 
 /* --- the whole ---------------------------------------------------------------------------------- */
 
 /* What is wrong with the files is said by the next load. Secrets are read for the manifest. */
-struct compose_held *compose_hold(const struct compose_options *o) {
+struct compose_frozen *compose_freeze(const struct compose_options *o) {
     struct compose_options first = *o;
     struct compose_project *p = NULL;
     if (!(first.held = mem_zalloc(sizeof *first.held))) return NULL;
-    if (compose_load(&first, &p) == 0) (void) compose_foresee(p);
+    if (compose_load(&first, &p) == 0) (void) compose_check_manifest(p);
     compose_project_free(p);
     first.held->begun = true;
     return first.held;
 }
 
-void compose_held_free(struct compose_held *h) {
+void compose_frozen_free(struct compose_frozen *h) {
     void *file;
     if (!h) return;
     for (size_t i = 0; map_next(&h->files, &i, NULL, &file);) forget(file);

@@ -129,9 +129,9 @@ static void add_contexts(struct compose_project *c, struct cf_node *services) {
 static void load(struct compose_project *c, void *arg) {
     (void) arg;
     if (c->sent) {
-        c->arena.budget = CF_SENT_ARENA_BYTES;
+        c->arena.budget = CF_UPLOAD_ARENA_BYTES;
         c->no_memory =
-            cf_printf(c, "the project needs more than %d MiB", CF_SENT_ARENA_BYTES >> 20);
+            cf_printf(c, "the project needs more than %d MiB", CF_UPLOAD_ARENA_BYTES >> 20);
     }
     if (c->options->variables) c->variables = cf_new(c, CF_MAP, NULL);
     struct cf_node *raw = load_raw(c);
@@ -148,7 +148,7 @@ static void load(struct compose_project *c, void *arg) {
     if (known) cf_validate_parts(c, model);
     if (c->n_errors) return;
     cf_normalize(c, model);
-    if (c->held) cf_held_note_mounts(c, model);
+    if (c->held) cf_frozen_add_mounts(c, model);
     cf_apply_profiles(c, model);
     if (known && !c->options->no_consistency) cf_validate(c, model);
     if (known && !c->options->no_env_resolution) cf_resolve_env(c, model);

@@ -266,7 +266,7 @@ int compose_to_manifest(struct compose_project *c, struct arena *a, Orlop__App *
     return r;
 }
 
-size_t compose_foresee(struct compose_project *c) {
+size_t compose_check_manifest(struct compose_project *c) {
     size_t first = c->n_issues, errors = c->n_errors, n = 0;
     struct arena a;
     Orlop__App *app;

@@ -29,8 +29,8 @@ void *cf_m_grow(struct cf_manifest *m, void *list, size_t n);
 void cf_refuse(struct compose_project *c, const struct cf_node *n, const char *fmt, ...)
     printf_like(3, 4);
 /* Runs a validator of proto/model/value.h on S, and reports its error at N. */
-void cf_look_at_value(struct compose_project *c, const struct cf_node *n, const char *s,
-                      int (*value)(const char *s, struct err *err));
+void cf_check_value(struct compose_project *c, const struct cf_node *n, const char *s,
+                    int (*value)(const char *s, struct err *err));
 /* Reports every key below N that the schema marks as unsupported or ignored. */
 void cf_refuse_keys(struct compose_project *c, const struct cf_node *n, const struct cf_key *k);
 
@@ -67,7 +67,7 @@ void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
 /* Not checked yet: the host in lower case, the path (NULL: none) without its last "/". */
 Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path);
 /* The only TCP port that S exposes or publishes; 80 where it has none; 0: it has several. */
-uint32_t cf_m_usual_port(const Orlop__Service *s);
+uint32_t cf_m_default_port(const Orlop__Service *s);
 /* Call last: it validates the converted service. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Whether SERVICE asks for Docker's default bridge, and so joins COMPOSE_BRIDGE. */

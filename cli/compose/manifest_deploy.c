@@ -95,8 +95,8 @@ static void placement(struct cf_manifest *m, Orlop__Service *s, const struct cf_
 
 static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struct cf_node *list,
                      bool avoid) {
-    if (list && list->n > LIMIT_LEANINGS)
-        cf_issue(m->c, list, "range", "%u items; at most %d", list->n, LIMIT_LEANINGS);
+    if (list && list->n > LIMIT_AFFINITIES)
+        cf_issue(m->c, list, "range", "%u items; at most %d", list->n, LIMIT_AFFINITIES);
     if (list && list->n && is_global(s))
         cf_issue(m->c, list, "conflict",
                  "a global service runs on each node: use `deploy.placement.constraints` to "
@@ -104,7 +104,7 @@ static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struc
     for (uint32_t i = 0; list && i < list->n; i++) {
         struct constraint c;
         struct err err;
-        if (constraint_parse_leaning(list->items[i]->s, &c, &err) < 0)
+        if (constraint_parse_affinity(list->items[i]->s, &c, &err) < 0)
             cf_issue(m->c, list->items[i], "placement", "%s", err.text);
         else if (!avoid && constraint_is_service(&c) && str_eq(c.value, s->name))
             cf_issue(m->c, list->items[i], "conflict",

@@ -21,8 +21,8 @@ static void add_described(struct cf_manifest *m, Orlop__Service *s, const struct
                           const char *full) {
     const char *name = strchr(full, '=') + 1;
     const char *kind = cf_strndup(m->c, full, (size_t) (name - 1 - full));
-    cf_look_at_value(m->c, at, kind, value_device_kind);
-    cf_look_at_value(m->c, at, name, value_device_name);
+    cf_check_value(m->c, at, kind, value_device_kind);
+    cf_check_value(m->c, at, name, value_device_name);
     add_request(m, s, kind, name);
 }
 
@@ -44,7 +44,7 @@ static void add_device(struct cf_manifest *m, Orlop__Service *s, const struct cf
                *access = cf_get_str(n, "permissions");
     if (*source == '/' && *target == '/')
         add_file(m, s, n, source, target, access);
-    else if (!cf_is_described_device(source))
+    else if (!cf_is_cdi_device(source))
         cf_issue(m->c, n, "device",
                  "invalid device \"%.100s\": use a host path, or vendor.com/class=name", source);
     else if (!str_eq(source, target) || (access && !str_eq(access, "rwm")))
@@ -133,10 +133,10 @@ static void add_count(struct cf_manifest *m, Orlop__Service *s, const struct cf_
 /* KIND NULL: only a full name will do. */
 static void add_id(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *id,
                    const char *kind) {
-    if (cf_is_described_device(id->s)) {
+    if (cf_is_cdi_device(id->s)) {
         add_described(m, s, id, id->s);
     } else if (kind) {
-        cf_look_at_value(m->c, id, id->s, value_device_name);
+        cf_check_value(m->c, id, id->s, value_device_name);
         add_request(m, s, kind, id->s);
     } else {
         cf_issue(m->c, id, "device", "invalid CDI device \"%.100s\": use vendor.com/class=name",

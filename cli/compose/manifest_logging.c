@@ -36,7 +36,7 @@ static bool sending_option(struct cf_manifest *m, Orlop__Logging *l, const char 
                    {"syslog-format", &l->format, logging_is_format, syslog}};
     for (size_t i = 0; i < array_len(options); i++) {
         if (!options[i].known || !str_eq(key, options[i].key)) continue;
-        cf_look_at_value(m->c, v, v->s, options[i].value);
+        cf_check_value(m->c, v, v->s, options[i].value);
         *options[i].field = cf_m_text(m, v->s);
         return true;
     }

@@ -11,7 +11,7 @@ static Orlop__Mount *new_mount(struct cf_manifest *m, Orlop__Service *s, const s
                                const char *target) {
     Orlop__Mount *mount = cf_m_alloc(m, sizeof *mount);
     orlop__mount__init(mount);
-    cf_look_at_value(m->c, at, target ? target : "", value_target);
+    cf_check_value(m->c, at, target ? target : "", value_target);
     mount->target = cf_m_text(m, target);
     CF_M_ADD(m, s->mounts, s->n_mounts, mount);
     return mount;
@@ -71,7 +71,7 @@ static void image(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_no
     const struct cf_node *source = cf_get(v, "source");
     mount->kind = ORLOP__MOUNT__KIND__IMAGE;
     mount->source = cf_m_text(m, source ? source->s : "");
-    cf_look_at_value(m->c, source ? source : v, mount->source, value_image);
+    cf_check_value(m->c, source ? source : v, mount->source, value_image);
     mount->subpath = cf_m_text(m, cf_get_str(cf_get(v, "image"), "subpath"));
 }
 
@@ -200,7 +200,7 @@ static Orlop__ContentUse *use(struct cf_manifest *m, const struct cf_node *n,
     const char *target = cf_get_str(n, "target");
     u->source = cf_m_text(m, cf_get_str(n, "source"));
     u->target = cf_m_text(m, target ? cf_path_join(m->c, directory, target) : "");
-    cf_look_at_value(m->c, n, u->target, value_target);
+    cf_check_value(m->c, n, u->target, value_target);
     u->mode = cf_m_mode(m, n);
     u->uid = id_of(m, n, "uid");
     u->gid = id_of(m, n, "gid");

@@ -15,7 +15,7 @@ Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *pa
     return r;
 }
 
-uint32_t cf_m_usual_port(const Orlop__Service *s) {
+uint32_t cf_m_default_port(const Orlop__Service *s) {
     uint32_t only = 0;
     for (size_t i = 0; i < s->n_expose + s->n_ports; i++) {
         const Orlop__Port *p = i < s->n_expose ? NULL : s->ports[i - s->n_expose];
@@ -58,7 +58,7 @@ static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) 
 static void add_written_route(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     Orlop__Route *r = n->kind == CF_STR ? short_route(m, n->s) : long_route(m, n);
     struct err err;
-    if (!cf_get(n, "port")) r->port = cf_m_usual_port(s);
+    if (!cf_get(n, "port")) r->port = cf_m_default_port(s);
     if (!r->port && !cf_get(n, "port"))
         cf_issue(m->c, n, "required",
                  "the service has several ports: choose one, as in {host: %.100s, port: 8080}",

@@ -29,7 +29,7 @@ static const char *option(const char *text, const char *name) {
 }
 
 static char *apparmor_profile(struct cf_manifest *m, const struct cf_node *n, const char *name) {
-    cf_look_at_value(m->c, n, name, value_apparmor);
+    cf_check_value(m->c, n, name, value_apparmor);
     return cf_m_text(m, name);
 }
 
@@ -76,7 +76,7 @@ static void groups(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
             s->group_add[s->n_group_add++] = id;
             continue;
         }
-        cf_look_at_value(m->c, list->items[i], text, value_group);
+        cf_check_value(m->c, list->items[i], text, value_group);
         CF_M_ADD(m, s->group_names, s->n_group_names, cf_m_text(m, text));
     }
 }

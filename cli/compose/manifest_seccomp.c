@@ -45,7 +45,7 @@ static char *word(struct cf_manifest *m, const struct cf_node *n, const char *ke
                   int (*value)(const char *s, struct err *err)) {
     const struct cf_node *v = cf_get(n, key);
     const char *s = cf_is(v, CF_STR) ? v->s : "";
-    cf_look_at_value(m->c, v ? v : n, s, value);
+    cf_check_value(m->c, v ? v : n, s, value);
     return cf_m_text(m, s);
 }
 

@@ -49,7 +49,7 @@ static void link_aliases(struct cf_manifest *m, const Orlop__Service *s, Orlop__
                       alias);
         else
             add_alias(m, net, alias);
-        cf_look_at_value(m->c, links->items[i], alias, value_alias);
+        cf_check_value(m->c, links->items[i], alias, value_alias);
     }
 }
 
@@ -149,8 +149,8 @@ static void extra_hosts(struct cf_manifest *m, Orlop__Service *s, const struct c
         orlop__key_value__init(kv);
         kv->key = cf_m_text(m, cf_strndup(m->c, text, (size_t) (eq - text)));
         kv->value = cf_m_text(m, eq + 1);
-        cf_look_at_value(m->c, list->items[i], kv->key, value_alias);
-        cf_look_at_value(m->c, list->items[i], kv->value, value_host_address);
+        cf_check_value(m->c, list->items[i], kv->key, value_alias);
+        cf_check_value(m->c, list->items[i], kv->value, value_host_address);
         CF_M_ADD(m, s->extra_hosts, s->n_extra_hosts, kv);
     }
 }
@@ -164,8 +164,8 @@ static void external_links(struct cf_manifest *m, Orlop__Service *s, const struc
         orlop__key_value__init(kv);
         kv->value = cf_m_text(m, cf_strndup(m->c, text, len));
         kv->key = text[len] ? cf_m_text(m, text + len + 1) : kv->value;
-        cf_look_at_value(m->c, list->items[i], kv->value, value_alias);
-        cf_look_at_value(m->c, list->items[i], kv->key, value_alias);
+        cf_check_value(m->c, list->items[i], kv->value, value_alias);
+        cf_check_value(m->c, list->items[i], kv->key, value_alias);
         CF_M_ADD(m, s->external_links, s->n_external_links, kv);
     }
 }

@@ -146,7 +146,7 @@ static void read_target(struct traefik *t, const char *router, Orlop__Route *r) 
     const char *service = service_of_router(t, router);
     const struct cf_node *port = label_of(t, SERVICES, service, "loadbalancer.server.port");
     const struct cf_node *scheme = label_of(t, SERVICES, service, "loadbalancer.server.scheme");
-    r->port = port ? 0 : cf_m_usual_port(t->s);
+    r->port = port ? 0 : cf_m_default_port(t->s);
     if (port && str_to_u32(port->s, UINT16_MAX, &r->port) < 0)
         traefik_fails(t, port, "\"%.40s\" is no port", port->s);
     if (!port && !r->port)
@@ -175,7 +175,7 @@ static void add_label_route(struct traefik *t, const struct cf_node *rule, Orlop
 
 static void read_router(struct traefik *t, const char *name, const struct cf_node *rule) {
     const struct cf_node *tls = label_of(t, ROUTERS, name, "tls");
-    struct traefik_places places;
+    struct traefik_matches places;
     Orlop__Route how = ORLOP__ROUTE__INIT;
     const char *wrong = traefik_rule(t->m->c, rule->s, &places);
     if (wrong) traefik_fails(t, rule, "the rule of router %.60s %s", name, wrong);

@@ -71,7 +71,6 @@ const char *cf_path_expand(struct compose_project *c, const char *path) {
     }
     if (!*path || cf_path_is_fixed(path)) return NULL;
     const char *full = cf_path_join(c, c->directory, path);
-    bool above =
-        c->sent && !str_starts(full, CF_SENT_FOLDER); /* that is no path of a node either */
-    return above ? cf_printf(c, CF_SENT_FOLDER "/(above)%s", full) : full;
+    bool above = c->sent && !str_starts(full, CF_UPLOAD_DIR); /* that is no path of a node either */
+    return above ? cf_printf(c, CF_UPLOAD_DIR "/(above)%s", full) : full;
 }

@@ -153,7 +153,7 @@ const char *cf_id_volume(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_secret(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_config(struct compose_project *c, const struct cf_node *n);
 /* Whether S looks like a CDI name, "vendor.com/class=name". */
-bool cf_is_described_device(const char *s);
+bool cf_is_cdi_device(const char *s);
 const char *cf_id_device(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_path(struct compose_project *c, const struct cf_node *n);
 

@@ -22,7 +22,7 @@ static bool rule_takes(struct rule_reader *r, const char *word) {
     return true;
 }
 
-static void add_place(struct rule_reader *r, struct traefik_places *to, const char *host,
+static void add_place(struct rule_reader *r, struct traefik_matches *to, const char *host,
                       const char *path) {
     if (to->n == array_len(to->v)) {
         rule_fails(r, "has too many hosts and paths");
@@ -33,7 +33,7 @@ static void add_place(struct rule_reader *r, struct traefik_places *to, const ch
 }
 
 /* Behind "Host(" or "PathPrefix(". */
-static void read_arguments(struct rule_reader *r, bool hosts, struct traefik_places *ret) {
+static void read_arguments(struct rule_reader *r, bool hosts, struct traefik_matches *ret) {
     do {
         const char *end =
             rule_takes(r, "`") || rule_takes(r, "\"") ? strchr(r->at, r->at[-1]) : NULL;
@@ -46,9 +46,9 @@ static void read_arguments(struct rule_reader *r, bool hosts, struct traefik_pla
     rule_fails(r, "cannot be read");
 }
 
-static void read_either(struct rule_reader *r, unsigned depth, struct traefik_places *ret);
+static void read_either(struct rule_reader *r, unsigned depth, struct traefik_matches *ret);
 
-static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_places *ret) {
+static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
     if (rule_takes(r, "Host(")) {
         read_arguments(r, true, ret);
     } else if (rule_takes(r, "PathPrefix(")) {
@@ -61,9 +61,9 @@ static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_p
     }
 }
 
-static void join_places(struct rule_reader *r, struct traefik_places *a,
-                        const struct traefik_places *b) {
-    struct traefik_places both = {0};
+static void join_places(struct rule_reader *r, struct traefik_matches *a,
+                        const struct traefik_matches *b) {
+    struct traefik_matches both = {0};
     for (size_t i = 0; i < a->n; i++)
         for (size_t k = 0; k < b->n; k++) {
             if ((a->v[i].host && b->v[k].host) || (a->v[i].path && b->v[k].path))
@@ -75,12 +75,12 @@ static void join_places(struct rule_reader *r, struct traefik_places *a,
 }
 
 /* Adds to RET. */
-static void read_either(struct rule_reader *r, unsigned depth, struct traefik_places *ret) {
+static void read_either(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
     do {
-        struct traefik_places all = {0};
+        struct traefik_matches all = {0};
         read_matcher(r, depth, &all);
         while (rule_takes(r, "&&")) {
-            struct traefik_places more = {0};
+            struct traefik_matches more = {0};
             read_matcher(r, depth, &more);
             join_places(r, &all, &more);
         }
@@ -88,7 +88,7 @@ static void read_either(struct rule_reader *r, unsigned depth, struct traefik_pl
     } while (rule_takes(r, "||"));
 }
 
-const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_places *ret) {
+const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_matches *ret) {
     struct rule_reader r = {c, rule, NULL};
     ret->n = 0;
     read_either(&r, 0, ret);

@@ -6,7 +6,7 @@
 #include "cf.h"
 #include "proto/validate/route.h"
 
-struct traefik_places {
+struct traefik_matches {
     struct {
         const char *host, *path; /* PATH: NULL for all */
     } v[ROUTES_OF_SERVICE_MAX];
@@ -14,6 +14,6 @@ struct traefik_places {
 };
 
 /* Returns NULL, or why RULE is unsupported. */
-const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_places *ret);
+const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_matches *ret);
 
 #endif

@@ -41,8 +41,8 @@ static void look_at_word(struct compose_project *c, const struct cf_node *n,
               k->done[1] ? "are" : "is", k->why);
 }
 
-void cf_look_at_value(struct compose_project *c, const struct cf_node *n, const char *s,
-                      int (*value)(const char *s, struct err *err)) {
+void cf_check_value(struct compose_project *c, const struct cf_node *n, const char *s,
+                    int (*value)(const char *s, struct err *err)) {
     struct err err = {0};
     int r = value(s, &err);
     if (r == -ENOMEM) cf_no_memory(c);
@@ -51,11 +51,11 @@ void cf_look_at_value(struct compose_project *c, const struct cf_node *n, const 
 
 static void look_at_values(struct compose_project *c, const struct cf_node *n,
                            const struct cf_key *k) {
-    if (n->kind == CF_STR) cf_look_at_value(c, n, n->s, k->fine);
+    if (n->kind == CF_STR) cf_check_value(c, n, n->s, k->fine);
     for (uint32_t i = 0; n->kind == CF_SEQ && i < n->n; i++)
-        if (n->items[i]->kind == CF_STR) cf_look_at_value(c, n->items[i], n->items[i]->s, k->fine);
+        if (n->items[i]->kind == CF_STR) cf_check_value(c, n->items[i], n->items[i]->s, k->fine);
     for (uint32_t i = 0; n->kind == CF_MAP && i < n->n; i++)
-        cf_look_at_value(c, n->entries[i].value, n->entries[i].key, k->fine);
+        cf_check_value(c, n->entries[i].value, n->entries[i].key, k->fine);
 }
 
 static void look(struct compose_project *c, const struct cf_node *n, const struct cf_key *k) {

@@ -73,7 +73,7 @@ static void check_neighbours(struct compose_project *c, const struct cf_node *mo
                              const struct cf_node *list) {
     for (uint32_t i = 0; list && i < list->n; i++) {
         struct constraint of;
-        if (constraint_parse_leaning(list->items[i]->s, &of, NULL) == 0 &&
+        if (constraint_parse_affinity(list->items[i]->s, &of, NULL) == 0 &&
             constraint_is_service(&of) && !cf_get(cf_get(model, "services"), of.value) &&
             !cf_get(c->inactive, of.value))
             cf_issue(c, list->items[i], "undefined-service",

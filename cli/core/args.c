@@ -19,7 +19,7 @@ struct parser {
     char **argv; /* the rest */
 };
 
-int args_wrong(const struct usage *u, const char *fmt, ...) {
+int args_error(const struct usage *u, const char *fmt, ...) {
     va_list ap;
     va_start(ap, fmt);
     fputs("orlop: ", stderr);
@@ -32,7 +32,7 @@ int args_wrong(const struct usage *u, const char *fmt, ...) {
 int args_format(const struct usage *u, const char *format, bool *ret_json) {
     *ret_json = format && str_eq(format, "json");
     if (*ret_json || !format || str_eq(format, "table")) return 0;
-    return args_wrong(u, "--format: '%s' is neither 'table' nor 'json'", format);
+    return args_error(u, "--format: '%s' is neither 'table' nor 'json'", format);
 }
 
 static void add(struct parser *p, struct opt o) {
@@ -132,9 +132,9 @@ static int set(const struct parser *p, const struct opt *o, const char *shown, c
         return 0;
     case OPT_NUMBER:
         if (str_to_u32(value, UINT32_MAX, o->to) == 0) return 0;
-        return args_wrong(p->usage, "%s: '%s' is not a number", shown, value);
+        return args_error(p->usage, "%s: '%s' is not a number", shown, value);
     case OPT_REFUSED:
-        return args_wrong(p->usage, "option '%s' is not supported: %s", shown, o->help);
+        return args_error(p->usage, "option '%s' is not supported: %s", shown, o->help);
     }
     return EXIT_USAGE;
 }
@@ -148,7 +148,7 @@ static int unknown_long(struct parser *p, const char *name, size_t len) {
         if (p->opts[i].name && args_is_shown(&p->opts[i])) names[n++] = p->opts[i].name;
     const char *near = nearest_name(typed, names, n);
     p->unknown = true;
-    return args_wrong(p->usage, "unknown option '--%.*s'%s%s%s", (int) len, name,
+    return args_error(p->usage, "unknown option '--%.*s'%s%s%s", (int) len, name,
                       near ? "; did you mean '--" : "", near ? near : "", near ? "'?" : "");
 }
 
@@ -162,13 +162,13 @@ static int parse_long(struct parser *p, const char *arg) {
     if (!args_takes_value(o)) {
         bool off = eq && str_eq(eq, "=false");
         if (eq && !off && !str_eq(eq, "=true"))
-            return args_wrong(p->usage, "option '--%s' must be true or false", o->name);
+            return args_error(p->usage, "option '--%s' must be true or false", o->name);
         if (off) *(bool *) o->to = o->kind == OPT_CLEAR;
         return off ? 0 : set(p, o, arg, NULL);
     }
     const char *value = eq ? eq + 1 : *p->argv ? *p->argv++ : NULL;
     p->unknown |= !value; /* to Docker it is as bad */
-    if (!value) return args_wrong(p->usage, "option '--%s' needs a value", o->name);
+    if (!value) return args_error(p->usage, "option '--%s' needs a value", o->name);
     return set(p, o, arg, value);
 }
 
@@ -178,7 +178,7 @@ static int parse_letters(struct parser *p, const char *arg) {
         const struct opt *o = by_letter(p, *at);
         if (!o) {
             p->unknown = true;
-            return args_wrong(p->usage, "unknown option '-%c'", *at);
+            return args_error(p->usage, "unknown option '-%c'", *at);
         }
         if (!args_takes_value(o)) {
             int r = set(p, o, arg, NULL);
@@ -187,7 +187,7 @@ static int parse_letters(struct parser *p, const char *arg) {
         }
         const char *value = at[1] ? at + 1 : *p->argv ? *p->argv++ : NULL;
         p->unknown |= !value;
-        if (!value) return args_wrong(p->usage, "option '-%c' needs a value", *at);
+        if (!value) return args_error(p->usage, "option '-%c' needs a value", *at);
         return set(p, o, arg, value);
     }
     return 0;
@@ -217,9 +217,9 @@ static int parse(struct parser *p, int argc, char **argv, struct args *ret) {
 
 static int check_operands(const struct parser *p, const struct args *a) {
     const struct usage *u = p->usage;
-    if (a->n < u->min) return args_wrong(u, "an argument is missing");
+    if (a->n < u->min) return args_error(u, "an argument is missing");
     if (u->max >= 0 && a->n > u->max)
-        return args_wrong(u, "unexpected argument '%s'", a->operands[u->max]);
+        return args_error(u, "unexpected argument '%s'", a->operands[u->max]);
     return 0;
 }
 
@@ -249,7 +249,7 @@ int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, b
     }
     if (!r) r = check_operands(&p, ret);
     if (!r && cli->dry_run && !u->dry_run)
-        r = args_wrong(u, "'%s' does not support --dry-run: nothing was done", argv[0]);
+        r = args_error(u, "'%s' does not support --dry-run: nothing was done", argv[0]);
     return end(ret, r);
 }
 
@@ -276,7 +276,7 @@ int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret) 
     }
     int r = parse(&p, argc, argv, ret);
     struct err err = {0};
-    if (!r && looks_set(ansi, progress, &err) < 0) r = args_wrong(&u, "%s", err.text);
+    if (!r && style_set(ansi, progress, &err) < 0) r = args_error(&u, "%s", err.text);
     if (!r && old_names)
         fputs("orlop: --compatibility has no effect: names of containers have dashes\n", stderr);
     cli->unknown_option = p.unknown;

@@ -62,7 +62,7 @@ void args_print_examples(FILE *out, const char *examples);
 /* Parses the options before the command name. */
 must_use int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret);
 /* Prints what is wrong and the usage line. Returns EXIT_USAGE. */
-int args_wrong(const struct usage *u, const char *fmt, ...) printf_like(2, 3);
+int args_error(const struct usage *u, const char *fmt, ...) printf_like(2, 3);
 /* Converts a result of args_parse to an exit code. */
 static inline int args_exit(int r) {
     return r == ARGS_HELP ? EXIT_OK : r;

@@ -45,14 +45,14 @@ static bool leads_to_output(const char *path) {
            is_same(&st, &out) && lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-int part_file_open(struct part_file *f, const char *path, mode_t mode, struct err *err) {
+int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode, struct err *err) {
     struct stat st;
     if (leads_to_output(path)) {
-        *f = (struct part_file){.path = path, .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)};
+        *f = (struct atomic_file){.path = path, .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)};
         return f->fd < 0 ? err_set(err, -errno, "write %s", path) : 0;
     }
     bool itself = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
-    *f = (struct part_file){.path = path};
+    *f = (struct atomic_file){.path = path};
     if (!itself) f->part = need(mem_printf("%s.part", path));
     f->fd = itself ? open_itself(path, err) : open_part(f->part, mode, err);
     if (f->fd >= 0) return 0;
@@ -63,31 +63,31 @@ int part_file_open(struct part_file *f, const char *path, mode_t mode, struct er
     return r;
 }
 
-int part_file_open_over(struct part_file *f, const char *path, struct err *err) {
+int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *err) {
     struct stat was, st;
-    if (lstat(path, &was) < 0) return part_file_open(f, path, 0666, err);
+    if (lstat(path, &was) < 0) return atomic_file_open(f, path, 0666, err);
     bool link = S_ISLNK(was.st_mode), file = S_ISREG(was.st_mode);
     /* Anybody may have given a file its second name. */
     if (!owner_is_trusted(was.st_uid) || !(link || (file && was.st_nlink == 1)))
-        return part_file_open(f, path, file ? was.st_mode & 0666 : 0666, err);
+        return atomic_file_open(f, path, file ? was.st_mode & 0666 : 0666, err);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? O_CREAT : O_NOFOLLOW), 0666);
     if (fd < 0 || lstat(path, &st) < 0 || (file && fstat(fd, &st) < 0))
         return err_set(err, -errno, "write %s", path);
     if (!is_same(&was, &st) || st.st_uid != was.st_uid)
         return err_say(err, -EEXIST, "%s was replaced while it was opened", path);
-    *f = (struct part_file){.path = path, .fd = steal_fd(&fd), .over = true};
+    *f = (struct atomic_file){.path = path, .fd = steal_fd(&fd), .over = true};
     return 0;
 }
 
 /* Only now: a command that fails before its first byte, as for a wrong name, must leave the file as it was. */
-static int cut_old_rest(const struct part_file *f, int r, struct err *err) {
+static int cut_old_rest(const struct atomic_file *f, int r, struct err *err) {
     off_t end = lseek(f->fd, 0, SEEK_CUR);
     if (end < 0 || (end == 0 && r < 0)) return r;
     bool done = ftruncate(f->fd, end) == 0 || errno == EINVAL; /* a device */
     return done || r < 0 ? r : err_set(err, -errno, "write %s", f->path);
 }
 
-int part_file_end(struct part_file *f, int r, struct err *err) {
+int atomic_file_end(struct atomic_file *f, int r, struct err *err) {
     if (f->over) r = cut_old_rest(f, r, err);
     if (r == 0 && f->part && fsync(f->fd) < 0) r = err_set(err, -errno, "write %s", f->part);
     fd_close(&f->fd);

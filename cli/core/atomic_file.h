@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 
-struct part_file {
+struct atomic_file {
     int fd;
     const char *path; /* borrowed */
     char *part;       /* temporary name; NULL: writing to PATH */
@@ -16,10 +16,11 @@ struct part_file {
 };
 
 /* MODE: of a new file. */
-must_use int part_file_open(struct part_file *f, const char *path, mode_t mode, struct err *err);
+must_use int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode,
+                              struct err *err);
 /* The same, but overwrites the user's own file, or own symlink's target, in place. */
-must_use int part_file_open_over(struct part_file *f, const char *path, struct err *err);
+must_use int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *err);
 /* Commits the file if R is 0; otherwise deletes the temporary file. Returns R or a new error. */
-must_use int part_file_end(struct part_file *f, int r, struct err *err);
+must_use int atomic_file_end(struct atomic_file *f, int r, struct err *err);
 
 #endif

@@ -47,19 +47,19 @@ int cli_paths(struct cli *cli) {
     return cli_fail(EXIT_USAGE, "%s", err.text);
 }
 
-static void print_verbs(FILE *out, const struct verb *verbs) {
-    for (const struct verb *v = verbs; v->name; v++)
+static void print_verbs(FILE *out, const struct cli_command *verbs) {
+    for (const struct cli_command *v = verbs; v->name; v++)
         fprintf(out, "  %-10s %s\n", v->name, v->summary);
 }
 
-int cli_group(struct cli *cli, int argc, char **argv, const struct verb *verbs) {
+int cli_group(struct cli *cli, int argc, char **argv, const struct cli_command *verbs) {
     const char *verb = argc > 1 ? argv[1] : NULL;
     if (cli->reader) {
         cli->reader->group(cli->reader->ctx, verbs);
         return 0;
     }
     bool help = verb && (str_eq(verb, "--help") || str_eq(verb, "-h"));
-    for (const struct verb *v = verbs; verb && v->name; v++)
+    for (const struct cli_command *v = verbs; verb && v->name; v++)
         if (str_eq(v->name, verb)) return v->run(cli, argc - 1, argv + 1);
     FILE *out = help ? stdout : stderr;
     if (verb && !help) fprintf(out, "orlop: unknown command '%s %s'\n", argv[0], verb);

@@ -21,16 +21,16 @@ struct project_flags {
 
 enum called { CALLED_ORLOP, CALLED_COMPOSE }; /* mode.h */
 
-struct verb;
+struct cli_command;
 struct usage;
 struct opt;
 struct simulator;
-struct compose_held;
+struct compose_frozen;
 
 /* Visitor that lists commands and options without running them, for completions and man pages. */
 struct cli_reader {
     void (*verb)(void *ctx, const struct usage *u, const struct opt *opts, int n);
-    void (*group)(void *ctx, const struct verb *verbs);
+    void (*group)(void *ctx, const struct cli_command *verbs);
     void *ctx;
 };
 
@@ -47,16 +47,16 @@ struct cli {
     const char *tenant;              /* the tenant that an administrator acts for; NULL: none */
     struct paths paths;              /* valid after cli_paths() */
     struct project_flags project;
-    struct compose_held *held; /* project_hold; NULL: files are read as they are */
+    struct compose_frozen *held; /* project_freeze; NULL: files are read as they are */
 };
 
-struct verb {
+struct cli_command {
     const char *name;
     const char *summary;
     int (*run)(struct cli *cli, int argc, char **argv);
 };
 
-extern const struct verb cli_verbs[]; /* ends with a NULL name */
+extern const struct cli_command cli_commands[]; /* ends with a NULL name */
 
 int cmd_app(struct cli *cli, int argc, char **argv);
 int cmd_build(struct cli *cli, int argc, char **argv);
@@ -136,7 +136,7 @@ enum exit_code cli_exit_of(int code);
 /* Fill cli->paths. An exit code; 0 = done. */
 must_use int cli_paths(struct cli *cli);
 /* Dispatches `orlop GROUP COMMAND ...`. */
-int cli_group(struct cli *cli, int argc, char **argv, const struct verb *verbs);
+int cli_group(struct cli *cli, int argc, char **argv, const struct cli_command *verbs);
 /* Returns P; aborts if that allocation failed. */
 #define need(p)                                                                                    \
     ({                                                                                             \

@@ -19,7 +19,7 @@ const struct mode *mode_of(const struct cli *cli) {
     return &modes[cli->called];
 }
 
-const char *mode_missing_verb(const char *verb) {
+const char *mode_missing_command(const char *verb) {
     static const struct {
         const char *verb, *why;
     } missing[] = {

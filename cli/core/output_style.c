@@ -14,7 +14,7 @@ static struct {
     bool quiet;
 } looks;
 
-int looks_set(const char *ansi, const char *progress, struct err *err) {
+int style_set(const char *ansi, const char *progress, struct err *err) {
     if (ansi && !str_eq(ansi, "auto") && !str_eq(ansi, "never") && !str_eq(ansi, "always"))
         return err_say(err, -EINVAL, "--ansi: '%s' is not auto, never or always", ansi);
     if (progress && !str_eq(progress, "auto") && !str_eq(progress, "tty") &&
@@ -28,17 +28,17 @@ int looks_set(const char *ansi, const char *progress, struct err *err) {
     return 0;
 }
 
-bool looks_colored(int fd) {
+bool style_colored(int fd) {
     if (looks.ansi != AUTO) return looks.ansi == ALWAYS;
     return isatty(fd) && !getenv("NO_COLOR");
 }
 
-bool looks_redrawn(int fd) {
+bool style_redrawn(int fd) {
     const char *term = getenv("TERM");
     if (looks.redrawn != AUTO) return looks.redrawn == ALWAYS;
     return looks.ansi != NEVER && isatty(fd) && term && !str_eq(term, "dumb");
 }
 
-bool looks_quiet(void) {
+bool style_quiet(void) {
     return looks.quiet;
 }

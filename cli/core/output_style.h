@@ -8,9 +8,9 @@
 #include "proto/base/err.h"
 
 /* NULL means auto-detect. Returns -EINVAL for an unknown value. */
-must_use int looks_set(const char *ansi, const char *progress, struct err *err);
-bool looks_colored(int fd);
-bool looks_redrawn(int fd); /* progress is redrawn in place */
-bool looks_quiet(void);     /* progress is hidden */
+must_use int style_set(const char *ansi, const char *progress, struct err *err);
+bool style_colored(int fd);
+bool style_redrawn(int fd); /* progress is redrawn in place */
+bool style_quiet(void);     /* progress is hidden */
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "cli/compose/schema.h"
 
-int amount_cpus(const char *s, uint64_t *ret_millis) {
+int quantity_cpus(const char *s, uint64_t *ret_millis) {
     char *end;
     double v = strtod(s, &end);
     if (end == s || *end || !(v >= 0 && v <= 1e6)) return -EINVAL;
@@ -14,7 +14,7 @@ int amount_cpus(const char *s, uint64_t *ret_millis) {
     return 0;
 }
 
-int amount_bytes(const char *s, uint64_t *ret) {
+int quantity_bytes(const char *s, uint64_t *ret) {
     int64_t bytes;
     if (cf_parse_size(s, &bytes) || bytes < 0) return -EINVAL;
     *ret = (uint64_t) bytes;

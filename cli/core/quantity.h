@@ -7,7 +7,7 @@
 
 #include "proto/base/err.h"
 
-must_use int amount_cpus(const char *s, uint64_t *ret_millis); /* "2", "0.5"; a million at most */
-must_use int amount_bytes(const char *s, uint64_t *ret);       /* "512m", "4g" */
+must_use int quantity_cpus(const char *s, uint64_t *ret_millis); /* "2", "0.5"; a million at most */
+must_use int quantity_bytes(const char *s, uint64_t *ret);       /* "512m", "4g" */
 
 #endif

@@ -10,19 +10,19 @@
 
 enum { FILE_MAX = 8 << 20 };
 
-static const struct shape login[] = {
-    {"username password auth email serveraddress identitytoken", SHAPE_TEXT, NULL}, {0}};
-static const struct shape each_login = {"", SHAPE_OBJECT, login};
+static const struct schema login[] = {
+    {"username password auth email serveraddress identitytoken", SCHEMA_TEXT, NULL}, {0}};
+static const struct schema each_login = {"", SCHEMA_OBJECT, login};
 
 /* No container of a step stays, whatever `rm` and `forcerm` say; `q`, `version` and `cachefrom` are the worker's. */
-const struct shape docker_build_shape[] = {
-    {"t extrahosts cachefrom", SHAPE_TEXTS, NULL},
-    {"dockerfile target networkmode platform version", SHAPE_TEXT, NULL},
-    {"nocache pull q rm forcerm prune", SHAPE_FLAG, NULL},
-    {"shmsize", SHAPE_COUNT, NULL},
-    {"buildargs labels", SHAPE_PAIRS, NULL},
-    {"ulimits", SHAPE_OBJECTS, create_ulimit_shape},
-    {"logins", SHAPE_MAP, &each_login},
+const struct schema docker_build_schema[] = {
+    {"t extrahosts cachefrom", SCHEMA_TEXTS, NULL},
+    {"dockerfile target networkmode platform version", SCHEMA_TEXT, NULL},
+    {"nocache pull q rm forcerm prune", SCHEMA_FLAG, NULL},
+    {"shmsize", SCHEMA_COUNT, NULL},
+    {"buildargs labels", SCHEMA_PAIRS, NULL},
+    {"ulimits", SCHEMA_OBJECTS, create_ulimit_schema},
+    {"logins", SCHEMA_MAP, &each_login},
     {0}};
 
 /* --- the wish ---------------------------------------------------------------------------------- */
@@ -69,8 +69,8 @@ static int add_parameter(json_t *to, const char *name, const char *text, struct 
 }
 
 static int check_wish(const json_t *wish, struct err *err) {
-    const char *version = shape_text(wish, "version"), *file = shape_text(wish, "dockerfile"),
-               *platform = shape_text(wish, "platform");
+    const char *version = schema_text(wish, "version"), *file = schema_text(wish, "dockerfile"),
+               *platform = schema_text(wish, "platform");
     auto_free char *parts = need(mem_printf("/%s/", file));
     if (*version && !str_eq(version, "1"))
         return err_say(err, -EINVAL,
@@ -83,15 +83,15 @@ static int check_wish(const json_t *wish, struct err *err) {
     return 0;
 }
 
-json_t *docker_build_wish(const struct strv *query, json_t *logins, const char *name,
-                          struct err *err) {
+json_t *docker_build_options(const struct strv *query, json_t *logins, const char *name,
+                             struct err *err) {
     json_t *sent = need(json_pack("{s:[], s:[], s:O?}", "t", "extrahosts", "logins", logins));
     int r = 0;
     for (size_t i = 0; !r && i + 1 < query->n; i += 2)
         r = add_parameter(sent, query->v[i], query->v[i + 1], err);
     if (!json_array_size(json_object_get(sent, "t")))
         create_push(json_object_get(sent, "t"), json_string(name));
-    json_t *wish = r ? NULL : shape_read(sent, docker_build_shape, err);
+    json_t *wish = r ? NULL : schema_validate(sent, docker_build_schema, err);
     json_decref(sent);
     if (wish && check_wish(wish, err) == 0) return wish;
     json_decref(wish);

@@ -7,12 +7,12 @@
 #include "proto/base/str.h"
 #include "schema.h"
 
-extern const struct shape docker_build_shape[];
+extern const struct schema docker_build_schema[];
 
 /* Returns the validated options (a new reference), or NULL with ERR naming the parameter. QUERY alternates names and
  * values. LOGINS is `X-Registry-Config`, or NULL. NAME is used if no tag is given. */
-json_t *docker_build_wish(const struct strv *query, json_t *logins, const char *name,
-                          struct err *err);
+json_t *docker_build_options(const struct strv *query, json_t *logins, const char *name,
+                             struct err *err);
 
 /* Generate the Compose file and a Docker config.json from the options. Free with mem_free. */
 char *docker_build_file(const json_t *wish, const char *context);

@@ -304,7 +304,7 @@ static json_t *hosts(const Orlop__Service *s) {
 }
 
 json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                           const struct docker_around *x) {
+                           const struct docker_related *x) {
     json_t *j = need(json_pack(
         "{s:o, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
         "RestartPolicy", restart(s->restart), "Privileged", (int) s->privileged, "ReadonlyRootfs",

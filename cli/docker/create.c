@@ -221,8 +221,8 @@ static void note_idle(Orlop__Service *s, const json_t *config, json_t *warnings,
 
 /* Those of Docker's own that Orlop lacks are a Compose file's to speak of. */
 static int check_drivers(const json_t *host, const json_t *file, struct err *err) {
-    const char *volumes = shape_text(host, "VolumeDriver"),
-               *logs = shape_text(json_object_get(host, "LogConfig"), "Type");
+    const char *volumes = schema_text(host, "VolumeDriver"),
+               *logs = schema_text(json_object_get(host, "LogConfig"), "Type");
     if (*volumes && !str_eq(volumes, "local") && json_object_size(json_object_get(file, "volumes")))
         return err_say(err, -EINVAL,
                        "HostConfig.VolumeDriver: only \"local\" is supported by Orlop");
@@ -243,14 +243,16 @@ static int check_image(const json_t *image, struct err *err) {
 }
 
 /* FILE's one service. */
-static int fill(json_t *file, json_t *config, const struct docker_wish *w, struct err *err) {
+static int fill(json_t *file, json_t *config, const struct docker_create_options *w,
+                struct err *err) {
     if (check_image(w->image, err) < 0) return -EINVAL;
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
     json_t *host = create_take(config, "HostConfig"),
            *networking = create_take(config, "NetworkingConfig");
     create_hide_joined(host);
     add_labels(config, w->image);
-    if (shape_flag(config, "NetworkDisabled")) create_set(host, "NetworkMode", json_string("none"));
+    if (schema_flag(config, "NetworkDisabled"))
+        create_set(host, "NetworkMode", json_string("none"));
     int r = create_ports(config, host, w->image, service, err);
     if (!r) r = create_mounts(config, host, w, file, service, err);
     if (!r) r = check_drivers(host, file, err);
@@ -269,8 +271,9 @@ static json_t *new_file(const char *container) {
                           container, "volumes", "networks"));
 }
 
-json_t *docker_container_file(const json_t *body, const struct docker_wish *w, struct err *err) {
-    json_t *config = shape_read(body, create_shape, err);
+json_t *docker_container_file(const json_t *body, const struct docker_create_options *w,
+                              struct err *err) {
+    json_t *config = schema_validate(body, create_schema, err);
     if (!config) return NULL;
     json_t *file = new_file(w->container);
     int r = fill(file, config, w, err);
@@ -280,9 +283,9 @@ json_t *docker_container_file(const json_t *body, const struct docker_wish *w, s
     return NULL;
 }
 
-int docker_create(const json_t *body, const struct docker_wish *w, struct arena *a,
+int docker_create(const json_t *body, const struct docker_create_options *w, struct arena *a,
                   Orlop__App **ret, json_t *warnings, struct err *err) {
-    json_t *config = shape_read(body, create_shape, err);
+    json_t *config = schema_validate(body, create_schema, err);
     if (!config) return -EINVAL;
     json_t *file = new_file(w->container);
     struct buf words;

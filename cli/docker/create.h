@@ -10,7 +10,7 @@
 #include "manifest.pb-c.h"
 #include "proto/codec/arena.h"
 
-struct docker_wish {
+struct docker_create_options {
     const char *container, *app; /* CONTAINER also names the service */
     json_t *image;               /* its `Config`, for labels, ports and volumes; NULL: not known */
     /* Each name from docker_others -> that container's `inspect` output. */
@@ -20,11 +20,12 @@ struct docker_wish {
 };
 
 /* Allocates *RET in A, and appends to the array WARNINGS for ignored fields. -EINVAL: ERR names the field. */
-must_use int docker_create(const json_t *body, const struct docker_wish *wish, struct arena *a,
-                           Orlop__App **ret, json_t *warnings, struct err *err);
+must_use int docker_create(const json_t *body, const struct docker_create_options *wish,
+                           struct arena *a, Orlop__App **ret, json_t *warnings, struct err *err);
 
 /* Returns only the Compose file, without `container:` modes. A new reference, or NULL with ERR. */
-json_t *docker_container_file(const json_t *body, const struct docker_wish *wish, struct err *err);
+json_t *docker_container_file(const json_t *body, const struct docker_create_options *wish,
+                              struct err *err);
 
 /* The other containers that the validated BODY refers to, as the keys of an object. */
 json_t *docker_others(const json_t *body);

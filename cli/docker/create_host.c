@@ -21,7 +21,7 @@ static int add_port(json_t *ports, const char *name, const json_t *at, struct er
         return err_say(err, -EINVAL, "HostConfig.PortBindings: invalid port \"%.64s\"", name);
     json_t *one = need(json_pack("{s:i, s:s}", "target", (int) target, "protocol",
                                  name[n] ? name + n + 1 : "tcp"));
-    const char *address = shape_text(at, "HostIp"), *published = shape_text(at, "HostPort");
+    const char *address = schema_text(at, "HostIp"), *published = schema_text(at, "HostPort");
     if (*address) create_set(one, "host_ip", json_string(address));
     if (*published && !str_eq(published, "0")) create_set(one, "published", json_string(published));
     create_push(ports, one);
@@ -59,7 +59,7 @@ int create_ports(json_t *config, json_t *host, const json_t *image, json_t *serv
                  struct err *err) {
     json_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
            *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
-    bool publish = shape_flag(host, "PublishAllPorts");
+    bool publish = schema_flag(host, "PublishAllPorts");
     if (json_is_object(json_object_get(image, "ExposedPorts")))
         ensure(json_object_update_missing(exposed, json_object_get(image, "ExposedPorts")) == 0);
     int r = add_bindings(ports, bindings, err);
@@ -88,8 +88,8 @@ static void name_volume(json_t *file, const char *name, json_t *options) {
         create_set(one, "labels", pairs ? pairs : json_deep_copy(labels));
     }
     if (!create_is_default(more)) create_set(one, "driver_opts", json_deep_copy(more));
-    if (*shape_text(driver, "Name"))
-        create_set(one, "driver", json_string(shape_text(driver, "Name")));
+    if (*schema_text(driver, "Name"))
+        create_set(one, "driver", json_string(schema_text(driver, "Name")));
     create_set(volumes, name, one);
 }
 
@@ -111,22 +111,22 @@ static int add_bind(json_t *file, json_t *volumes, const char *text, struct err 
 
 static json_t *bind_options(const json_t *from) {
     json_t *out =
-        need(json_pack("{s:b}", "create_host_path", shape_flag(from, "CreateMountpoint")));
-    if (*shape_text(from, "Propagation"))
-        create_set(out, "propagation", json_string(shape_text(from, "Propagation")));
-    const char *recursive = shape_flag(from, "NonRecursive")             ? "disabled"
-                            : shape_flag(from, "ReadOnlyNonRecursive")   ? "writable"
-                            : shape_flag(from, "ReadOnlyForceRecursive") ? "readonly"
-                                                                         : NULL;
+        need(json_pack("{s:b}", "create_host_path", schema_flag(from, "CreateMountpoint")));
+    if (*schema_text(from, "Propagation"))
+        create_set(out, "propagation", json_string(schema_text(from, "Propagation")));
+    const char *recursive = schema_flag(from, "NonRecursive")             ? "disabled"
+                            : schema_flag(from, "ReadOnlyNonRecursive")   ? "writable"
+                            : schema_flag(from, "ReadOnlyForceRecursive") ? "readonly"
+                                                                          : NULL;
     if (recursive) create_set(out, "recursive", json_string(recursive));
     return out;
 }
 
 static json_t *volume_options(const json_t *from) {
     json_t *out = need(json_object());
-    if (shape_flag(from, "NoCopy")) create_set(out, "nocopy", json_true());
-    if (*shape_text(from, "Subpath"))
-        create_set(out, "subpath", json_string(shape_text(from, "Subpath")));
+    if (schema_flag(from, "NoCopy")) create_set(out, "nocopy", json_true());
+    if (*schema_text(from, "Subpath"))
+        create_set(out, "subpath", json_string(schema_text(from, "Subpath")));
     return out;
 }
 
@@ -139,12 +139,12 @@ static json_t *tmpfs_options(const json_t *from) {
 }
 
 static void add_mount(json_t *file, json_t *volumes, json_t *m) {
-    const char *type = shape_text(m, "Type"), *source = shape_text(m, "Source"),
-               *hint = shape_text(m, "Consistency");
+    const char *type = schema_text(m, "Type"), *source = schema_text(m, "Source"),
+               *hint = schema_text(m, "Consistency");
     json_t *options = json_object_get(m, "VolumeOptions"),
-           *out = need(json_pack("{s:s, s:s}", "type", type, "target", shape_text(m, "Target")));
+           *out = need(json_pack("{s:s, s:s}", "type", type, "target", schema_text(m, "Target")));
     if (*source) create_set(out, "source", json_string(source));
-    if (shape_flag(m, "ReadOnly")) create_set(out, "read_only", json_true());
+    if (schema_flag(m, "ReadOnly")) create_set(out, "read_only", json_true());
     if (*hint && !str_eq(hint, "default")) create_set(out, "consistency", json_string(hint));
     if (str_eq(type, "volume")) name_volume(file, source, options);
     if (str_eq(type, "bind"))
@@ -163,7 +163,7 @@ static size_t without_slashes(const char *path, size_t n) {
 /* MOUNT is "SOURCE:TARGET[:OPTIONS]", or an object. */
 static const char *target_of(const json_t *mount, size_t *ret_len) {
     const char *text = json_string_value(mount),
-               *at = text ? text + strcspn(text, ":") + 1 : shape_text(mount, "target");
+               *at = text ? text + strcspn(text, ":") + 1 : schema_text(mount, "target");
     *ret_len = without_slashes(at, strcspn(at, text ? ":" : ""));
     return at;
 }
@@ -205,7 +205,7 @@ static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
     json_t *each;
     size_t i;
     json_array_foreach(volumes, i, each) {
-        if (!str_eq(shape_text(each, "type"), "volume") || json_object_get(each, "source"))
+        if (!str_eq(schema_text(each, "type"), "volume") || json_object_get(each, "source"))
             continue;
         auto_free char *text = need(mem_printf("%s %zu", app, i));
         create_set(each, "source", json_string(docker_id_of(text, name)));
@@ -227,7 +227,7 @@ static int add_borrowed(const json_t *host, const json_t *others, json_t *file, 
     return r;
 }
 
-int create_mounts(json_t *config, json_t *host, const struct docker_wish *w, json_t *file,
+int create_mounts(json_t *config, json_t *host, const struct docker_create_options *w, json_t *file,
                   json_t *service, struct err *err) {
     json_t *volumes = need(json_array()), *unnamed = create_take(config, "Volumes"),
            *tmpfs = create_take(host, "Tmpfs"), *each,
@@ -273,8 +273,8 @@ static bool is_bridge(const char *name) {
 static void add_network(json_t *file, json_t *networks, const char *name, const json_t *endpoint) {
     bool bridge = is_bridge(name);
     json_t *out = need(json_object()), *aliases = json_object_get(endpoint, "Aliases");
-    const char *key = bridge ? CREATE_BRIDGE : name, *mac = shape_text(endpoint, "MacAddress"),
-               *address = shape_text(json_object_get(endpoint, "IPAMConfig"), "IPv4Address");
+    const char *key = bridge ? CREATE_BRIDGE : name, *mac = schema_text(endpoint, "MacAddress"),
+               *address = schema_text(json_object_get(endpoint, "IPAMConfig"), "IPv4Address");
     if (json_array_size(aliases)) create_set(out, "aliases", json_deep_copy(aliases));
     if (*address) create_set(out, "ipv4_address", json_string(address));
     if (*mac) create_set(out, "mac_address", json_string(mac));
@@ -284,7 +284,7 @@ static void add_network(json_t *file, json_t *networks, const char *name, const 
 }
 
 void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service) {
-    const char *name = shape_text(host, "NetworkMode"), *key;
+    const char *name = schema_text(host, "NetworkMode"), *key;
     if (str_eq(name, "none") || str_eq(name, "host") || str_starts(name, "container:")) {
         create_set(service, "network_mode", json_string(name));
     } else {
@@ -315,7 +315,7 @@ void create_block_devices(json_t *host, json_t *service) {
         json_t *all = need(json_array());
         json_array_foreach(json_object_get(host, lists[i][0]), k, each) {
             json_t *rate = json_object_get(each, i ? "Rate" : "Weight");
-            create_push(all, json_pack("{s:s, s:O}", "path", shape_text(each, "Path"), lists[i][2],
+            create_push(all, json_pack("{s:s, s:O}", "path", schema_text(each, "Path"), lists[i][2],
                                        rate ? rate : json_null()));
         }
         if (json_array_size(all)) create_set(out, lists[i][1], json_incref(all));

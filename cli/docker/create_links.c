@@ -39,7 +39,7 @@ int create_links(const json_t *host, json_t *networking, const json_t *others, j
         auto_free char *name = create_first_word(each);
         const json_t *other;
         if (create_find_other(others, "Links", name, &other, err) < 0) return -EINVAL;
-        add_link(list, shape_text(other, "Name"), each);
+        add_link(list, schema_text(other, "Name"), each);
     }
     json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
         json_array_foreach(json_object_get(endpoint, "Links"), i, each) { /* it may come later */

@@ -93,7 +93,7 @@ json_t *create_ulimits(const json_t *v) {
             json_decref(out);
             return NULL;
         }
-        create_set(out, shape_text(each, "Name"),
+        create_set(out, schema_text(each, "Name"),
                    json_pack("{s:O, s:O}", "soft", soft, "hard", hard));
     }
     return out;
@@ -103,10 +103,10 @@ json_t *create_devices(const json_t *v) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(v, i, each) {
-        const char *access = shape_text(each, "CgroupPermissions");
+        const char *access = schema_text(each, "CgroupPermissions");
         create_push(out,
-                    json_sprintf("%s:%s:%s", shape_text(each, "PathOnHost"),
-                                 shape_text(each, "PathInContainer"), *access ? access : "rwm"));
+                    json_sprintf("%s:%s:%s", schema_text(each, "PathOnHost"),
+                                 schema_text(each, "PathInContainer"), *access ? access : "rwm"));
     }
     return out;
 }
@@ -120,8 +120,8 @@ json_t *create_device_requests(const json_t *v) {
                *options = json_object_get(each, "Options"),
                *first = json_array_get(json_object_get(each, "Capabilities"), 0);
         json_int_t count = json_integer_value(json_object_get(each, "Count"));
-        if (*shape_text(each, "Driver"))
-            create_set(one, "driver", json_string(shape_text(each, "Driver")));
+        if (*schema_text(each, "Driver"))
+            create_set(one, "driver", json_string(schema_text(each, "Driver")));
         if (count) create_set(one, "count", count < 0 ? json_string("all") : json_integer(count));
         if (!create_is_default(ids)) create_set(one, "device_ids", json_deep_copy(ids));
         if (!create_is_default(options)) create_set(one, "options", json_deep_copy(options));
@@ -133,7 +133,7 @@ json_t *create_device_requests(const json_t *v) {
 
 json_t *create_restart(const json_t *v) {
     json_int_t most = json_integer_value(json_object_get(v, "MaximumRetryCount"));
-    const char *name = shape_text(v, "Name");
+    const char *name = schema_text(v, "Name");
     if (!json_is_object(v)) return NULL;
     return most ? json_sprintf("%s:%lld", name, (long long) most)
                 : json_string(*name ? name : "no");
@@ -141,7 +141,7 @@ json_t *create_restart(const json_t *v) {
 
 json_t *create_logging(const json_t *v) {
     json_t *options = json_object_get(v, "Config"), *out = need(json_object());
-    if (*shape_text(v, "Type")) create_set(out, "driver", json_string(shape_text(v, "Type")));
+    if (*schema_text(v, "Type")) create_set(out, "driver", json_string(schema_text(v, "Type")));
     if (create_is_default(options)) return out;
     json_t *rest = need(json_deep_copy(options));
     (void) json_object_del(rest, "labels"); /* for those who read it: log_details.h */

@@ -13,8 +13,9 @@
 #include "schema.h"
 
 /* Schemas of the body and of parts shared with other bodies. The functions below take validated input. */
-extern const struct shape create_shape[], create_health_shape[], create_ulimit_shape[],
-    create_mount_shape[], create_driver_shape[], create_endpoint_shape[], create_restart_shape[];
+extern const struct schema create_schema[], create_health_schema[], create_ulimit_schema[],
+    create_mount_schema[], create_driver_schema[], create_endpoint_schema[],
+    create_restart_schema[];
 
 void create_set(json_t *to, const char *key, json_t *value); /* takes VALUE */
 void create_push(json_t *list, json_t *value);               /* the same */
@@ -37,17 +38,17 @@ json_t *create_logging(const json_t *v);
 json_t *create_nothing(const json_t *v);
 
 /* These consume groups of related fields, and add the result to SERVICE or the top level of FILE. */
-struct docker_wish;
+struct docker_create_options;
 must_use int create_ports(json_t *config, json_t *host, const json_t *image, json_t *service,
                           struct err *err);
 /* WISH is NULL for a Swarm service, whose anonymous volumes stay unnamed. */
-must_use int create_mounts(json_t *config, json_t *host, const struct docker_wish *wish,
+must_use int create_mounts(json_t *config, json_t *host, const struct docker_create_options *wish,
                            json_t *file, json_t *service, struct err *err);
 void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service);
 void create_block_devices(json_t *host, json_t *service);
 
 /* For `container:NAME` modes in HOST: resolve the name to an ID, hide the mode from the Compose file, and apply it
- * to the loaded service. OTHERS is as in struct docker_wish. */
+ * to the loaded service. OTHERS is as in struct docker_create_options. */
 must_use int create_find_joined(json_t *host, const json_t *others, struct err *err);
 void create_hide_joined(json_t *host);
 void create_join(Orlop__Service *s, const json_t *host, struct arena *a);

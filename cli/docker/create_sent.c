@@ -58,7 +58,7 @@ void docker_keep_options(Orlop__Service *s, const char *network, const json_t *e
 json_t *docker_sent(const Orlop__Service *s) {
     json_t *host = docker_note(s, DOCKER_MADE),
            *body = host ? need(json_pack("{s:o}", "HostConfig", host)) : NULL,
-           *read = body ? shape_read(body, create_shape, NULL) : NULL,
+           *read = body ? schema_validate(body, create_schema, NULL) : NULL,
            *ret = json_incref(json_object_get(read, "HostConfig"));
     json_decref(read);
     json_decref(body);
@@ -76,9 +76,9 @@ static json_t *to_keep(const json_t *host) {
         (void) json_object_del(
             json_object_get(json_object_get(each, "VolumeOptions"), "DriverConfig"), "Options");
     }
-    if (str_eq(shape_text(kept, "IpcMode"), "private")) (void) json_object_del(kept, "IpcMode");
+    if (str_eq(schema_text(kept, "IpcMode"), "private")) (void) json_object_del(kept, "IpcMode");
     json_t *log = json_object_get(kept, "LogConfig");
-    if (log && !*shape_text(log, "Type")) create_set(log, "Type", json_string("json-file"));
+    if (log && !*schema_text(log, "Type")) create_set(log, "Type", json_string("json-file"));
     if (log && !json_object_get(log, "Config")) create_set(log, "Config", json_object());
     return kept;
 }

@@ -21,7 +21,7 @@ json_t *docker_others(const json_t *body) {
     json_t *all = need(json_object()), *each;
     size_t k;
     for (size_t i = 0; i < array_len(modes); i++) {
-        const char *name = join_container(shape_text(host, modes[i]));
+        const char *name = shared_ns_container(schema_text(host, modes[i]));
         if (name) create_set(all, name, json_null());
     }
     for (size_t i = 0; i < array_len(lists); i++)
@@ -43,30 +43,30 @@ int create_find_other(const json_t *others, const char *field, const char *name,
 
 int create_find_joined(json_t *host, const json_t *others, struct err *err) {
     for (size_t i = 0; i < array_len(modes); i++) {
-        const char *name = join_container(shape_text(host, modes[i]));
+        const char *name = shared_ns_container(schema_text(host, modes[i]));
         const json_t *other;
         if (!name) continue;
         if (create_find_other(others, modes[i], name, &other, err) < 0) return -EINVAL;
-        const char *its = shape_text(json_object_get(other, "HostConfig"), modes[i]);
+        const char *its = schema_text(json_object_get(other, "HostConfig"), modes[i]);
         create_set(host, modes[i],
-                   join_container(its) || str_eq(its, "host")
+                   shared_ns_container(its) || str_eq(its, "host")
                        ? json_string(its)
-                       : json_sprintf(JOIN_CONTAINER "%s", shape_text(other, "Id")));
+                       : json_sprintf(SHARED_NS_CONTAINER "%s", schema_text(other, "Id")));
     }
     return 0;
 }
 
 void create_hide_joined(json_t *host) {
     for (size_t i = 0; i < array_len(modes); i++)
-        if (join_container(shape_text(host, modes[i])))
+        if (shared_ns_container(schema_text(host, modes[i])))
             create_set(host, modes[i], json_string(i ? "" : "none"));
 }
 
 void create_join(Orlop__Service *s, const json_t *host, struct arena *a) {
     char **const fields[] = {&s->network_mode, &s->pid_mode, &s->ipc_mode};
     for (size_t i = 0; i < array_len(modes); i++)
-        if (join_container(shape_text(host, modes[i])))
-            *fields[i] = need(arena_strdup(a, shape_text(host, modes[i])));
+        if (shared_ns_container(schema_text(host, modes[i])))
+            *fields[i] = need(arena_strdup(a, schema_text(host, modes[i])));
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
@@ -75,17 +75,17 @@ static int borrow(json_t *to, const json_t *other, bool read_only, struct err *e
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(other, "Mounts"), i, each) {
-        const char *type = shape_text(each, "Type"), *target = shape_text(each, "Destination"),
-                   *source = shape_text(each, str_eq(type, "volume") ? "Name" : "Source");
+        const char *type = schema_text(each, "Type"), *target = schema_text(each, "Destination"),
+                   *source = schema_text(each, str_eq(type, "volume") ? "Name" : "Source");
         if (!str_eq(type, "volume") && !str_eq(type, "bind")) continue;
         if (!*source)
             return err_say(err, -EINVAL,
                            "HostConfig.VolumesFrom: the volume of %s at %s is anonymous and cannot "
                            "be shared outside its app",
-                           shape_text(other, "Name"), target);
+                           schema_text(other, "Name"), target);
         create_set(to, target,
                    json_sprintf("%s:%s%s", source, target,
-                                read_only || !shape_flag(each, "RW") ? ":ro" : ""));
+                                read_only || !schema_flag(each, "RW") ? ":ro" : ""));
     }
     return 0;
 }

@@ -7,14 +7,14 @@
 
 #include "proto/base/buf.h"
 
-struct docker_keys {
+struct detach_keys {
     char all[16];
     size_t n, seen; /* SEEN keys have matched and are withheld */
 };
 
 /* NULL or "" selects the default. Returns false if TEXT is invalid. */
-must_use bool docker_keys_read(const char *text, struct docker_keys *ret);
+must_use bool detach_keys_read(const char *text, struct detach_keys *ret);
 /* Copies input to TO, withholding a partial match. Returns true on a full match, and drops the rest. */
-bool docker_keys_pass(struct docker_keys *k, const char *typed, size_t n, struct buf *to);
+bool detach_keys_pass(struct detach_keys *k, const char *typed, size_t n, struct buf *to);
 
 #endif

@@ -83,7 +83,7 @@ void docker_event_line(const json_t *event, struct buf *out) {
 /* MORE is taken. */
 static json_t *message_at(int64_t unix_ns, const char *type, const char *action, const char *id,
                           json_t *more) {
-    const char *image = shape_text(more, "image");
+    const char *image = schema_text(more, "image");
     json_t *m =
         need(json_pack("{s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "Type", type, "Action", action,
                        "Actor", "ID", id, "Attributes", more, "scope", "local", "time",
@@ -122,7 +122,7 @@ json_t *docker_actor_message(const json_t *actor, const char *action, json_t *mo
                              int64_t unix_ns) {
     if (!more) more = need(json_object());
     ensure(json_object_update_missing(more, json_object_get(actor, "Attributes")) == 0);
-    return message_at(unix_ns, "container", action, shape_text(actor, "ID"), more);
+    return message_at(unix_ns, "container", action, schema_text(actor, "ID"), more);
 }
 
 static json_t *labels_of(const Orlop__Event *e) {

@@ -93,7 +93,7 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
     return image;
 }
 
-json_t *docker_whole_image(const Orlop__ImageInfo *m) {
+json_t *docker_image_full(const Orlop__ImageInfo *m) {
     json_t *image = docker_image(m), *doc = json_loads(m->config_json, 0, NULL),
            *steps = json_object_get(doc, "history");
     take(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
@@ -103,7 +103,7 @@ json_t *docker_whole_image(const Orlop__ImageInfo *m) {
     if (json_object_get(doc, "container_config"))
         set(image, "ContainerConfig",
             json_pack("{s:s}", "Image",
-                      shape_text(json_object_get(doc, "container_config"), "Image")));
+                      schema_text(json_object_get(doc, "container_config"), "Image")));
     set(image, "DockerVersion", json_string(""));
     set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
     set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));
@@ -141,7 +141,7 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
         const Orlop__ImageInfo *m = all->images[i];
         const Orlop__ImageUsage *u = map_get(&by_digest, m->digest);
         json_t *j = docker_listed_image(m);
-        set(j, "Containers", json_integer(shape_integer(users, m->digest)));
+        set(j, "Containers", json_integer(schema_integer(users, m->digest)));
         uint64_t bytes = u ? u->own_bytes + u->shared_bytes : m->size_bytes;
         set(j, "Size", json_integer((json_int_t) bytes));
         if (u) set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
@@ -152,17 +152,17 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
 }
 
 static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, bool last) {
-    const char *created = shape_text(step, "created");
+    const char *created = schema_text(step, "created");
     int64_t ns = 0;
     if (!strchr(created, 'T') || duration_parse_time(created, 0, &ns) < 0)
         ns = m->created_unix_ms * 1000000;
-    json_int_t size = shape_flag(step, "empty_layer") ? 0
-                      : m->n_layers == 1              ? (json_int_t) m->size_bytes
-                                                      : -1;
+    json_int_t size = schema_flag(step, "empty_layer") ? 0
+                      : m->n_layers == 1               ? (json_int_t) m->size_bytes
+                                                       : -1;
     return need(json_pack("{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", last ? m->digest : "<missing>",
                           "Created", (json_int_t) (ns / 1000000000), "CreatedBy",
-                          shape_text(step, "created_by"), "Tags", last ? tags_of(m) : json_null(),
-                          "Size", size, "Comment", shape_text(step, "comment")));
+                          schema_text(step, "created_by"), "Tags", last ? tags_of(m) : json_null(),
+                          "Size", size, "Comment", schema_text(step, "comment")));
 }
 
 json_t *docker_image_history(const Orlop__ImageInfo *m) {

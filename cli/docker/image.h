@@ -14,7 +14,7 @@ enum { DOCKER_IMAGE_VALUES_MAX = 32768 };
 must_use int docker_image_admit(const Orlop__ImageInfo *m, struct err *err);
 /* Returns a new object for {{.Id}}, {{.RepoTags}}, {{.Config.Labels}}, ... M comes from IMAGE_INSPECT. */
 json_t *docker_image(const Orlop__ImageInfo *m);
-json_t *docker_whole_image(const Orlop__ImageInfo *m); /* adds the API-only fields */
+json_t *docker_image_full(const Orlop__ImageInfo *m); /* adds the API-only fields */
 json_t *docker_listed_image(const Orlop__ImageInfo *m);
 /* As `docker system df` lists them. USERS: a digest -> how many containers have it. */
 json_t *docker_measured_images(const Orlop__ImageListAnswer *all,

@@ -117,7 +117,7 @@ json_t *docker_exposed(const Orlop__Service *s) {
 /* By the volume's name; one without a name has none here, and what lies elsewhere no path. Any node may list a volume of
  * that name: only NODE's is the container's. */
 static void set_volume(json_t *mount, const char *key, const char *node,
-                       const struct docker_around *x) {
+                       const struct docker_related *x) {
     const char *name = NULL;
     for (size_t i = 0; x->app && i < x->app->n_volumes; i++)
         if (str_eq(x->app->volumes[i]->key, key)) name = x->app->volumes[i]->name;
@@ -136,7 +136,7 @@ const char *docker_mount_type(const Orlop__Mount *m) {
     return (size_t) m->kind < array_len(kinds) ? kinds[m->kind] : "";
 }
 
-static json_t *mounts(const Orlop__Service *s, const char *node, const struct docker_around *x) {
+static json_t *mounts(const Orlop__Service *s, const char *node, const struct docker_related *x) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
@@ -180,7 +180,7 @@ const char *docker_network_of_key(const Orlop__App *app, const char *key) {
 }
 
 json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                            const struct docker_around *x) {
+                            const struct docker_related *x) {
     if (!str_empty(s->network_mode)) return need(json_string(s->network_mode));
     if (!str_empty(s->network_of))
         return need(json_sprintf("container:%s-%s-%u", t->app, s->network_of, t->slot));
@@ -190,7 +190,7 @@ json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
 }
 
 static void add_network(json_t *to, const char *name, const char *address, const char *gateway,
-                        uint32_t bits, const struct docker_around *x) {
+                        uint32_t bits, const struct docker_related *x) {
     char id[DOCKER_ID_MAX];
     set(to, name,
         json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID",
@@ -199,7 +199,7 @@ static void add_network(json_t *to, const char *name, const char *address, const
 }
 
 static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t address,
-                       const struct docker_around *x) {
+                       const struct docker_related *x) {
     const Orlop__NetworkInfo *n = s->network;
     char quad[STR_IPV4_MAX];
     if (docker_subnet_has(s, address))
@@ -207,7 +207,7 @@ static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t addre
 }
 
 static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                        const struct docker_around *x) {
+                        const struct docker_related *x) {
     json_t *object = need(json_object());
     for (size_t i = 0; i < t->n_addresses; i++) {
         uint32_t address = t->addresses[i]->address;
@@ -217,12 +217,12 @@ static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
     }
     for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
         add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
-    if (*s->network_mode && !join_container(s->network_mode))
+    if (*s->network_mode && !shared_ns_container(s->network_mode))
         add_network(object, s->network_mode, "", "", 0, x);
     return object;
 }
 
-json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_around *around) {
+json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_related *around) {
     static const Orlop__Service none = ORLOP__SERVICE__INIT;
     const Orlop__TaskInfo *t = a->info;
     const Orlop__Service *s = a->spec ? a->spec : &none;

@@ -10,7 +10,7 @@
 #include "index.h"
 
 /* Objects that a container refers to. If one is NULL, the fields derived from it are omitted. */
-struct docker_around {
+struct docker_related {
     const Orlop__App *app; /* for the names of its volumes */
     const Orlop__VolumeListAnswer *volumes;
     Orlop__NetworkInfo *const *networks;
@@ -21,7 +21,7 @@ struct docker_around {
 const char *docker_protocol(Orlop__Port__Protocol p);
 const char *docker_mount_type(const Orlop__Mount *m);
 json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                            const struct docker_around *around);
+                            const struct docker_related *around);
 json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);
@@ -35,14 +35,14 @@ json_t *docker_mount(const Orlop__Mount *m, const char *source);
 void docker_add_limits(json_t *host_config, const Orlop__Resources *r); /* R may be NULL */
 json_t *docker_config(const Orlop__TaskInfo *t, const Orlop__Service *s);
 json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                           const struct docker_around *around);
+                           const struct docker_related *around);
 /* Adds the labels that Docker Compose scripts use to find a container. */
 void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot);
 
-json_t *docker_container(const Orlop__TaskInspectAnswer *t, const struct docker_around *around);
+json_t *docker_container(const Orlop__TaskInspectAnswer *t, const struct docker_related *around);
 /* The same plus the API-only fields. IMAGE is the image's `Config`, or NULL. */
-json_t *docker_whole_container(const Orlop__TaskInspectAnswer *t,
-                               const struct docker_around *around, json_t *image);
+json_t *docker_container_full(const Orlop__TaskInspectAnswer *t,
+                              const struct docker_related *around, json_t *image);
 json_t *docker_service(const Orlop__App *app, const Orlop__Service *s);
 json_t *docker_volume(const Orlop__VolumeInfo *v);
 json_t *docker_network(const Orlop__NetworkInfo *n);

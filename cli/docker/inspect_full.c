@@ -161,9 +161,9 @@ static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
     create_set(to, "DNSNames", names);
     create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
     create_set(to, "Links", links_of(s));
-    create_set(to, "MacAddress", mac_of(n, shape_text(to, "IPAddress")));
+    create_set(to, "MacAddress", mac_of(n, schema_text(to, "IPAddress")));
     add_options(to, s, n->network);
-    if (*shape_text(to, "IPAddress"))
+    if (*schema_text(to, "IPAddress"))
         create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
     if (*n->ipv4_address)
         create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
@@ -198,8 +198,8 @@ static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
     create_set(state, "FinishedAt", docker_stamp(0));
 }
 
-json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct docker_around *x,
-                               json_t *image) {
+json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct docker_related *x,
+                              json_t *image) {
     static const Orlop__Service none = ORLOP__SERVICE__INIT;
     const Orlop__Service *s = a->spec ? a->spec : &none;
     json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
@@ -211,7 +211,7 @@ json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct d
     add_command(j, config);
     finish_networks(network, a->info, s, x->app);
     finish_state(state, a->info);
-    if (!shape_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
+    if (!schema_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
     add_missing(json_object_get(j, "HostConfig"),
                 "{\"Binds\": null, \"Links\": null, \"VolumesFrom\": null, \"PortBindings\": {},"
                 "\"CapAdd\": null, \"CapDrop\": null, \"SecurityOpt\": null, \"GroupAdd\": null,"

@@ -89,7 +89,7 @@ static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
                                           : "default");
         return;
     }
-    text(d, JOIN_CONTAINER, t->app);
+    text(d, SHARED_NS_CONTAINER, t->app);
     text(d, "-", at->network_of);
     number(d, "-", t->slot);
 }
@@ -117,7 +117,7 @@ static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struc
     }
     for (size_t i = 0; !t->n_addresses && i < at->n_networks; i++)
         write_network(d, &n, at->networks[i], NULL, 0);
-    if (*at->network_mode && !join_container(at->network_mode))
+    if (*at->network_mode && !shared_ns_container(at->network_mode))
         write_network(d, &n, at->network_mode, NULL, 0);
 }
 

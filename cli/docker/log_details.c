@@ -33,15 +33,15 @@ static void put_escaped(struct buf *b, const char *s) {
     }
 }
 
-char *docker_details(const Orlop__Service *s) {
+char *docker_log_details(const Orlop__Service *s) {
     json_t *sent = docker_sent(s),
            *options = json_object_get(json_object_get(sent, "LogConfig"), "Config");
     struct map chosen = {0};
     struct strv names = {0};
     struct buf b;
     const char *name;
-    choose(&chosen, shape_text(options, "labels"), s->labels, s->n_labels);
-    choose(&chosen, shape_text(options, "env"), s->environment, s->n_environment);
+    choose(&chosen, schema_text(options, "labels"), s->labels, s->n_labels);
+    choose(&chosen, schema_text(options, "env"), s->environment, s->n_environment);
     for (size_t i = 0; map_next(&chosen, &i, &name, NULL);) ensure(strv_add(&names, name) == 0);
     strv_sort(&names);
     buf_init(&b, DOCKER_DETAILS_MAX);

@@ -9,6 +9,6 @@
 enum { DOCKER_DETAILS_MAX = 4096 };
 
 /* Returns "V=1,a=b ": sorted, URL-encoded, always with a trailing space. NULL if over DOCKER_DETAILS_MAX. */
-char *docker_details(const Orlop__Service *s);
+char *docker_log_details(const Orlop__Service *s);
 
 #endif

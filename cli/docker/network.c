@@ -49,13 +49,13 @@ json_t *docker_predefined_network(const char *name) {
 
 /* What its client has said that makes no difference to Orlop. */
 static void add_sent(json_t *to, json_t *addresses, const char *text) {
-    static const struct shape members[] = {
-        {"Driver Scope", SHAPE_TEXT, NULL},
-        {"Attachable", SHAPE_FLAG, NULL},
-        {"Options AuxiliaryAddresses IPAMOptions", SHAPE_PAIRS, NULL},
+    static const struct schema members[] = {
+        {"Driver Scope", SCHEMA_TEXT, NULL},
+        {"Attachable", SCHEMA_FLAG, NULL},
+        {"Options AuxiliaryAddresses IPAMOptions", SCHEMA_PAIRS, NULL},
         {0}};
     json_t *label = json_loads(text, 0, NULL),
-           *sent = label ? shape_read(label, members, NULL) : NULL,
+           *sent = label ? schema_validate(label, members, NULL) : NULL,
            *aux = json_object_get(sent, "AuxiliaryAddresses"),
            *ipam = json_object_get(sent, "IPAMOptions");
     if (ipam) create_set(json_object_get(to, "IPAM"), "Options", json_incref(ipam));
@@ -81,7 +81,7 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     json_t *own = docker_network(n), *labels = json_object_get(own, "Labels"),
            *addresses = need(json_pack("{s:s, s:s}", "Subnet", n->subnet, "Gateway", n->gateway));
     if (*n->ip_range) create_set(addresses, "IPRange", json_string(n->ip_range));
-    add_sent(j, addresses, shape_text(labels, DOCKER_MADE));
+    add_sent(j, addresses, schema_text(labels, DOCKER_MADE));
     (void) json_object_del(labels, DOCKER_MADE);
     create_push(json_object_get(json_object_get(j, "IPAM"), "Config"), addresses);
     create_set(j, "Created", docker_stamp(n->created_unix_ms));

@@ -10,36 +10,36 @@
 
 #include "proto/base/err.h"
 
-enum shape_type {
-    SHAPE_TEXT,
-    SHAPE_INTEGER,
-    SHAPE_COUNT, /* an integer that is not negative */
-    SHAPE_REAL,
-    SHAPE_FLAG,
-    SHAPE_TEXTS,
-    SHAPE_WORDS,  /* a string, or a list of strings */
-    SHAPE_PAIRS,  /* an object of strings */
-    SHAPE_OBJECT, /* with the members OF */
-    SHAPE_LIST,   /* OF describes each item; for SHAPE_MAP, each value */
-    SHAPE_MAP,
-    SHAPE_OBJECTS, /* a list of objects with the members OF */
-    SHAPE_ANY,     /* accepted and ignored */
+enum schema_type {
+    SCHEMA_TEXT,
+    SCHEMA_INTEGER,
+    SCHEMA_COUNT, /* an integer that is not negative */
+    SCHEMA_REAL,
+    SCHEMA_FLAG,
+    SCHEMA_TEXTS,
+    SCHEMA_WORDS,  /* a string, or a list of strings */
+    SCHEMA_PAIRS,  /* an object of strings */
+    SCHEMA_OBJECT, /* with the members OF */
+    SCHEMA_LIST,   /* OF describes each item; for SCHEMA_MAP, each value */
+    SCHEMA_MAP,
+    SCHEMA_OBJECTS, /* a list of objects with the members OF */
+    SCHEMA_ANY,     /* accepted and ignored */
 };
 
 /* A table of them ends with {0}. */
-struct shape {
+struct schema {
     const char *names; /* space-separated */
-    enum shape_type type;
-    const struct shape *of;
+    enum schema_type type;
+    const struct schema *of;
 };
 
 /* Returns a copy of BODY with canonical names, without nulls and without empty values that do not fit the schema. On
  * NULL, ERR has -EINVAL and starts with the field's path. */
-json_t *shape_read(const json_t *body, const struct shape *members, struct err *err);
+json_t *schema_validate(const json_t *body, const struct schema *members, struct err *err);
 
 /* Getters for a validated object; "", 0 or false if the field is missing. */
-const char *shape_text(const json_t *object, const char *name);
-json_int_t shape_integer(const json_t *object, const char *name);
-bool shape_flag(const json_t *object, const char *name);
+const char *schema_text(const json_t *object, const char *name);
+json_int_t schema_integer(const json_t *object, const char *name);
+bool schema_flag(const json_t *object, const char *name);
 
 #endif

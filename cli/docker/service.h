@@ -20,7 +20,7 @@ enum { SWARM_ID_MAX = 26, SWARM_APP_MAX = 24 };
 
 /* --- service_read.c --- */
 
-extern const struct shape swarm_service_shape[];
+extern const struct schema swarm_service_schema[];
 
 /* The app of the service NAME: "service-1f0c9a2b". */
 void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]);

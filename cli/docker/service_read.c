@@ -63,7 +63,7 @@ static json_t *preferences(const json_t *list) {
     size_t i;
     json_array_foreach(list, i, each) {
         create_push(out, json_pack("{s:s}", "spread",
-                                   shape_text(swarm_get(each, "Spread"), "SpreadDescriptor")));
+                                   schema_text(swarm_get(each, "Spread"), "SpreadDescriptor")));
     }
     return out;
 }
@@ -78,12 +78,12 @@ static json_t *ports(const json_t *list) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        json_t *one = need(json_pack("{s:I}", "target", shape_integer(each, "TargetPort")));
-        json_int_t published = shape_integer(each, "PublishedPort");
+        json_t *one = need(json_pack("{s:I}", "target", schema_integer(each, "TargetPort")));
+        json_int_t published = schema_integer(each, "PublishedPort");
         if (published) create_set(one, "published", json_sprintf("%lld", (long long) published));
         for (size_t k = 0; k < array_len(texts); k++)
-            if (*shape_text(each, texts[k][0]))
-                create_set(one, texts[k][1], json_string(shape_text(each, texts[k][0])));
+            if (*schema_text(each, texts[k][0]))
+                create_set(one, texts[k][1], json_string(schema_text(each, texts[k][0])));
         create_push(out, one);
     }
     return out;
@@ -94,12 +94,12 @@ static json_t *update(const json_t *from) {
     static const char *const same[][2] = {{"FailureAction", "failure_action"}, {"Order", "order"}},
                              *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
     json_t *out =
-        need(json_pack("{s:I, s:f}", "parallelism", shape_integer(from, "Parallelism"),
+        need(json_pack("{s:I, s:f}", "parallelism", schema_integer(from, "Parallelism"),
                        "max_failure_ratio", json_number_value(swarm_get(from, "MaxFailureRatio"))));
     for (size_t i = 0; i < 2; i++) {
-        if (*shape_text(from, same[i][0]))
-            create_set(out, same[i][1], json_string(shape_text(from, same[i][0])));
-        if (shape_integer(from, times[i][0]))
+        if (*schema_text(from, same[i][0]))
+            create_set(out, same[i][1], json_string(schema_text(from, same[i][0])));
+        if (schema_integer(from, times[i][0]))
             create_set(out, times[i][1], duration(swarm_get(from, times[i][0])));
     }
     return out;
@@ -216,13 +216,13 @@ static const char *field_of(const char *key) {
 
 static int take_mode(const json_t *spec, json_t *service, struct err *err) {
     const json_t *mode = swarm_get(spec, "Mode"), *job = swarm_get(mode, "ReplicatedJob");
-    const char *condition = shape_text(swarm_get(spec, TASK "RestartPolicy"), "Condition");
+    const char *condition = schema_text(swarm_get(spec, TASK "RestartPolicy"), "Condition");
     json_t *replicas =
         job ? swarm_get(job, "MaxConcurrent") : swarm_get(mode, "Replicated.Replicas");
     bool is_job = job || swarm_get(mode, "GlobalJob");
     if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: only one mode can be set");
     if (swarm_get(job, "TotalCompletions") &&
-        shape_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
+        schema_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
         return err_say(
             err, -EINVAL,
             "Mode.ReplicatedJob.MaxConcurrent: Orlop always runs all TotalCompletions at once");
@@ -241,7 +241,7 @@ static bool has_platform(const json_t *list, const char *names) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        const char *os = shape_text(each, "OS"), *arch = shape_text(each, "Architecture");
+        const char *os = schema_text(each, "OS"), *arch = schema_text(each, "Architecture");
         if ((!*os || str_eq(os, "linux")) && (!*arch || value_has_word(names, arch))) return true;
     }
     return false;
@@ -271,19 +271,19 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
     create_set(file, key, all);
     json_array_foreach(list, i, each) {
         const json_t *as = swarm_get(each, "File");
-        const char *name = shape_text(each, *shape_text(each, by_id) ? by_id : by_name),
-                   *path = shape_text(as, "Name");
+        const char *name = schema_text(each, *schema_text(each, by_id) ? by_id : by_name),
+                   *path = schema_text(as, "Name");
         if (!check_is_name(name, CHECK_RESOURCE_NAME_MAX) || !*path)
             return err_say(err, -EINVAL, CONTAINER "%ss[%zu] needs a %s and a File.Name", word, i,
                            by_id);
         const char *folder = *path == '/' ? "" : *key == 's' ? "/run/secrets/" : "/";
         json_t *one = need(json_pack("{s:s, s:o, s:s, s:s}", "source", name, "target",
                                      json_sprintf("%s%s", folder, path), "uid",
-                                     *shape_text(as, "UID") ? shape_text(as, "UID") : "0", "gid",
-                                     *shape_text(as, "GID") ? shape_text(as, "GID") : "0"));
-        if (shape_integer(as, "Mode"))
+                                     *schema_text(as, "UID") ? schema_text(as, "UID") : "0", "gid",
+                                     *schema_text(as, "GID") ? schema_text(as, "GID") : "0"));
+        if (schema_integer(as, "Mode"))
             create_set(one, "mode",
-                       json_sprintf("0%llo", (unsigned long long) shape_integer(as, "Mode")));
+                       json_sprintf("0%llo", (unsigned long long) schema_integer(as, "Mode")));
         create_push(uses, one);
         create_set(all, name, json_pack("{s:b, s:s}", "external", 1, "name", name));
     }
@@ -297,10 +297,10 @@ static void take_networks(const json_t *spec, json_t *file, json_t *service) {
     json_t *endpoints = need(json_object()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        create_set(endpoints, shape_text(each, "Target"), json_incref(each));
+        create_set(endpoints, schema_text(each, "Target"), json_incref(each));
     }
     json_t *host =
-        need(json_pack("{s:s, s:o}", "NetworkMode", shape_text(json_array_get(list, 0), "Target"),
+        need(json_pack("{s:s, s:o}", "NetworkMode", schema_text(json_array_get(list, 0), "Target"),
                        "EndpointsConfig", endpoints));
     create_networks(host, host, file, service);
     json_decref(host);
@@ -316,7 +316,7 @@ static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct
 json_t *swarm_service_file(const json_t *spec, struct err *err) {
     const json_t *grace = swarm_get(spec, CONTAINER "StopGracePeriod");
     json_t *service = need(json_object());
-    json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", shape_text(spec, "Name"),
+    json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", schema_text(spec, "Name"),
                                   service, "volumes", "networks"));
     int r = take_fields(spec, service, err);
     if (grace) swarm_put(service, "stop_grace_period", duration(grace)); /* 0, too, is a wish */
@@ -345,7 +345,7 @@ void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]) {
 
 int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, json_t *warnings,
                        struct err *err) {
-    const char *name = shape_text(spec, "Name");
+    const char *name = schema_text(spec, "Name");
     char app[SWARM_APP_MAX];
     if (!check_is_name(name, CHECK_NAME_MAX))
         return err_say(err, -EINVAL,
@@ -373,7 +373,7 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
 static json_t *without_replicas(const json_t *spec) {
     auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
     json_t *sorted = need(json_loads(text, 0, NULL)), *file = swarm_service_file(sorted, NULL),
-           *service = json_object_get(swarm_get(file, "services"), shape_text(spec, "Name"));
+           *service = json_object_get(swarm_get(file, "services"), schema_text(spec, "Name"));
     (void) json_object_del(swarm_get(service, "deploy"), "replicas");
     json_decref(sorted);
     return file;

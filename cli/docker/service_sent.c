@@ -65,7 +65,7 @@ void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a) {
 void swarm_add_sent(json_t *spec, const Orlop__Service *s) {
     const Orlop__KeyValue *label = label_of(s);
     json_t *text = label ? json_loads(label->value, 0, NULL) : NULL,
-           *kept = text ? shape_read(text, swarm_service_shape, NULL) : NULL;
+           *kept = text ? schema_validate(text, swarm_service_schema, NULL) : NULL;
     for (size_t i = 0; kept && i < array_len(members); i++) {
         json_t *sent = swarm_get(kept, members[i]);
         if (sent) swarm_put(spec, members[i], json_incref(sent));

@@ -201,7 +201,7 @@ static uint64_t forced(const Orlop__Service *s) {
 
 static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
     static const Orlop__TaskInfo nobody = ORLOP__TASK_INFO__INIT;
-    const struct docker_around around = {.app = app};
+    const struct docker_related around = {.app = app};
     json_t *config = docker_config(&nobody, s), *host = docker_host_config(&nobody, s, &around);
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, config, host),

@@ -83,9 +83,9 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
 /* Once an update has failed, Orlop's current tasks are those of the revision before it. `Spec` is that one's, too, unless the
  * update is paused. */
 bool swarm_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service) {
-    const char *state = shape_text(json_object_get(service, "UpdateStatus"), "State");
+    const char *state = schema_text(json_object_get(service, "UpdateStatus"), "State");
     if (!str_eq(state, "paused")) return t->current;
-    return (json_int_t) t->revision == shape_integer(json_object_get(service, "Version"), "Index");
+    return (json_int_t) t->revision == schema_integer(json_object_get(service, "Version"), "Index");
 }
 
 static const char *trouble_of(const Orlop__TaskInfo *t, const Orlop__TaskStatus *s) {
@@ -143,7 +143,7 @@ json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
     json_t *j =
         need(json_pack("{s:s, s:o, s:{}, s:o, s:s, s:s, s:o, s:s, s:o}", "ID", t->task, "CreatedAt",
                        docker_stamp(t->created_unix_ms), "Labels", "Spec", template, "ServiceID",
-                       shape_text(service, "ID"), "NodeID", t->node, "Status", status(t),
+                       schema_text(service, "ID"), "NodeID", t->node, "Status", status(t),
                        "DesiredState", desired, "NetworksAttachments", attachments(t, networks)));
     create_set(j, "UpdatedAt", json_incref(swarm_get(j, "Status.Timestamp")));
     /* By this clients put the newest of a slot first. */

@@ -32,17 +32,17 @@ static uint64_t number(const uint8_t *p, size_t n) {
     return v;
 }
 
-int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret) {
+int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret) {
     while (n >= BLOCK) {
         uint64_t size = number(data + SIZE_AT, 12),
                  whole = BLOCK + (size + BLOCK - 1) / BLOCK * BLOCK;
         char type = (char) data[TYPE_AT];
         if (memcmp(data + MAGIC_AT, "ustar", 5) != 0) return -EINVAL;
         if (!strchr("xgLK", type) || !type) {
-            *ret = (struct docker_member){.type = type ? type : '0',
-                                          .mode = (uint32_t) number(data + MODE_AT, 8),
-                                          .size = size,
-                                          .mtime_s = (int64_t) number(data + MTIME_AT, 12)};
+            *ret = (struct docker_tar_entry){.type = type ? type : '0',
+                                             .mode = (uint32_t) number(data + MODE_AT, 8),
+                                             .size = size,
+                                             .mtime_s = (int64_t) number(data + MTIME_AT, 12)};
             memcpy(ret->link, data + LINK_AT, sizeof ret->link - 1);
             str_make_printable(ret->link, ""); /* JSON has UTF-8 alone */
             return 0;
@@ -56,7 +56,7 @@ int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret)
 }
 
 /* Go's os.FileMode: what a file is stands in the highest bits. */
-static uint32_t go_mode(const struct docker_member *m) {
+static uint32_t go_mode(const struct docker_tar_entry *m) {
     static const struct {
         char type;
         uint32_t bits;
@@ -74,7 +74,7 @@ static uint32_t go_mode(const struct docker_member *m) {
     return mode;
 }
 
-json_t *docker_member_stat(const struct docker_member *m, const char *name) {
+json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name) {
     char stamp[DURATION_STAMP_MAX];
     int64_t s = m->mtime_s < 0 || m->mtime_s > INT32_MAX * 4L ? 0 : m->mtime_s;
     return need(json_pack("{s:s, s:I, s:I, s:s, s:s}", "name", name, "size", (json_int_t) m->size,
@@ -98,7 +98,7 @@ static void write_header(const char *name, uint64_t size, uint8_t ret[static BLO
     snprintf(text + SUM_AT, 7, "%06o", sum & 0777777);
 }
 
-void docker_member_begin(struct buf *to, const char *name, uint64_t size) {
+void docker_tar_begin(struct buf *to, const char *name, uint64_t size) {
     uint8_t block[BLOCK];
     write_header(name, size, block);
     (void) buf_add(to, block, sizeof block);
@@ -108,16 +108,16 @@ static void add_zeros(struct buf *to, size_t n) {
     while (n--) (void) buf_putc(to, 0);
 }
 
-void docker_member_add(struct buf *to, const char *name, json_t *doc) {
+void docker_tar_add(struct buf *to, const char *name, json_t *doc) {
     ensure(doc);
     auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
     size_t n = strlen(text);
-    docker_member_begin(to, name, n);
+    docker_tar_begin(to, name, n);
     (void) buf_add(to, text, n);
     add_zeros(to, -n % BLOCK);
     json_decref(doc);
 }
 
-void docker_member_end(struct buf *to, uint64_t size) {
+void docker_tar_end(struct buf *to, uint64_t size) {
     add_zeros(to, -size % BLOCK + 2 * BLOCK);
 }

@@ -10,7 +10,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-struct docker_member {
+struct docker_tar_entry {
     char type; /* '0' file, '5' directory, '2' symlink, ... */
     uint32_t mode;
     uint64_t size;
@@ -19,14 +19,14 @@ struct docker_member {
 };
 
 /* Skips extended headers. -EAGAIN: more data is needed; -EINVAL: not a tar archive. */
-must_use int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret);
+must_use int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret);
 /* {"name", "size", "mode", "mtime", "linkTarget"}, with the mode as Go has it. A new reference. */
-json_t *docker_member_stat(const struct docker_member *m, const char *name);
+json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name);
 
 /* The writers append to TO. NAME must be shorter than 100 bytes. */
 enum { DOCKER_TAR_BLOCK = 512 };
-void docker_member_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
-void docker_member_add(struct buf *to, const char *name, json_t *doc); /* a whole file; takes DOC */
-void docker_member_end(struct buf *to, uint64_t size); /* of the tar, whose last file had SIZE */
+void docker_tar_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
+void docker_tar_add(struct buf *to, const char *name, json_t *doc); /* a whole file; takes DOC */
+void docker_tar_end(struct buf *to, uint64_t size); /* of the tar, whose last file had SIZE */
 
 #endif

@@ -11,21 +11,25 @@
 #include "inspect.h"
 #include "proto/base/mem.h"
 
-const struct shape docker_update_shape[] = {{"Memory MemoryReservation MemorySwap NanoCpus "
-                                             "CpuShares CpuQuota CpuPeriod PidsLimit BlkioWeight",
-                                             SHAPE_INTEGER, NULL},
-                                            {"CpusetCpus", SHAPE_TEXT, NULL},
-                                            {"RestartPolicy", SHAPE_OBJECT, create_restart_shape},
-                                            {0}};
-const struct shape docker_connect_shape[] = {
-    {"Container", SHAPE_TEXT, NULL}, {"EndpointConfig", SHAPE_OBJECT, create_endpoint_shape}, {0}};
-const struct shape docker_disconnect_shape[] = {
-    {"Container", SHAPE_TEXT, NULL}, {"Force", SHAPE_FLAG, NULL}, {0}};
+const struct schema docker_update_schema[] = {
+    {"Memory MemoryReservation MemorySwap NanoCpus "
+     "CpuShares CpuQuota CpuPeriod PidsLimit BlkioWeight",
+     SCHEMA_INTEGER, NULL},
+    {"CpusetCpus", SCHEMA_TEXT, NULL},
+    {"RestartPolicy", SCHEMA_OBJECT, create_restart_schema},
+    {0}};
+const struct schema docker_connect_schema[] = {
+    {"Container", SCHEMA_TEXT, NULL},
+    {"EndpointConfig", SCHEMA_OBJECT, create_endpoint_schema},
+    {0}};
+const struct schema docker_disconnect_schema[] = {
+    {"Container", SCHEMA_TEXT, NULL}, {"Force", SCHEMA_FLAG, NULL}, {0}};
 
 /* What `create` would make of BODY, which is taken, in the place of APP. */
 static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop__App **ret,
                      struct err *err) {
-    const struct docker_wish wish = {.container = app->services[0]->name, .app = app->name};
+    const struct docker_create_options wish = {.container = app->services[0]->name,
+                                               .app = app->name};
     json_t *warnings = need(json_array());
     create_set(need(body), "Image", json_string(app->services[0]->image));
     int r = docker_create(body, &wish, a, ret, warnings, err);
@@ -37,15 +41,15 @@ static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop
 /* The share of the processors is said in one way or the other: in that of FROM, if it says any. */
 static void take_cpus(json_t *to, const json_t *from) {
     static const char *const keys[] = {"NanoCpus", "CpuQuota", "CpuPeriod"};
-    if (shape_integer(from, "CpuQuota")) (void) json_object_del(to, "NanoCpus");
-    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuQuota");
-    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuPeriod");
+    if (schema_integer(from, "CpuQuota")) (void) json_object_del(to, "NanoCpus");
+    if (schema_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuQuota");
+    if (schema_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuPeriod");
     for (size_t i = 0; i < array_len(keys); i++)
-        if (shape_integer(from, keys[i]))
-            create_set(to, keys[i], json_integer(shape_integer(from, keys[i])));
+        if (schema_integer(from, keys[i]))
+            create_set(to, keys[i], json_integer(schema_integer(from, keys[i])));
 }
 
-int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
+int docker_update_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
     json_t *host = need(json_object()), *sent = docker_sent(s), *v;
@@ -62,7 +66,7 @@ int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct e
     int r = make_like(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
     if (r < 0) return r;
     s->resources = made->services[0]->resources;
-    if (*shape_text(json_object_get(body, "RestartPolicy"), "Name"))
+    if (*schema_text(json_object_get(body, "RestartPolicy"), "Name"))
         s->restart = made->services[0]->restart;
     if (app->remove_ended && s->restart &&
         s->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO)
@@ -99,8 +103,8 @@ static void name_links(Orlop__Service *s, struct arena *a) {
         }
 }
 
-int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint, struct arena *a,
-                         struct err *err) {
+int docker_update_connect(Orlop__App *app, const char *network, json_t *endpoint, struct arena *a,
+                          struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
     if (*s->network_mode && !str_eq(s->network_mode, "none"))
@@ -137,8 +141,8 @@ int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint,
     return 0;
 }
 
-int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *a,
-                            struct err *err) {
+int docker_update_disconnect(Orlop__App *app, const char *network, struct arena *a,
+                             struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__Network **at = find(app, network);
     size_t n = 0;
@@ -155,7 +159,7 @@ int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *
     return 0;
 }
 
-int docker_amend_unlink(Orlop__App *app, const char *alias, struct err *err) {
+int docker_update_unlink(Orlop__App *app, const char *alias, struct err *err) {
     Orlop__Service *s = app->services[0];
     for (size_t i = 0; i < s->n_external_links; i++) {
         if (!str_eq(s->external_links[i]->key, alias)) continue;

@@ -223,7 +223,7 @@ int main(int argc, char *argv[]) {
     }
     h.orlop = argv[1];
     log_init("http");
-    mem_be_thrifty();
+    mem_tune_daemon();
     h.signals = catch_signals();
     int r = h.signals < 0 ? err_set(&err, -errno, "catch signals") : set_up(&h, &err);
     if (r < 0) {

@@ -43,7 +43,7 @@ static int be_worker(const char *api, int door, char *const *cgroup, struct err 
 }
 
 static int be_api_worker(const char *socket, struct err *err) {
-    int r = worker_bound(WORKER_MIB, err);
+    int r = worker_limit_memory(WORKER_MIB, err);
     if (r == 0) r = tie(err);
     if (r < 0) return r;
     serve_prepare(LISTENER);
@@ -62,16 +62,16 @@ int main(int argc, char *argv[]) {
     struct err err = {0};
     int r;
     log_init("http");
-    mem_be_thrifty();
+    mem_tune_daemon();
     (void) signal(SIGPIPE, SIG_IGN);
     if (argc == 3 && str_eq(argv[1], "--own")) {
         r = be_worker(argv[2], DOOR, NULL, &err);
     } else if ((argc == 3 || argc == 5) && str_eq(argv[1], "--for")) {
-        r = worker_bound(WORKER_MIB, &err);
+        r = worker_limit_memory(WORKER_MIB, &err);
         if (r == 0) r = be_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--for-tenant")) {
         r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno
-                                                     : worker_bound(WORKER_TENANT_MIB, &err);
+                                                     : worker_limit_memory(WORKER_TENANT_MIB, &err);
         if (r == 0) r = be_worker(argv[2], -1, NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--api")) {
         r = be_api_worker(argv[2], &err);

@@ -31,14 +31,14 @@ int image_filter_check(const struct usage *u, const struct strv *texts, bool unn
         for (size_t k = 0; k < (unnamed ? 4 : array_len(keys)) && !value; k++)
             value = value_of(text, keys[k]);
         if (str_empty(value))
-            return args_wrong(u, "--filter '%s': valid filters are %s", text,
+            return args_error(u, "--filter '%s': valid filters are %s", text,
                               unnamed ? "dangling=true, until=TIME, label=KEY and label=KEY=VALUE"
                                       : IMAGE_FILTER_WORDS);
         if (value_of(text, "until") && duration_parse_time(value, INT64_MAX, &at) < 0)
-            return args_wrong(u, "--filter '%s': invalid time '%s'", text, value);
+            return args_error(u, "--filter '%s': invalid time '%s'", text, value);
         if (value_of(text, "dangling") && !is_true(value) && !str_eq(value, "false") &&
             !str_eq(value, "0"))
-            return args_wrong(u, "--filter '%s': expected true or false", text);
+            return args_error(u, "--filter '%s': expected true or false", text);
     }
     return 0;
 }

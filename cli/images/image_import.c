@@ -184,7 +184,7 @@ static void say_loaded(const Orlop__ImageInfo *info) {
     if (!info->n_names) printf("Loaded image ID: %s\n", info->digest);
 }
 
-static int say_result(struct import *m, enum import_says says) {
+static int say_result(struct import *m, enum import_print says) {
     if (m->read_error)
         return cli_fail(EXIT_FAILED, "read %s: %s", m->source, err_text(m->read_error));
     if (m->tar_status)
@@ -199,15 +199,15 @@ static int say_result(struct import *m, enum import_says says) {
         arena_unpack(&a, &orlop__image_info__descriptor, buf_str(&m->answer), m->answer.len);
     char size[RENDER_BYTES_MAX];
     if (info) image_make_printable(info);
-    if (info && says == IMPORT_SAYS_DIGEST)
+    if (info && says == IMPORT_PRINT_DIGEST)
         puts(info->digest);
-    else if (info && says == IMPORT_SAYS_LOADED)
+    else if (info && says == IMPORT_PRINT_LOADED)
         say_loaded(info);
-    else if (info && says == IMPORT_SAYS_ALL)
+    else if (info && says == IMPORT_PRINT_ALL)
         printf("%s  %s  %s\n", name_of(m, info), info->digest,
                render_bytes(info->size_bytes, size));
-    if (info && (says == IMPORT_SAYS_LOADED || says == IMPORT_SAYS_ALL))
-        image_say_platforms(name_of(m, info), info, "imported");
+    if (info && (says == IMPORT_PRINT_LOADED || says == IMPORT_PRINT_ALL))
+        image_warn_platforms(name_of(m, info), info, "imported");
     int r = info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
     arena_fini(&a);
     return r;
@@ -222,7 +222,7 @@ static int transfer(struct import *m, char *name) {
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err_text(r));
     inlet_on(&m->in);
     for (bool stopped = false; m->stream;) {
-        client_turn(m->client);
+        client_run_once(m->client);
         if (stopped || !client_interrupted(m->client) || !m->stream) continue;
         stopped = true;
         bus_cancel(m->stream);
@@ -246,21 +246,21 @@ static int await_node(struct client *c) {
     return r == -EINTR ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
-int image_import_run(struct client *c, char *source, char *name, enum import_says says) {
+int image_import_run(struct client *c, char *source, char *name, enum import_print says) {
     static struct import m; /* not for the stack */
     memset(&m, 0, sizeof m);
     m.source = source;
     m.name = name;
     m.client = c;
     m.fd = -1;
-    m.show = says == IMPORT_SAYS_ALL && isatty(STDERR_FILENO);
+    m.show = says == IMPORT_PRINT_ALL && isatty(STDERR_FILENO);
     buf_init(&m.answer, ANSWER_MAX);
     int r = open_source(&m);
     if (!r) r = await_node(c);
     if (!r) r = transfer(&m, name);
     inlet_close(&m.in);
-    client_turn(c);  /* the epoll goes before what it watches */
-    fd_close(&m.fd); /* a tar that still packs gets SIGPIPE */
+    client_run_once(c); /* the epoll goes before what it watches */
+    fd_close(&m.fd);    /* a tar that still packs gets SIGPIPE */
     if (m.tar) (void) program_wait(m.tar);
     if (!r) r = say_result(&m, says);
     buf_fini(&m.answer);

@@ -5,15 +5,15 @@
 
 #include "cli/client/client.h"
 
-enum import_says {
-    IMPORT_SAYS_ALL,    /* progress, then name, digest and size */
-    IMPORT_SAYS_DIGEST, /* nothing else */
-    IMPORT_SAYS_LOADED, /* as `docker load` */
-    IMPORT_SAYS_NOTHING,
+enum import_print {
+    IMPORT_PRINT_ALL,    /* progress, then name, digest and size */
+    IMPORT_PRINT_DIGEST, /* nothing else */
+    IMPORT_PRINT_LOADED, /* as `docker load` */
+    IMPORT_PRINT_NOTHING,
 };
 
 /* SOURCE is a tar file, a directory or "-". NAME NULL keeps the archive's. Returns an exit code; errors are always
  * printed. */
-must_use int image_import_run(struct client *c, char *source, char *name, enum import_says says);
+must_use int image_import_run(struct client *c, char *source, char *name, enum import_print says);
 
 #endif

@@ -166,10 +166,10 @@ static enum exit_code exit_of(struct client *c, int code) {
     return e == EXIT_NOT_RUNNING && bus_conn_is_up(client_conn(c)) ? EXIT_FAILED : e;
 }
 
-void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
+void image_warn_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
     if (*m->platforms && !m->all_platforms)
-        render_say("orlop: %s: only %s/%s was %s; no other platform of %s is stored here", name,
-                   m->os, m->arch, done, m->platforms);
+        render_message("orlop: %s: only %s/%s was %s; no other platform of %s is stored here", name,
+                       m->os, m->arch, done, m->platforms);
 }
 
 int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,
@@ -192,7 +192,7 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
     if (what->all_platforms && !p.image->all_platforms)
         return cli_fail(EXIT_FAILED, "%s: the node runs an older release and stored only %s/%s",
                         what->name, p.image->os, p.image->arch);
-    if (what->push) image_say_platforms(what->name, p.image, "pushed");
+    if (what->push) image_warn_platforms(what->name, p.image, "pushed");
     *ret = p.image;
     *ret_fresh = !p.was_here;
     return 0;

@@ -24,7 +24,7 @@ struct image_pull {
 void image_make_printable(const Orlop__ImageInfo *m);
 
 /* Warns if only one platform of a multi-platform image was DONE (e.g. "pushed"). */
-void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done);
+void image_warn_platforms(const char *name, const Orlop__ImageInfo *m, const char *done);
 
 /* Returns 0 with the image in A, or an exit code after printing the error. *RET_FRESH: the image is new here. */
 must_use int image_pull_run(struct client *c, const struct image_pull *p, struct arena *a,

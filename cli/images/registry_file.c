@@ -60,15 +60,15 @@ void registry_file_read(struct registry_file *f, char *path) {
 
 /* It is whose it was before it has its name: a name may lead elsewhere a moment later. */
 static int replace(const char *path, const char *text, size_t n, struct err *err) {
-    struct part_file f;
+    struct atomic_file f;
     struct stat st;
     bool others = stat(path, &st) == 0 && st.st_uid != geteuid();
-    int r = part_file_open(&f, path, 0600, err);
+    int r = atomic_file_open(&f, path, 0600, err);
     if (r < 0) return r;
     r = fd_write_all(f.fd, text, n);
     if (r == 0 && others && fchown(f.fd, st.st_uid, st.st_gid) < 0) r = -errno;
     if (r < 0) (void) err_set(err, r, "write %s", path);
-    return part_file_end(&f, r, err);
+    return atomic_file_end(&f, r, err);
 }
 
 int registry_file_save(const struct registry_file *f, struct err *err) {

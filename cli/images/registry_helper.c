@@ -24,7 +24,7 @@ static int ask(const char *name, const char *verb, const char *input, char out[s
                        "%s, which Docker's config.json names for this registry, is not installed",
                        program);
     char *argv[] = {program, need(mem_strdup(verb)), NULL};
-    r = program_ask(path, argv, input, HELPER_MS, out, ANSWER_MAX);
+    r = program_capture(path, argv, input, HELPER_MS, out, ANSWER_MAX);
     mem_free(argv[1]);
     if (r == -ENOENT) /* it is there: what its first line names is not */
         return err_say(

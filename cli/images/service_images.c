@@ -35,7 +35,7 @@ static int move_one(struct client *c, struct how *h, const struct compose_projec
     ensure(strv_add(done, s->image) == 0);
     if (h->policy && str_eq(h->policy, "missing") && is_here(c, s->image, a)) return 0;
     if (h->dry_run) {
-        dry_run_say("Image", s->image, h->image.push ? "Pushed" : "Pulled");
+        dry_run_print("Image", s->image, h->image.push ? "Pushed" : "Pulled");
         return 0;
     }
     h->image.name = s->image;
@@ -83,7 +83,7 @@ static int run(struct cli *cli, const struct usage *u, const struct opt *opts, s
     int r = args_parse(cli, u, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (h->policy && !str_eq(h->policy, "missing") && !str_eq(h->policy, "always"))
-        r = args_wrong(u, "--policy: '%s' is neither 'missing' nor 'always'", h->policy);
+        r = args_error(u, "--policy: '%s' is neither 'missing' nor 'always'", h->policy);
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     extra.only = args.n > 0;
     if (!r) r = project_load(cli, &extra, &p);

@@ -229,7 +229,7 @@ static void close_streams(struct run *x) {
     uv_close((uv_handle_t *) &x->winch, NULL);
     for (size_t i = 0; i < array_len(x->signals); i++)
         uv_close((uv_handle_t *) &x->signals[i], NULL);
-    client_turn(x->client);
+    client_run_once(x->client);
 }
 
 static bool output_waits(const struct run *x) {
@@ -257,7 +257,7 @@ static enum console_end fail(struct run *x) {
 
 static enum console_end result(struct run *x) {
     if (x->exited) return CONSOLE_EXITED;
-    if (x->left) return CONSOLE_LEFT;
+    if (x->left) return CONSOLE_DETACHED;
     bool wrong = x->out.error || x->errout.error || x->signals_seen >= PATIENCE || x->err.code;
     return wrong ? fail(x) : CONSOLE_CLOSED;
 }
@@ -284,7 +284,7 @@ enum console_end console_run(struct client *c, const struct console *how, uint32
     x.code = begin(&x, method, request);
     if (!x.code) {
         if (!how->no_stdin) inlet_on(&x.in);
-        while (x.stream || output_waits(&x)) client_turn(c);
+        while (x.stream || output_waits(&x)) client_run_once(c);
         term_restore();
         end = result(&x);
     }

@@ -17,10 +17,10 @@ struct console {
 };
 
 enum console_end {
-    CONSOLE_FAILED, /* the reason is printed */
-    CONSOLE_EXITED, /* with *ret_code */
-    CONSOLE_CLOSED, /* output closed; the task's status has the exit code */
-    CONSOLE_LEFT,   /* detached; the process keeps running */
+    CONSOLE_FAILED,   /* the reason is printed */
+    CONSOLE_EXITED,   /* with *ret_code */
+    CONSOLE_CLOSED,   /* output closed; the task's status has the exit code */
+    CONSOLE_DETACHED, /* detached; the process keeps running */
 };
 
 /* *ret_code is the process's exit code, or Orlop's. */

@@ -56,9 +56,9 @@ static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline
         return;
     ensure(uv_timer_init(client_loop(c), &k->timer) == 0);
     ensure(uv_timer_start(&k->timer, on_late, (uint64_t) left, 0) == 0);
-    while (!k->over) client_turn(c);
+    while (!k->over) client_run_once(c);
     uv_close((uv_handle_t *) &k->timer, on_timer_closed);
-    while (!k->closed) client_turn(c);
+    while (!k->closed) client_run_once(c);
 }
 
 /* The last line that says something, of those before the end: the next attempt has printed, too. */
@@ -73,8 +73,8 @@ static const Orlop__LogLine *last_line(const Orlop__LogBatch *b, int64_t ended_u
     return last;
 }
 
-static void quote(const ProtobufCBinaryData *text, char ret[static LAST_WORDS_MAX + 1]) {
-    size_t n = text->len < LAST_WORDS_MAX ? text->len : LAST_WORDS_MAX;
+static void quote(const ProtobufCBinaryData *text, char ret[static EXIT_LOGS_MAX + 1]) {
+    size_t n = text->len < EXIT_LOGS_MAX ? text->len : EXIT_LOGS_MAX;
     while (n && n < text->len && (text->data[n] & 0xc0) == 0x80) n--; /* no half character */
     while (n && text->data[n - 1] <= ' ') n--;
     for (size_t i = 0; i < n; i++) ret[i] = text->data[i] ? (char) text->data[i] : '?';
@@ -82,12 +82,12 @@ static void quote(const ProtobufCBinaryData *text, char ret[static LAST_WORDS_MA
     str_make_printable(ret, "");
 }
 
-void last_words_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
-    int64_t deadline = clock_mono_ms() + LAST_WORDS_MS;
+void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
+    int64_t deadline = clock_mono_ms() + EXIT_LOGS_MS;
     for (size_t i = 0; i < why->n_logs; i++) {
         const Orlop__WhyLog *of = why->logs[i];
         struct ask k = {0};
-        char words[LAST_WORDS_MAX + 1];
+        char words[EXIT_LOGS_MAX + 1];
         if (of->line >= why->n_lines) continue;
         buf_init(&k.all, LOG_MAX);
         read_log(c, of, deadline, &k);

@@ -13,9 +13,9 @@ int inspect_check(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format)) return 0;
     if (!strstr(format, "{{"))
-        return args_wrong(u, "--format: '%s' is neither json nor a template such as '{{.Name}}'",
+        return args_error(u, "--format: '%s' is neither json nor a template such as '{{.Name}}'",
                           format);
-    return go_template_check(format, &err) < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
+    return go_template_check(format, &err) < 0 ? args_error(u, "--format: %s", err.text) : 0;
 }
 
 int inspect_print(const struct usage *u, const char *format, json_t *own, json_t *docker) {
@@ -32,5 +32,5 @@ int inspect_print(const struct usage *u, const char *format, json_t *own, json_t
     buf_fini(&b);
     json_decref(docker);
     json_decref(own);
-    return r < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
+    return r < 0 ? args_error(u, "--format: %s", err.text) : 0;
 }

@@ -3,7 +3,7 @@
 
 #include "proto/base/mem.h"
 
-bool log_place_is_new(struct log_place *place, const Orlop__LogLine *line) {
+bool log_cursor_is_new(struct log_place *place, const Orlop__LogLine *line) {
     struct log_place_stream *p = &place->streams[line->stream == 2];
     if (!p->within) p->began_ns = line->time_unix_ns;
     p->within = line->partial;
@@ -20,7 +20,7 @@ bool log_place_is_new(struct log_place *place, const Orlop__LogLine *line) {
     return true;
 }
 
-int64_t log_place_begin_again(struct log_place *place) {
+int64_t log_cursor_resume(struct log_place *place) {
     int64_t from = INT64_MAX;
     for (size_t i = 0; i < array_len(place->streams); i++) {
         struct log_place_stream *p = &place->streams[i];

@@ -18,8 +18,8 @@ struct log_place {
 };
 
 /* False if LINE is a duplicate. */
-bool log_place_is_new(struct log_place *p, const Orlop__LogLine *line);
+bool log_cursor_is_new(struct log_place *p, const Orlop__LogLine *line);
 /* Returns the time from which to resume both streams (LogsRead.time_unix_ns). */
-int64_t log_place_begin_again(struct log_place *p);
+int64_t log_cursor_resume(struct log_place *p);
 
 #endif

@@ -191,7 +191,7 @@ static bool is_new(struct view *l, const Orlop__LogLine *line) {
         p = need(mem_zalloc(sizeof *p));
         ensure(map_set(&l->places, line->task, p) == 0);
     }
-    return log_place_is_new(p, line);
+    return log_cursor_is_new(p, line);
 }
 
 static const ProtobufCMessage *rest(struct sink *s) {
@@ -210,7 +210,7 @@ static const ProtobufCMessage *rest(struct sink *s) {
         l->rest.n_read++;
         orlop__logs_read__init(r);
         r->task = need(arena_strdup(&l->arena, task));
-        r->time_unix_ns = log_place_begin_again(place);
+        r->time_unix_ns = log_cursor_resume(place);
     }
     return &l->rest.base;
 }
@@ -276,7 +276,7 @@ static void measure(struct view *l, struct client *c, const Orlop__LogsRequest *
     arena_fini(&a);
 }
 
-void logview_say(struct sink *s, const char *fmt, ...) {
+void logview_message(struct sink *s, const char *fmt, ...) {
     struct view *l = container_of(s, struct view, sink);
     char text[PREFIX_MAX];
     va_list ap;
@@ -291,17 +291,17 @@ void logview_say(struct sink *s, const char *fmt, ...) {
 }
 
 static void joined(struct sink *s) {
-    struct logview_beside *b = container_of(s, struct view, sink)->how.beside;
+    struct logview_hooks *b = container_of(s, struct view, sink)->how.beside;
     b->joined(b, s);
 }
 
 static void leaving(struct sink *s) {
-    struct logview_beside *b = container_of(s, struct view, sink)->how.beside;
+    struct logview_hooks *b = container_of(s, struct view, sink)->how.beside;
     b->leaving(b);
 }
 
 static void on_very_last(struct sink *s) {
-    struct logview_beside *b = container_of(s, struct view, sink)->how.beside;
+    struct logview_hooks *b = container_of(s, struct view, sink)->how.beside;
     on_last(s);
     b->last(b, s);
 }
@@ -333,7 +333,7 @@ int logview_run(struct cli *cli, struct logview how, const Orlop__LogsRequest *q
     arena_init(&l.arena, CLIENT_ARENA_MAX);
     if (q->tail == 0 && !q->since_unix_ns) l.rest.since_unix_ns = clock_unix_ns();
     l.color = !how.no_color && !how.no_prefix &&
-              looks_colored(how.to_stderr ? STDERR_FILENO : STDOUT_FILENO);
+              style_colored(how.to_stderr ? STDERR_FILENO : STDOUT_FILENO);
     l.tamed = client_acts_for_tenant(c) && isatty(how.to_stderr ? STDERR_FILENO : STDOUT_FILENO);
     if (!how.no_prefix) measure(&l, c, q);
     r = sink_run(&l.sink, cli, c, ORLOP__METHOD__LOGS, &q->base,

@@ -7,28 +7,28 @@
 #include "cli/core/cli.h"
 
 struct sink;
-struct logview_beside;
+struct logview_hooks;
 
 struct logview {
     bool stamps;    /* prefix timestamps */
     bool no_prefix; /* without names: the bytes as they were written */
     bool no_color;
-    bool json;                     /* one object per line, with time, container and stream */
-    bool to_stderr;                /* only without follow */
-    bool short_names;              /* "web-1", without the app's */
-    struct logview_beside *beside; /* NULL: nothing */
+    bool json;                    /* one object per line, with time, container and stream */
+    bool to_stderr;               /* only without follow */
+    bool short_names;             /* "web-1", without the app's */
+    struct logview_hooks *beside; /* NULL: nothing */
 };
 
 /* Hooks for concurrent work on the connection that follows the logs. */
-struct logview_beside {
-    void (*joined)(struct logview_beside *b, struct sink *s); /* see sink_ops */
-    void (*leaving)(struct logview_beside *b);
+struct logview_hooks {
+    void (*joined)(struct logview_hooks *b, struct sink *s); /* see sink_ops */
+    void (*leaving)(struct logview_hooks *b);
     /* Called after sink_stop, before the last lines are read. Returns an exit code. */
-    int (*finish)(struct logview_beside *b);
-    void (*last)(struct logview_beside *b, struct sink *s); /* after they are written */
+    int (*finish)(struct logview_hooks *b);
+    void (*last)(struct logview_hooks *b, struct sink *s); /* after they are written */
 };
 /* Prints a status line among the logs. */
-void logview_say(struct sink *s, const char *fmt, ...) printf_like(2, 3);
+void logview_message(struct sink *s, const char *fmt, ...) printf_like(2, 3);
 
 enum { LOGVIEW_ALL = -1 }; /* LogsRequest.tail */
 

@@ -43,15 +43,15 @@ static void add_plain(struct buf *b, const char *text, size_t n) {
 /* --- parts ------------------------------------------------------------------------------------ */
 
 struct reader {
-    void (*each)(void *ctx, const struct page_part *part);
+    void (*each)(void *ctx, const struct markdown_part *part);
     void *ctx;
     bool in_code, in_table, apart;
-    enum page_kind kind;
+    enum markdown_kind kind;
     struct buf lead, text; /* of the part that is being read, with its marks */
 };
 
-static void give(struct reader *r, enum page_kind kind, const char *lead, const char *text) {
-    r->each(r->ctx, &(struct page_part){kind, r->apart, lead, text});
+static void give(struct reader *r, enum markdown_kind kind, const char *lead, const char *text) {
+    r->each(r->ctx, &(struct markdown_part){kind, r->apart, lead, text});
     r->apart = false;
 }
 
@@ -73,7 +73,7 @@ static void end_part(struct reader *r) {
 static void read_row(struct reader *r, const char *line) {
     size_t end = strlen(line), first = 1 + strcspn(line + 1, "|");
     while (end && strchr(" |", line[end - 1])) end--;
-    r->kind = r->in_table ? PAGE_ROW : PAGE_HEAD;
+    r->kind = r->in_table ? MARKDOWN_ROW : MARKDOWN_HEAD;
     r->in_table = true;
     if (first > 3) buf_add(&r->lead, line + 2, first - 3);
     if (end > first + 2) buf_add(&r->text, line + first + 2, end - first - 2);
@@ -91,7 +91,10 @@ static void read_prose(struct reader *r, const char *line) {
     size_t mark = item_mark(line), level = strspn(line, "#");
     if (mark || level) end_part(r);
     if (!r->text.len)
-        r->kind = mark ? PAGE_ITEM : level == 1 ? PAGE_TITLE : level ? PAGE_HEADING : PAGE_TEXT;
+        r->kind = mark         ? MARKDOWN_ITEM
+                  : level == 1 ? MARKDOWN_TITLE
+                  : level      ? MARKDOWN_HEADING
+                               : MARKDOWN_TEXT;
     else
         buf_putc(&r->text, ' ');
     if (mark) buf_add(&r->lead, line, mark);
@@ -102,7 +105,7 @@ static void read_prose(struct reader *r, const char *line) {
 static void read_line(struct reader *r, const char *line) {
     bool fence = str_starts(line, "```");
     if (r->in_code && !fence) {
-        give(r, PAGE_CODE, "", line);
+        give(r, MARKDOWN_CODE, "", line);
     } else if (fence || !*line) {
         end_part(r);
         r->in_code ^= fence;
@@ -115,8 +118,8 @@ static void read_line(struct reader *r, const char *line) {
     }
 }
 
-void page_read(const char *markdown, void (*each)(void *ctx, const struct page_part *part),
-               void *ctx) {
+void markdown_read(const char *markdown, void (*each)(void *ctx, const struct markdown_part *part),
+                   void *ctx) {
     struct reader r = {.each = each, .ctx = ctx};
     buf_init(&r.lead, PART_MAX);
     buf_init(&r.text, PART_MAX);
@@ -151,7 +154,7 @@ static size_t put_words(FILE *out, const char *text, size_t column, size_t inden
     return column;
 }
 
-void page_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width) {
+void markdown_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width) {
     size_t margin = strspn(lead, " ");
     fprintf(out, "%*s", (int) margin, "");
     size_t column = put_words(out, lead + margin, margin, margin, width);
@@ -174,34 +177,34 @@ static void underline(const struct printer *p, size_t margin, size_t end, char c
     fputc('\n', p->out);
 }
 
-static void print_part(void *ctx, const struct page_part *part) {
+static void print_part(void *ctx, const struct markdown_part *part) {
     const struct printer *p = ctx;
     auto_free char *lead = mem_printf("  %s", part->lead);
     ensure(lead);
     if (part->apart) fputc('\n', p->out);
     switch (part->kind) {
-    case PAGE_TITLE:
-    case PAGE_HEADING:
-        page_wrap(p->out, "", 0, part->text, p->width);
-        underline(p, 0, strlen(part->text), part->kind == PAGE_TITLE ? '=' : '-');
+    case MARKDOWN_TITLE:
+    case MARKDOWN_HEADING:
+        markdown_wrap(p->out, "", 0, part->text, p->width);
+        underline(p, 0, strlen(part->text), part->kind == MARKDOWN_TITLE ? '=' : '-');
         break;
-    case PAGE_TEXT:
-        page_wrap(p->out, "", 0, part->text, p->width);
+    case MARKDOWN_TEXT:
+        markdown_wrap(p->out, "", 0, part->text, p->width);
         break;
-    case PAGE_ITEM:
-        page_wrap(p->out, lead, strlen(lead) + 1, part->text, p->width);
+    case MARKDOWN_ITEM:
+        markdown_wrap(p->out, lead, strlen(lead) + 1, part->text, p->width);
         break;
-    case PAGE_CODE:
+    case MARKDOWN_CODE:
         fprintf(p->out, "%s%s\n", *part->text ? "    " : "", part->text);
         break;
-    case PAGE_HEAD:
-    case PAGE_ROW:
-        page_wrap(p->out, lead, ROW_INDENT, part->text, p->width);
-        if (part->kind == PAGE_HEAD) underline(p, 2, p->width, '-');
+    case MARKDOWN_HEAD:
+    case MARKDOWN_ROW:
+        markdown_wrap(p->out, lead, ROW_INDENT, part->text, p->width);
+        if (part->kind == MARKDOWN_HEAD) underline(p, 2, p->width, '-');
         break;
     }
 }
 
-void page_print(FILE *out, const char *markdown, size_t width) {
-    page_read(markdown, print_part, &(struct printer){out, width});
+void markdown_print(FILE *out, const char *markdown, size_t width) {
+    markdown_read(markdown, print_part, &(struct printer){out, width});
 }

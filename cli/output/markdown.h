@@ -7,29 +7,29 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-enum page_kind {
-    PAGE_TITLE,
-    PAGE_HEADING,
-    PAGE_TEXT, /* a paragraph, in one line */
-    PAGE_ITEM, /* LEAD is "-" or "1." */
-    PAGE_CODE, /* a line, as it is */
-    PAGE_HEAD, /* table header, as PAGE_ROW */
-    PAGE_ROW,  /* LEAD is the first cell, TEXT the others with " | " between them */
+enum markdown_kind {
+    MARKDOWN_TITLE,
+    MARKDOWN_HEADING,
+    MARKDOWN_TEXT, /* a paragraph, in one line */
+    MARKDOWN_ITEM, /* LEAD is "-" or "1." */
+    MARKDOWN_CODE, /* a line, as it is */
+    MARKDOWN_HEAD, /* table header, as MARKDOWN_ROW */
+    MARKDOWN_ROW,  /* LEAD is the first cell, TEXT the others with " | " between them */
 };
 
-struct page_part {
-    enum page_kind kind;
+struct markdown_part {
+    enum markdown_kind kind;
     bool apart; /* follows a blank line or starts a code block */
     const char *lead, *text;
 };
 
 /* Calls EACH with every part (borrowed). Links to pages become `orlop help` commands. */
-void page_read(const char *markdown, void (*each)(void *ctx, const struct page_part *part),
-               void *ctx);
+void markdown_read(const char *markdown, void (*each)(void *ctx, const struct markdown_part *part),
+                   void *ctx);
 
-void page_print(FILE *out, const char *markdown, size_t width);
+void markdown_print(FILE *out, const char *markdown, size_t width);
 
 /* Prints LEAD, then TEXT wrapped between columns INDENT and WIDTH. A long LEAD gets its own line. */
-void page_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width);
+void markdown_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width);
 
 #endif

@@ -19,7 +19,7 @@ enum { DETAIL_INTERVAL_MS = 10000 };
 enum { LEFT_OUT = 'A', FIRST_MARK }; /* what a line of `now` begins with: this, or its mark */
 
 void progress_begin(struct progress *p) {
-    *p = (struct progress){.terminal = looks_redrawn(STDERR_FILENO)};
+    *p = (struct progress){.terminal = style_redrawn(STDERR_FILENO)};
 }
 
 static struct winsize window(void) {
@@ -112,7 +112,7 @@ void progress_state(struct progress *p, enum progress_mark mark, const char *abo
         else
             snprintf(line, sizeof line, "  %-16s %s", subject, text);
         add_line(p, mark, colours[mark], line, mark == PROGRESS_BUSY ? "" : "\033[0m");
-    } else if (looks_quiet()) {
+    } else if (style_quiet()) {
         return;
     } else if (!same && p->kind) {
         fprintf(stderr, " %s %s  %s\n", p->kind, subject, text);

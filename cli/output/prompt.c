@@ -15,12 +15,12 @@
 
 enum { WORD_MAX = 4096 };
 
-void ask_forget(char *secret) {
+void prompt_free_secret(char *secret) {
     if (secret) explicit_bzero(secret, strlen(secret));
     mem_free(secret);
 }
 
-int ask_line(const char *question, bool secret, const char *otherwise, char **ret) {
+int prompt_line(const char *question, bool secret, const char *otherwise, char **ret) {
     char line[WORD_MAX];
     if (!isatty(STDIN_FILENO))
         return cli_fail(EXIT_USAGE, "cannot prompt, stdin is not a terminal: use %s", otherwise);
@@ -50,29 +50,30 @@ static int read_word(const char *file, char **ret) {
     return 0;
 }
 
-int ask_passphrase(const char *file, bool twice, char **ret) {
+int prompt_passphrase(const char *file, bool twice, char **ret) {
     static const char otherwise[] = "--passphrase-file";
     char *again = NULL;
     *ret = NULL;
-    int r = file ? read_word(file, ret) : ask_line("Passphrase: ", true, otherwise, ret);
+    int r = file ? read_word(file, ret) : prompt_line("Passphrase: ", true, otherwise, ret);
     if (!r && !**ret) r = cli_fail(EXIT_USAGE, "the passphrase is empty");
-    if (!r && !file && twice) r = ask_line("Repeat passphrase: ", true, otherwise, &again);
+    if (!r && !file && twice) r = prompt_line("Repeat passphrase: ", true, otherwise, &again);
     if (!r && again && !str_eq(*ret, again))
         r = cli_fail(EXIT_USAGE, "the passphrases do not match");
-    ask_forget(again);
+    prompt_free_secret(again);
     if (r) {
-        ask_forget(*ret);
+        prompt_free_secret(*ret);
         *ret = NULL;
     }
     return r;
 }
 
-int ask_token(const char *given, char **ret) {
+int prompt_token(const char *given, char **ret) {
     if (!str_eq(given, "-")) {
         *ret = need(mem_strdup(given));
         memset((char *) (uintptr_t) given, 'x', strlen(given));
         return 0;
     }
-    int r = isatty(STDIN_FILENO) ? ask_line("Token: ", true, "--token", ret) : read_word("-", ret);
+    int r =
+        isatty(STDIN_FILENO) ? prompt_line("Token: ", true, "--token", ret) : read_word("-", ret);
     return r || **ret ? r : cli_fail(EXIT_USAGE, "the token is empty");
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Prompts for input and secrets; other users can read arguments and the environment. Functions print errors and
- * return an exit code. Free secrets with ask_forget, and other results with mem_free. */
+ * return an exit code. Free secrets with prompt_free_secret, and other results with mem_free. */
 #ifndef ORLOP_CLI_OUTPUT_PROMPT_H
 #define ORLOP_CLI_OUTPUT_PROMPT_H
 
@@ -10,11 +10,11 @@
 
 /* Reads a line from the terminal, without echo if SECRET. OTHERWISE is the option to suggest when there is no
  * terminal. */
-must_use int ask_line(const char *question, bool secret, const char *otherwise, char **ret);
+must_use int prompt_line(const char *question, bool secret, const char *otherwise, char **ret);
 /* Reads the first line of FILE ("-": stdin). If FILE is NULL, prompts, with confirmation if TWICE. */
-must_use int ask_passphrase(const char *file, bool twice, char **ret);
+must_use int prompt_passphrase(const char *file, bool twice, char **ret);
 /* Copies the --token argument GIVEN and erases it from argv. "-" prompts or reads stdin. */
-must_use int ask_token(const char *given, char **ret);
-void ask_forget(char *secret); /* NULL allowed */
+must_use int prompt_token(const char *given, char **ret);
+void prompt_free_secret(char *secret); /* NULL allowed */
 
 #endif

@@ -35,7 +35,7 @@ const char *render_printable(char *text) {
     return text;
 }
 
-void render_say(const char *fmt, ...) {
+void render_message(const char *fmt, ...) {
     va_list ap;
     char *text = NULL;
     va_start(ap, fmt);
@@ -327,7 +327,7 @@ bool render_is_container_state(const char *word) {
     return false;
 }
 
-bool render_is_now(const Orlop__TaskInfo *t) {
+bool render_is_current(const Orlop__TaskInfo *t) {
     return t->newest || !t->status || t->status->state < ORLOP__TASK_STATE__COMPLETE;
 }
 

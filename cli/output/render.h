@@ -28,7 +28,7 @@ void table_print(struct table_out *t); /* and frees */
 /* Sanitizes untrusted TEXT in place for a terminal. */
 const char *render_printable(char *text);
 /* Prints a sanitized line to stderr. */
-void render_say(const char *fmt, ...) printf_like(1, 2);
+void render_message(const char *fmt, ...) printf_like(1, 2);
 
 /* Any message as an object: names as in the .proto file, enums as lower-case names, bytes as hex,
  * numbers above 2^63 as text, addresses as dotted quads; unset sub-messages are left out. New
@@ -65,7 +65,7 @@ const char *render_task_health(const Orlop__TaskInfo *t); /* "unknown" where its
 const char *render_container_state(const Orlop__TaskInfo *t);
 bool render_is_container_state(const char *word);
 /* False if the task was replaced. */
-bool render_is_now(const Orlop__TaskInfo *t);
+bool render_is_current(const Orlop__TaskInfo *t);
 /* "Up 5 minutes (healthy), 2 restarts", "Exited (1) 3 seconds ago: reason", ... */
 void render_status(const Orlop__TaskInfo *t, struct buf *out);
 /* "127.0.0.1:8080->80/tcp, 443/tcp" */

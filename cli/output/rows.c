@@ -33,9 +33,9 @@ int rows_check(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format) || str_eq(format, "table")) return 0;
     if (!is_template(format))
-        return args_wrong(u, "--format: '%s' is not table, json, or a template such as '{{.Name}}'",
+        return args_error(u, "--format: '%s' is not table, json, or a template such as '{{.Name}}'",
                           format);
-    return go_template_check(format, &err) < 0 ? args_wrong(u, "--format: %s", err.text) : 0;
+    return go_template_check(format, &err) < 0 ? args_error(u, "--format: %s", err.text) : 0;
 }
 
 /* --- a row ----------------------------------------------------------------------------------- */
@@ -264,7 +264,7 @@ int rows_print(const struct rows *r, json_t *list) {
     else
         (void) print_lines(r, format, list, &err);
     json_decref(list);
-    return err.code ? args_wrong(r->usage, "--format: %s", err.text) : code;
+    return err.code ? args_error(r->usage, "--format: %s", err.text) : code;
 }
 
 int rows_line(const struct rows *r, json_t *row, struct buf *out) {
@@ -281,7 +281,7 @@ int rows_line(const struct rows *r, json_t *row, struct buf *out) {
         json_decref(shown);
     }
     buf_putc(out, '\n');
-    return err.code ? args_wrong(r->usage, "--format: %s", err.text) : 0;
+    return err.code ? args_error(r->usage, "--format: %s", err.text) : 0;
 }
 
 /* --- how values are shown -------------------------------------------------------------------- */

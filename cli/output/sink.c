@@ -54,7 +54,7 @@ static int result(const struct sink *s) {
 }
 
 static void drain(struct sink *s) {
-    while (s->stream || (outlet_queued(&s->out) > 0 && !s->out.error)) client_turn(s->client);
+    while (s->stream || (outlet_queued(&s->out) > 0 && !s->out.error)) client_run_once(s->client);
 }
 
 static void run(struct sink *s, uint32_t method, const ProtobufCMessage *request) {
@@ -100,7 +100,7 @@ static int reach(struct sink *s, struct cli *cli) {
 static void go_on(struct sink *s, struct cli *cli, uint32_t method) {
     int64_t since = clock_mono_ms(); /* nobody has served us */
     while (is_passing(s->err.code) && !s->stopped && !s->out.error &&
-           clock_mono_ms() - since < SINK_PATIENCE_MS) {
+           clock_mono_ms() - since < SINK_RECONNECT_MS) {
         int r = reach(s, cli);
         if (r == -ESHUTDOWN) return;
         if (r < 0) continue;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Writes a log or event stream to stdout with backpressure. A followed stream resumes after a leader change or
- * scheduler restart, and fails after SINK_PATIENCE_MS without a scheduler. */
+ * scheduler restart, and fails after SINK_RECONNECT_MS without a scheduler. */
 #ifndef ORLOP_CLI_OUTPUT_SINK_H
 #define ORLOP_CLI_OUTPUT_SINK_H
 
 #include "cli/client/client.h"
 #include "cli/core/fdio.h"
 
-enum { SINK_PATIENCE_MS = 30000 };
+enum { SINK_RECONNECT_MS = 30000 };
 
 struct sink {
     struct outlet out;

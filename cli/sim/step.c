@@ -39,11 +39,11 @@ static char *cut_value(char *word) {
 static int take_size(const struct line *l, const char *name, const char *value,
                      uint64_t *cpu_millis, uint64_t *memory_bytes) {
     if (str_eq(name, "cpus"))
-        return amount_cpus(value, cpu_millis) < 0
+        return quantity_cpus(value, cpu_millis) < 0
                    ? err_say(l->why, -EINVAL, "invalid CPU count '%s' (examples: 2, 0.5)", value)
                    : 0;
     if (!str_eq(name, "memory")) return 1;
-    return amount_bytes(value, memory_bytes) < 0
+    return quantity_bytes(value, memory_bytes) < 0
                ? err_say(l->why, -EINVAL, "invalid size '%s' (examples: 512m, 4g)", value)
                : 0;
 }
@@ -135,7 +135,7 @@ static int times(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_TIMES;
     ret->what.times = t;
     t->app = l->words[0];
-    if (l->n == 2 && l->words[1][0] == 'x' && amount_cpus(l->words[1] + 1, &t->thousandths) == 0)
+    if (l->n == 2 && l->words[1][0] == 'x' && quantity_cpus(l->words[1] + 1, &t->thousandths) == 0)
         return 0;
     return err_say(l->why, -EINVAL, "'%s' is neither SERVICE=NUMBER nor a factor such as x2",
                    l->words[1]);

@@ -129,7 +129,7 @@ static void print_key(size_t place, unsigned top, const char *colour, const char
     fputs("</text>\n", out);
 }
 
-void picture_print(const Orlop__SimCluster *c, FILE *out) {
+void svg_print(const Orlop__SimCluster *c, FILE *out) {
     static const char *const measures[] = {"reserved CPU", "reserved memory",
                                            "its replicas, as nothing is reserved"};
     struct map replicas = {0};

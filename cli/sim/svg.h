@@ -7,6 +7,6 @@
 
 #include "sim.pb-c.h"
 
-void picture_print(const Orlop__SimCluster *c, FILE *out);
+void svg_print(const Orlop__SimCluster *c, FILE *out);
 
 #endif

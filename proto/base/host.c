@@ -66,7 +66,7 @@ static socklen_t fill(union address *a, const struct host_ip *ip, uint16_t port)
     return sizeof a->v4;
 }
 
-bool host_towards(const char *host, struct host_ip *ret) {
+bool host_source_ip(const char *host, struct host_ip *ret) {
     struct host_ip ip;
     union address a;
     *ret = (struct host_ip){0};
@@ -84,7 +84,7 @@ bool host_towards(const char *host, struct host_ip *ret) {
     return true;
 }
 
-bool host_is_here(const char *host) {
+bool host_is_local(const char *host) {
     struct host_ip ip;
     union address a;
     if (!host_to_ip(host, &ip)) return true;

@@ -6,7 +6,7 @@
 
 enum { SITE = 16 }; /* a subnet is mostly a part of a site, which is behind the default route */
 
-const struct reach_range reach_ranges[REACH_RANGES] = {
+const struct reach_range host_subnets_ranges[HOST_SUBNETS_RANGES] = {
     {0x0a000000, 8}, {0x64400000, 10}, {0xc6120000, 15}, {0xac100000, 12}, {0xc0a80000, 16}};
 
 static uint32_t mask(uint32_t prefix_len) {
@@ -21,21 +21,21 @@ static uint32_t least(uint32_t a, uint32_t b) {
     return a < b ? a : b;
 }
 
-bool reach_meets(const struct reach *r, uint32_t subnet, uint32_t prefix_len) {
+bool host_subnet_overlaps(const struct host_subnet *r, uint32_t subnet, uint32_t prefix_len) {
     return same(r->subnet, subnet, least(r->prefix_len, prefix_len));
 }
 
 /* A grows until it holds B. */
-static void cover(struct reach *a, const struct reach *b) {
+static void cover(struct host_subnet *a, const struct host_subnet *b) {
     a->prefix_len = least(a->prefix_len, b->prefix_len);
     while (!same(a->subnet, b->subnet, a->prefix_len)) a->prefix_len--;
     a->subnet &= mask(a->prefix_len);
 }
 
-static void add(struct reaches *l, struct reach r) {
+static void add(struct host_subnets *l, struct host_subnet r) {
     size_t n = 0;
     for (size_t i = 0; i < l->n; i++) {
-        const struct reach *other = &l->v[i];
+        const struct host_subnet *other = &l->v[i];
         if (!same(other->subnet, r.subnet, least(SITE, least(other->prefix_len, r.prefix_len)))) {
             l->v[n++] = *other;
             continue;
@@ -43,18 +43,19 @@ static void add(struct reaches *l, struct reach r) {
         if (other->prefix_len <= r.prefix_len) memcpy(r.by, other->by, sizeof r.by);
         cover(&r, other);
     }
-    ensure(n < REACH_MAX);
+    ensure(n < HOST_SUBNETS_MAX);
     for (l->n = n + 1; n > 0 && l->v[n - 1].subnet > r.subnet; n--) l->v[n] = l->v[n - 1];
     l->v[n] = r;
 }
 
-void reach_add(struct reaches *l, uint32_t subnet, uint32_t prefix_len, const char *by) {
-    struct reach r = {.subnet = subnet, .prefix_len = prefix_len};
+void host_subnets_add(struct host_subnets *l, uint32_t subnet, uint32_t prefix_len,
+                      const char *by) {
+    struct host_subnet r = {.subnet = subnet, .prefix_len = prefix_len};
     snprintf(r.by, sizeof r.by, "%s", by);
-    for (size_t i = 0; i < REACH_RANGES; i++) {
-        const struct reach_range *range = &reach_ranges[i];
-        struct reach part = r;
-        if (!reach_meets(&r, range->subnet, range->prefix_len)) continue;
+    for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++) {
+        const struct reach_range *range = &host_subnets_ranges[i];
+        struct host_subnet part = r;
+        if (!host_subnet_overlaps(&r, range->subnet, range->prefix_len)) continue;
         if (r.prefix_len < range->prefix_len) {
             part.subnet = range->subnet;
             part.prefix_len = range->prefix_len;

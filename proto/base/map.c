@@ -75,7 +75,7 @@ void *map_get(const struct map *m, const char *key) {
     return e ? e->value : NULL;
 }
 
-void map_expect(const struct map *m, const char *key) {
+void map_prefetch(const struct map *m, const char *key) {
     if (m->index_cap) __builtin_prefetch(&m->index[hash_of(key) & (m->index_cap - 1)]);
 }
 

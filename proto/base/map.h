@@ -27,7 +27,7 @@ struct map {
 
 void map_fini(struct map *m);                                      /* not the values */
 void *map_get(const struct map *m, const char *key);               /* NULL = not there */
-void map_expect(const struct map *m, const char *key);             /* prefetches for a lookup */
+void map_prefetch(const struct map *m, const char *key);           /* prefetches for a lookup */
 must_use int map_set(struct map *m, const char *key, void *value); /* adds or replaces; -ENOMEM */
 void *map_del(struct map *m, const char *key);                     /* the value, NULL = not there */
 static inline size_t map_len(const struct map *m) {

@@ -81,7 +81,7 @@ static void set_thresholds(int mapped, int trimmed) {
     (void) mallopt(M_TRIM_THRESHOLD, trimmed);
 }
 
-void mem_be_thrifty(void) {
+void mem_tune_daemon(void) {
     (void) mallopt(M_ARENA_MAX, 1);
     set_thresholds(LARGE, LARGE);
     thrifty = true;

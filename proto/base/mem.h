@@ -20,7 +20,7 @@ must_use char *mem_printf(const char *fmt, ...) printf_like(1, 2);
 void mem_free(void *p); /* NULL allowed */
 
 /* Tunes malloc for a daemon: one arena for all threads, and freed memory is returned to the kernel. */
-void mem_be_thrifty(void);
+void mem_tune_daemon(void);
 
 /* While set, the daemon keeps freed blocks below 1 MiB. This avoids page faults when they are allocated repeatedly. */
 void mem_keep_large(bool keep);

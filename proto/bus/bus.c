@@ -176,7 +176,7 @@ void bus_listener_close(struct bus_listener *l) {
     }
 }
 
-void bus_listener_vouch(struct bus_listener *l, const struct bus_peer *as) {
+void bus_listener_set_peer(struct bus_listener *l, const struct bus_peer *as) {
     l->vouched = as;
 }
 
@@ -184,15 +184,15 @@ int bus_listener_port(const struct bus_listener *l) {
     return wire_listener_port(l->wire);
 }
 
-void bus_hang_up(struct bus *b, const char *name) {
+void bus_disconnect(struct bus *b, const char *name) {
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
         if (c->listener && str_eq(c->peer.name, name)) bus_conn_close(c);
     }
 }
 
-void bus_hang_up_others(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
-                        void *ctx) {
+void bus_disconnect_unless(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
+                           void *ctx) {
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
         if (c->listener && !stays(ctx, &c->peer)) bus_conn_close(c);

@@ -3,7 +3,7 @@
  * A frame is a big-endian u32 length and an Envelope (bus.proto). A slow reader stalls only its own stream.
  * All functions and callbacks run on the event loop; no callback runs inside a call to this API. The bus owns its
  * sockets, queues and nng threads. Limits:
- * - A message above BUS_FRAME_MAX (BUS_STRANGER_MAX from an unauthenticated TLS peer) closes the connection.
+ * - A message above BUS_FRAME_MAX (BUS_ANON_FRAME_MAX from an unauthenticated TLS peer) closes the connection.
  * - Each stream direction has BUS_WINDOW bytes in flight, or half of that plus one larger message.
  * - Relays buffer BUS_RELAY_BYTES in total; above that, the largest consumer is aborted.
  * - Accepted connections queue BUS_QUEUE_BYTES in total; above that, the longest-stalled one is closed. Shared
@@ -28,8 +28,8 @@
 struct identity;
 
 enum {
-    BUS_FRAME_MAX = 8 << 20,     /* fits a whole app with its secrets */
-    BUS_STRANGER_MAX = 16 << 10, /* fits a join request */
+    BUS_FRAME_MAX = 8 << 20,       /* fits a whole app with its secrets */
+    BUS_ANON_FRAME_MAX = 16 << 10, /* fits a join request */
     BUS_WINDOW = 1 << 20,
     BUS_RELAY_BYTES = 32 << 20,
     BUS_QUEUE_BYTES = 32 << 20,
@@ -102,7 +102,7 @@ must_use int bus_listen(struct bus *b, const char *url, const struct bus_conn_op
 /* Also closes its connections. They deliver no more requests, only down(). */
 void bus_listener_close(struct bus_listener *l);
 /* Gives new connections the identity AS, which the caller has authenticated. AS is borrowed until L is closed. */
-void bus_listener_vouch(struct bus_listener *l, const struct bus_peer *as);
+void bus_listener_set_peer(struct bus_listener *l, const struct bus_peer *as);
 int bus_listener_port(const struct bus_listener *l); /* of tcp and tls; 0 otherwise */
 
 /* Opens a connection that reconnects indefinitely; up() reports each success. "node://HOST:PORT" is like tls://, but
@@ -114,12 +114,12 @@ bool bus_conn_is_up(const struct bus_conn *c);
 size_t bus_conn_queued(const struct bus_conn *c); /* bytes that the kernel has not taken yet */
 struct bus_peer bus_conn_peer(const struct bus_conn *c);
 /* Closes accepted connections whose certificate has NAME. */
-void bus_hang_up(struct bus *b, const char *name);
+void bus_disconnect(struct bus *b, const char *name);
 /* Closes accepted connections for which STAYS returns false. */
-void bus_hang_up_others(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
-                        void *ctx);
+void bus_disconnect_unless(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
+                           void *ctx);
 /* Applies the limits of unauthenticated peers to the accepted connection C, whose certificate is no longer valid. */
-void bus_conn_disown(struct bus_conn *c);
+void bus_conn_revoke(struct bus_conn *c);
 /* True while a dialed connection is in its TLS handshake. */
 bool bus_conn_is_reached(const struct bus_conn *c);
 /* All zeros if unknown. */
@@ -144,7 +144,7 @@ struct bus_conn *bus_stream_conn(struct bus_stream *s);
 /* Queues one DATA message. -EAGAIN: no credit or a full queue; nothing was sent, and writable() follows (only in
  * this case). -EFBIG: above BUS_FRAME_MAX. -EPIPE: after our END, or the stream is closed. -ENOMEM. A message above
  * half the window is sent once half the window is free. A first response of up to 16 KiB is accepted whenever
- * bus_answer_pb would accept it. */
+ * bus_respond_pb would accept it. */
 must_use int bus_send(struct bus_stream *s, const void *body, size_t len);
 /* False if sending LEN bytes would return -EAGAIN; writable() then follows. */
 bool bus_may_send(struct bus_stream *s, size_t len);
@@ -157,7 +157,7 @@ void bus_cancel(struct bus_stream *s);
 
 /* Sends one response and END; the handler need not accept the stream first. If the response cannot be sent, the peer
  * gets an ERROR instead: -EAGAIN while too many responses are unread. */
-void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
+void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m);
 
 /* Called within data(): credit for this message is given later, by bus_consumed(N = its len). */
 void bus_stream_hold(struct bus_stream *s);
@@ -173,6 +173,6 @@ void bus_stream_count_for(struct bus_stream *s, const char *asker);
  * Like bus_send, but never returns -EAGAIN. */
 must_use int bus_relay_first(struct bus_stream *to, const void *body, size_t len);
 /* Observes the relayed stream S: OPS gets data() before forwarding, and closed(). The callbacks must not use S. */
-void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
+void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
 
 #endif

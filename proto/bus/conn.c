@@ -85,9 +85,10 @@ static bool parse_one(struct bus_conn *c, size_t *ret_need) {
         conn__break(c, -EMSGSIZE, "the peer announced a frame above %d bytes", FRAME_MAX);
         return false;
     }
-    if (n > BUS_STRANGER_MAX &&
-        places__is_stranger(c)) { /* asks for a certificate: that is short */
-        conn__break(c, -EMSGSIZE, "a frame above %d bytes without a certificate", BUS_STRANGER_MAX);
+    if (n > BUS_ANON_FRAME_MAX &&
+        peer__is_anonymous(c)) { /* asks for a certificate: that is short */
+        conn__break(c, -EMSGSIZE, "a frame above %d bytes without a certificate",
+                    BUS_ANON_FRAME_MAX);
         return false;
     }
     *ret_need = FRAME_PREFIX + n;
@@ -111,7 +112,7 @@ static bool owes_too_much(struct bus_conn *c) {
 /* The frames of one turn. True when they are used up; *ret_need as above. */
 static bool parse(struct bus_conn *c, size_t *ret_need) {
     if (c->wire->receiving) return false;
-    for (unsigned i = places__frames(c); i > 0 && c->state == CONN_UP && !owes_too_much(c); i--)
+    for (unsigned i = peer__frames(c); i > 0 && c->state == CONN_UP && !owes_too_much(c); i--)
         if (!parse_one(c, ret_need)) return true;
     return false;
 }
@@ -154,7 +155,7 @@ static struct bus_conn *conn_new(struct bus *b, const struct bus_conn_ops *ops, 
 
 static void conn_free(struct bus_conn *c) {
     ensure(c->streams.n == 0 && list_empty(&c->over));
-    places__leave(c);
+    peer__release(c);
     if (c->listener) c->listener->conns--;
     list_del(&c->ready);
     list_del(&c->link);
@@ -186,7 +187,7 @@ int conn__new_accepted(struct bus_listener *l, struct wire *w) {
     c->listener = l;
     l->conns++;
     conn_up(c, w);
-    places__take(c);
+    peer__admit(c);
     return 0;
 }
 
@@ -211,8 +212,8 @@ static bool is_idle(const struct bus_conn *c) {
 
 void conn__beat(struct bus_conn *c) {
     if (c->state != CONN_UP) return;
-    if (places__is_stranger(c) && ++c->age > STRANGER_BEATS) {
-        places__end(c, "time limit reached for a connection without a certificate");
+    if (peer__is_anonymous(c) && ++c->age > ANON_BEATS) {
+        peer__evict(c, "time limit reached for a connection without a certificate");
         return;
     }
     c->silent++; /* beats, not time: who was stopped does not take its own pause for the peer's */
@@ -326,7 +327,7 @@ void conn__tick(struct bus_conn *c) {
     if (c->state == CONN_UP) flush(c);
     if (c->state == CONN_UP && used_up && wire_receive(c->wire, need) < 0)
         conn__break(c, -ENOMEM, "out of memory while receiving");
-    if (c->state == CONN_UP && used_up) places__receives(c);
+    if (c->state == CONN_UP && used_up) peer__account_rx(c);
     if (!list_empty(&c->over)) return; /* by the last callbacks; conn__ready was called */
     if (c->state == CONN_BROKEN || c->state == CONN_GONE)
         go_down(c);

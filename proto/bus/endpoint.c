@@ -93,7 +93,7 @@ static void shake_refuse(struct shake *h, int code, const char *text) {
 
 static void shake_go_on(struct shake *h) {
     struct err err = {0};
-    int r = wire_shake(h->wire, &err);
+    int r = wire_handshake(h->wire, &err);
     if (r > 0) {
         shake_done(h);
         return;

@@ -26,14 +26,14 @@
 enum { BACKLOG = 1024, REST_MS = 1000, WORKERS_LISTENER = 3 };
 
 struct worker {
-    struct desk *of; /* NULL: it is closed */
+    struct http_worker *of; /* NULL: it is closed */
     uv_poll_t ended;
     pid_t pid;
     int pidfd;
     int64_t began_ms;
 };
 
-struct desk {
+struct http_worker {
     uv_loop_t *loop;
     struct bus *bus;
     const struct bus_conn_ops *ops;
@@ -57,7 +57,7 @@ static void *close_and_end(void *fd) {
 
 /* Who closes a socket closes the descriptors that wait in it, and the kernel takes long for some kinds. A tenant's
  * container, whose desk has a cgroup, gets a thread for that. */
-static void close_socket(const struct desk *d, int *fd) {
+static void close_socket(const struct http_worker *d, int *fd) {
     pthread_t thread;
     if (!d->cgroup || *fd < 0 ||
         pthread_create(&thread, NULL, close_and_end, (void *) (intptr_t) *fd) != 0) {
@@ -72,7 +72,7 @@ static void close_socket(const struct desk *d, int *fd) {
 
 static void on_client(uv_poll_t *h, int status, int events);
 
-static void listen_again(struct desk *d) {
+static void listen_again(struct http_worker *d) {
     (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* nobody else polls it */
 }
 
@@ -80,7 +80,7 @@ static void on_rested(uv_timer_t *t) {
     listen_again(t->data);
 }
 
-static void rest(struct desk *d) {
+static void rest(struct http_worker *d) {
     size_t most = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
     for (size_t i = 0; i < most; i++) {
         int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
@@ -98,7 +98,7 @@ static void on_worker_closed(uv_handle_t *h) {
 
 static void on_worker_ended(uv_poll_t *h, int status, int events) {
     struct worker *w = h->data;
-    struct desk *d = w->of;
+    struct http_worker *d = w->of;
     (void) events;
     status = program_wait(w->pid);
     uv_close((uv_handle_t *) h, on_worker_closed);
@@ -113,7 +113,7 @@ static void on_worker_ended(uv_poll_t *h, int status, int events) {
         listen_again(d);
 }
 
-static int spawn(struct desk *d, pid_t *ret, struct err *err) {
+static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
     char *const argv[] = {(char[]){"orlop-http"},
@@ -132,16 +132,16 @@ static int spawn(struct desk *d, pid_t *ret, struct err *err) {
     return r < 0 ? err_set(err, r, "start %s", path) : 0;
 }
 
-static int listen_to_workers(struct desk *d, struct err *err) {
+static int listen_to_workers(struct http_worker *d, struct err *err) {
     char url[64];
     if (d->asks) return 0;
     snprintf(url, sizeof url, "ipc:///proc/self/fd/%d/" WORKERS_SOCKET, d->dir);
     int r = bus_listen(d->bus, url, d->ops, d->ctx, &d->asks, err);
-    if (r == 0 && d->vouches) bus_listener_vouch(d->asks, &d->as);
+    if (r == 0 && d->vouches) bus_listener_set_peer(d->asks, &d->as);
     return r;
 }
 
-static int watch_worker(struct desk *d, pid_t pid) {
+static int watch_worker(struct http_worker *d, pid_t pid) {
     auto_free struct worker *w = mem_zalloc(sizeof *w);
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
     int r = !w ? -ENOMEM : pidfd < 0 ? pidfd : uv_poll_init(d->loop, &w->ended, pidfd);
@@ -156,7 +156,7 @@ static int watch_worker(struct desk *d, pid_t pid) {
     return 0;
 }
 
-static int start_worker(struct desk *d, struct err *err) {
+static int start_worker(struct http_worker *d, struct err *err) {
     pid_t pid = -1;
     int r = listen_to_workers(d, err);
     if (r == 0) r = spawn(d, &pid, err);
@@ -167,7 +167,7 @@ static int start_worker(struct desk *d, struct err *err) {
 }
 
 static void on_client(uv_poll_t *h, int status, int events) {
-    struct desk *d = h->data;
+    struct http_worker *d = h->data;
     struct err err = {0};
     (void) status;
     (void) events;
@@ -180,7 +180,7 @@ static void on_client(uv_poll_t *h, int status, int events) {
 
 /* ---- the socket ---- */
 
-static int listen_to_clients(struct desk *d, const char *name) {
+static int listen_to_clients(struct http_worker *d, const char *name) {
     struct sockaddr_un *a = &d->address;
     d->dir = open(d->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (d->dir < 0) return -errno;
@@ -195,7 +195,7 @@ static int listen_to_clients(struct desk *d, const char *name) {
     return uv_poll_init(d->loop, &d->clients, d->listener);
 }
 
-static void desk_free(struct desk *d) {
+static void desk_free(struct http_worker *d) {
     close_socket(d, &d->listener);
     fd_close(&d->dir);
     mem_free(d->path);
@@ -204,23 +204,23 @@ static void desk_free(struct desk *d) {
     mem_free(d);
 }
 
-int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
+int http_worker_open(const struct desk_config *c, struct http_worker **ret, struct err *err) {
     auto_fd int given = c->listener ? *c->listener : -1;
-    struct desk *d = mem_zalloc(sizeof *d);
+    struct http_worker *d = mem_zalloc(sizeof *d);
     if (!d) return err_set(err, -ENOMEM, "listen in %s", c->dir);
-    *d = (struct desk){.loop = c->loop,
-                       .bus = c->bus,
-                       .ops = c->ops,
-                       .ctx = c->ctx,
-                       .path = mem_strdup(c->dir),
-                       .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
-                       .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
-                       .yields = c->yields,
-                       .own_api = c->own_api,
-                       .vouches = c->as != NULL,
-                       .dir = -1,
-                       .listener = steal_fd(&given),
-                       .handles = 2};
+    *d = (struct http_worker){.loop = c->loop,
+                              .bus = c->bus,
+                              .ops = c->ops,
+                              .ctx = c->ctx,
+                              .path = mem_strdup(c->dir),
+                              .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
+                              .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
+                              .yields = c->yields,
+                              .own_api = c->own_api,
+                              .vouches = c->as != NULL,
+                              .dir = -1,
+                              .listener = steal_fd(&given),
+                              .handles = 2};
     if (c->as) d->as = *c->as;
     bool whole = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
     int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
@@ -235,23 +235,23 @@ int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
     return 0;
 }
 
-int desk_connect(const struct desk *d) {
+int http_worker_connect(const struct http_worker *d) {
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *) &d->address, sizeof d->address) < 0)
         return -errno;
     return steal_fd(&fd);
 }
 
-bool desk_has_worker(const struct desk *d) {
+bool http_worker_has_worker(const struct http_worker *d) {
     return d->worker != NULL;
 }
 
 static void on_handle_closed(uv_handle_t *h) {
-    struct desk *d = h->data;
+    struct http_worker *d = h->data;
     if (--d->handles == 0) desk_free(d);
 }
 
-void desk_close(struct desk *d, bool leaving) {
+void http_worker_close(struct http_worker *d, bool leaving) {
     if (d->worker) {
         (void) kill(d->worker->pid, SIGKILL);
         d->worker->of = NULL;

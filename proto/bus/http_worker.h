@@ -9,7 +9,7 @@
 
 #include "bus.h"
 
-struct desk;
+struct http_worker;
 
 struct desk_config {
     uv_loop_t *loop;
@@ -21,16 +21,17 @@ struct desk_config {
     const char *cgroup_parent, *cgroup; /* that the worker joins; NULL: none */
     bool yields;                        /* without a cgroup: run at the lowest CPU priority */
     const struct bus_conn_ops
-        *ops; /* handles worker requests; kept. No down() with CTX after desk_close */
+        *ops; /* handles worker requests; kept. No down() with CTX after http_worker_close */
     void *ctx;
     const struct bus_peer *as; /* identity of the worker's connection; NULL: its process's */
 };
 
-must_use int desk_open(const struct desk_config *c, struct desk **ret, struct err *err);
+must_use int http_worker_open(const struct desk_config *c, struct http_worker **ret,
+                              struct err *err);
 /* Returns a non-blocking client connection, or a negative errno. */
-must_use int desk_connect(const struct desk *d);
-bool desk_has_worker(const struct desk *d);
+must_use int http_worker_connect(const struct http_worker *d);
+bool http_worker_has_worker(const struct http_worker *d);
 /* Kills the worker. LEAVING: this process is exiting, so do not wait for it. */
-void desk_close(struct desk *d, bool leaving);
+void http_worker_close(struct http_worker *d, bool leaving);
 
 #endif

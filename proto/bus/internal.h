@@ -24,20 +24,20 @@ enum {
     MESSAGES_PER_PING = 512,
     PINGS_AHEAD = 4, /* unanswered PINGs before streams are limited to one message each */
     BEAT_MS = BUS_PING_MS / 2,
-    ACCEPTED_MAX = 16384,      /* connections per listener */
-    STRANGERS_MAX = 256,       /* of those, unauthenticated */
-    NAMESAKES_MAX = 512,       /* connections per certificate name */
-    NAMESAKES_QUEUE = 4 << 20, /* a name with more on its other connections is evicted first */
-    NODE_CONNS = 2,            /* unthrottled connections per node: the current and a stale one */
+    ACCEPTED_MAX = 16384,     /* connections per listener */
+    STRANGERS_MAX = 256,      /* of those, unauthenticated */
+    NAME_CONNS_MAX = 512,     /* connections per certificate name */
+    NAME_QUEUE_MAX = 4 << 20, /* a name with more on its other connections is evicted first */
+    NODE_CONNS = 2,           /* unthrottled connections per node: the current and a stale one */
     TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* all tenant users; the largest is evicted */
     RECEIVING_SMALL = 64 << 10,           /* receive buffers are accounted above this size */
     RECEIVING_ONE_MAX = 48 << 20,         /* per name, except schedulers and administrators */
     RECEIVING_TENANTS_MAX = 256 << 20,    /* all tenant users; the largest is evicted */
-    STREAMS_FEW = 64,      /* limit per unauthenticated connection; guaranteed per user */
-    STREAMS_PERSON = 2048, /* per tenant user; others get BUS_STREAMS_MAX */
+    STREAMS_FEW = 64,    /* limit per unauthenticated connection; guaranteed per user */
+    STREAMS_USER = 2048, /* per tenant user; others get BUS_STREAMS_MAX */
     STREAMS_TENANTS =
         BUS_STREAMS_MAX / 4 * 3, /* in total: a follower forwards them over one connection */
-    STRANGER_BEATS = 15,         /* lifetime of an unauthenticated connection; enough to join */
+    ANON_BEATS = 15,             /* lifetime of an unauthenticated connection; enough to join */
     REDIAL_MIN_MS = 100,
     REDIAL_MAX_MS = 5000,
 };
@@ -116,7 +116,7 @@ struct bus_conn {
     struct list place;         /* in group->conns */
     size_t receiving;          /* bytes charged to the group */
     size_t counted_streams;    /* streams charged to the group */
-    bool disowned;             /* bus_conn_disown */
+    bool disowned;             /* bus_conn_revoke */
     unsigned age;              /* heartbeats spent unauthenticated */
     unsigned failures;         /* consecutive failed dials */
     int64_t redial_at;
@@ -180,16 +180,16 @@ bool queues__take_request(const struct bus_conn *c, size_t len);
 void queues__keep_bounded(struct bus *b);
 
 /* peer_limits.c */
-bool places__is_stranger(const struct bus_conn *c);
-bool places__is_trusted(const struct bus_conn *c); /* exempt from per-peer limits */
+bool peer__is_anonymous(const struct bus_conn *c);
+bool peer__is_trusted(const struct bus_conn *c); /* exempt from per-peer limits */
 /* Accounts for the receive buffer of C. May close C or another connection. */
-void places__receives(struct bus_conn *c);
-unsigned places__frames(const struct bus_conn *c);   /* frames to process per loop iteration */
-void places__count_streams(struct bus_conn *c);      /* call when the count changes */
-bool places__takes_stream(const struct bus_conn *c); /* may its peer open one more? */
-void places__take(struct bus_conn *c); /* may evict another, or close C if out of memory */
-void places__leave(struct bus_conn *c);
-void places__end(struct bus_conn *c, const char *why);
+void peer__account_rx(struct bus_conn *c);
+unsigned peer__frames(const struct bus_conn *c);      /* frames to process per loop iteration */
+void peer__count_streams(struct bus_conn *c);         /* call when the count changes */
+bool peer__may_open_stream(const struct bus_conn *c); /* may its peer open one more? */
+void peer__admit(struct bus_conn *c); /* may evict another, or close C if out of memory */
+void peer__release(struct bus_conn *c);
+void peer__evict(struct bus_conn *c, const char *why);
 
 /* stream.c */
 struct bus_stream *table_get(const struct table *t, uint64_t id);

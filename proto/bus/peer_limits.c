@@ -7,33 +7,32 @@
 #include "internal.h"
 #include "proto/base/mem.h"
 
-bool places__is_stranger(const struct bus_conn *c) {
+bool peer__is_anonymous(const struct bus_conn *c) {
     bool member = *c->peer.name && !c->peer.expired && !c->disowned;
     return c->listener && c->wire && c->wire->tls && !member;
 }
 
-bool places__is_trusted(const struct bus_conn *c) {
+bool peer__is_trusted(const struct bus_conn *c) {
     if (!c->group) return true;
-    return !places__is_stranger(c) &&
-           (c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN);
+    return !peer__is_anonymous(c) && (c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN);
 }
 
 /* To look at who asks to join takes long, and members wait meanwhile. */
-unsigned places__frames(const struct bus_conn *c) {
-    if (places__is_trusted(c)) return FRAMES_PER_TURN;
-    if (places__is_stranger(c) || c->group->n > FRAMES_PER_TURN) return 1;
+unsigned peer__frames(const struct bus_conn *c) {
+    if (peer__is_trusted(c)) return FRAMES_PER_TURN;
+    if (peer__is_anonymous(c) || c->group->n > FRAMES_PER_TURN) return 1;
     return FRAMES_PER_TURN / (unsigned) c->group->n;
 }
 
 static struct bus_group *group_of(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
-    if (places__is_stranger(c)) return &l->strangers;
+    if (peer__is_anonymous(c)) return &l->strangers;
     struct bus_group *g = map_get(&l->members, c->peer.name);
     if (g) return g;
     g = mem_zalloc(sizeof *g);
     if (!g) return NULL;
     list_init(&g->conns);
-    g->max = NAMESAKES_MAX;
+    g->max = NAME_CONNS_MAX;
     g->of_tenant = c->peer.role == ROLE_TENANT || c->peer.role == ROLE_TENANT_VIEWER;
     if (map_set(&l->members, c->peer.name, g) == 0) return g;
     mem_free(g);
@@ -52,21 +51,21 @@ static void count_streams(struct bus_conn *c, size_t n) {
     c->counted_streams = n;
 }
 
-void places__count_streams(struct bus_conn *c) {
+void peer__count_streams(struct bus_conn *c) {
     if (c->group) count_streams(c, c->streams.n);
 }
 
 /* One that was answered stays until its asker has ended it, which may be never. */
-bool places__takes_stream(const struct bus_conn *c) {
+bool peer__may_open_stream(const struct bus_conn *c) {
     const struct bus_group *g = c->group;
-    if (places__is_trusted(c)) return c->streams.n < BUS_STREAMS_MAX;
-    if (places__is_stranger(c)) return c->streams.n < STREAMS_FEW;
+    if (peer__is_trusted(c)) return c->streams.n < BUS_STREAMS_MAX;
+    if (peer__is_anonymous(c)) return c->streams.n < STREAMS_FEW;
     if (!g->of_tenant) return g->streams < BUS_STREAMS_MAX;
     bool crowded = c->listener->tenants_streams >= STREAMS_TENANTS;
-    return g->streams < (crowded ? STREAMS_FEW : STREAMS_PERSON);
+    return g->streams < (crowded ? STREAMS_FEW : STREAMS_USER);
 }
 
-void places__leave(struct bus_conn *c) {
+void peer__release(struct bus_conn *c) {
     struct bus_group *g = c->group;
     if (!g) return;
     count_receiving(c, 0);
@@ -78,8 +77,8 @@ void places__leave(struct bus_conn *c) {
         mem_free(map_del(&c->listener->members, c->peer.name));
 }
 
-void places__end(struct bus_conn *c, const char *why) {
-    places__leave(c);
+void peer__evict(struct bus_conn *c, const char *why) {
+    peer__release(c);
     conn__break(c, -EBUSY, "%s", why);
 }
 
@@ -100,14 +99,14 @@ static void end_receiving(struct bus_group *g) {
     list_each (it, &g->conns) {
         struct bus_conn *c = list_entry(it, struct bus_conn, place);
         if (!c->receiving) continue;
-        places__end(c, "too many concurrent large requests");
+        peer__evict(c, "too many concurrent large requests");
         return;
     }
 }
 
-void places__receives(struct bus_conn *c) {
+void peer__account_rx(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
-    if (places__is_trusted(c)) return;
+    if (peer__is_trusted(c)) return;
     size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* who is in a group has come by TLS */
     count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
     while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
@@ -119,8 +118,8 @@ void places__receives(struct bus_conn *c) {
 
 static struct mail_lane *lane_of(const struct bus_conn *c) {
     struct mailbox *mb = &c->bus->mailbox;
-    if (places__is_stranger(c)) return mailbox_lane_of_address(mb, wire_peer_ip(c->wire));
-    if (places__is_trusted(c) || (c->peer.role == ROLE_NODE && c->group->n <= NODE_CONNS))
+    if (peer__is_anonymous(c)) return mailbox_lane_of_address(mb, wire_peer_ip(c->wire));
+    if (peer__is_trusted(c) || (c->peer.role == ROLE_NODE && c->group->n <= NODE_CONNS))
         return NULL;
     return mailbox_lane_of_name(mb, c->peer.name);
 }
@@ -141,7 +140,7 @@ static struct bus_conn *stranger_to_go(const struct bus_listener *l) {
     return c;
 }
 
-void places__take(struct bus_conn *c) {
+void peer__admit(struct bus_conn *c) {
     if (!c->wire || !c->wire->tls) return;
     struct bus_group *g = group_of(c);
     if (!g) {
@@ -154,19 +153,19 @@ void places__take(struct bus_conn *c) {
     g->n++;
     c->wire->recv_mail.lane = lane_of(c);
     if (g->n > g->max && g == &c->listener->strangers)
-        places__end(stranger_to_go(c->listener), "too many connections without a certificate");
+        peer__evict(stranger_to_go(c->listener), "too many connections without a certificate");
     else if (g->n > g->max)
-        places__end(list_entry(g->conns.next, struct bus_conn, place),
+        peer__evict(list_entry(g->conns.next, struct bus_conn, place),
                     "too many connections with the same certificate");
     else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
              (g = largest_of_tenants(c->listener, false)))
-        places__end(list_entry(g->conns.next, struct bus_conn, place),
+        peer__evict(list_entry(g->conns.next, struct bus_conn, place),
                     "too many tenant connections");
 }
 
-void bus_conn_disown(struct bus_conn *c) {
+void bus_conn_revoke(struct bus_conn *c) {
     if (!c->listener || c->disowned) return;
-    places__leave(c);
+    peer__release(c);
     c->disowned = true;
-    places__take(c);
+    peer__admit(c);
 }

@@ -56,7 +56,7 @@ static void count_by_name(const struct bus *b) {
 /* Who fills the room by many connections goes first, however well each of them reads. To end one that holds next to nothing
  * frees next to nothing; and administrators are the last to go. */
 static int rank_of(const struct bus_conn *c) {
-    if (!places__is_trusted(c) && c->group->held - held_by(c) > NAMESAKES_QUEUE) return 3;
+    if (!peer__is_trusted(c) && c->group->held - held_by(c) > NAME_QUEUE_MAX) return 3;
     if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;
     return *c->peer.name && c->peer.role != ROLE_ADMIN && c->peer.role != ROLE_SCHEDULER ? 2 : 1;
 }
@@ -71,12 +71,12 @@ static bool goes_before(const struct bus_conn *c, const struct bus_conn *other) 
 /* A node that gives credit for what it has not read could keep so much that others' answers are refused, and stay. Nothing
  * that others send it makes a buffer larger than BUS_QUEUE_BYTES. */
 static void end_hoarders(struct bus *b) {
-    enum { MOST = BUS_QUEUE_BYTES + NAMESAKES_QUEUE };
+    enum { MOST = BUS_QUEUE_BYTES + NAME_QUEUE_MAX };
     if (b->pool.held <= MOST) return;
     count_by_name(b);
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (waits(c) && is_shared(c) && !places__is_trusted(c) && c->group->held > MOST)
+        if (waits(c) && is_shared(c) && !peer__is_trusted(c) && c->group->held > MOST)
             conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it",
                         MOST >> 20);
     }

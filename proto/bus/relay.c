@@ -202,7 +202,7 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     if (b->remote_end && !b->over) relay__end(b);
 }
 
-void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     ensure(s->relayed && !s->ops);
     s->ops = ops;
     s->ctx = ctx;

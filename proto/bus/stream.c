@@ -89,7 +89,7 @@ static struct bus_stream *stream_new(struct bus_conn *c, uint64_t id, bool ours)
         mem_free(s);
         return NULL;
     }
-    places__count_streams(c);
+    peer__count_streams(c);
     return s;
 }
 
@@ -112,7 +112,7 @@ void stream__finish(struct bus_stream *s, int code, const char *text) {
     s->err.code = code;
     snprintf(s->err.text, sizeof s->err.text, "%s", text);
     table_del(&s->conn->streams, s);
-    places__count_streams(s->conn);
+    peer__count_streams(s->conn);
     list_del(&s->link);
     list_add_tail(&s->conn->over, &s->link);
     conn__ready(s->conn);
@@ -210,7 +210,7 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
 }
 
 static void pack(const ProtobufCMessage *m, uint8_t *to) {
-    (void) mend_texts(m->descriptor, to, protobuf_c_message_pack(m, to));
+    (void) sanitize_strings(m->descriptor, to, protobuf_c_message_pack(m, to));
 }
 
 int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
@@ -264,7 +264,7 @@ void bus_cancel(struct bus_stream *s) {
 }
 
 /* An answer never waits. CONTROL_MAX stops further requests, but not the answers to those that were taken before. */
-void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     if (s->over || s->local_end) return;
     size_t len = protobuf_c_message_get_packed_size(m);
     if (len > BUS_FRAME_MAX) {
@@ -316,7 +316,7 @@ static int open_stream(struct bus_conn *c, uint32_t method, size_t len, struct b
     *ret_body = conn__put(c, &f, false);
     if (!*ret_body) {
         table_del(&c->streams, s);
-        places__count_streams(c);
+        peer__count_streams(c);
         stream_free(s);
         return -ENOMEM;
     }
@@ -369,7 +369,7 @@ static void on_open(struct bus_conn *c, const struct frame *f) {
         return;
     }
     c->peer_id = f->stream;
-    if (!places__takes_stream(c)) {
+    if (!peer__may_open_stream(c)) {
         stream__refuse(c, f->stream, EMFILE, "too many requests are open at once");
         return;
     }

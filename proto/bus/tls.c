@@ -141,7 +141,7 @@ static bool has_expired(const struct cert_info *peer) {
 static int check_role(int good, X509_STORE_CTX *ctx, bool node_will_do) {
     if (!good || X509_STORE_CTX_get_error_depth(ctx) > 0) return good;
     struct cert_info peer;
-    cert__look(X509_STORE_CTX_get_current_cert(ctx), &peer);
+    cert__inspect(X509_STORE_CTX_get_current_cert(ctx), &peer);
     bool has_role = peer.role == ROLE_SCHEDULER || (node_will_do && peer.role == ROLE_NODE);
     if (has_role && !has_expired(&peer)) return 1;
     X509_STORE_CTX_set_error(ctx, has_role ? X509_V_ERR_CERT_HAS_EXPIRED
@@ -353,7 +353,7 @@ static int begin(struct tls *t) {
     return SSL_set_purpose(t->ssl, X509_PURPOSE_SSL_CLIENT) == 1 ? 0 : -ENOMEM;
 }
 
-int tls_shake(struct tls *t, struct err *err) {
+int tls_handshake(struct tls *t, struct err *err) {
     ERR_clear_error();
     if (!t->ssl && begin(t) < 0) return err_set(err, -ENOMEM, "TLS");
     int r = SSL_do_handshake(t->ssl);
@@ -412,7 +412,7 @@ void tls_peer(const struct tls *t, struct bus_peer *ret) {
     X509 *x = SSL_get0_peer_certificate(t->ssl);
     if (!x) return;
     struct cert_info info;
-    cert__look(x, &info);
+    cert__inspect(x, &info);
     ret->expired = has_expired(&info);
     ret->role = ret->expired ? ROLE_NONE : info.role;
     ret->id = info.id;

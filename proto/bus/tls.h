@@ -44,7 +44,7 @@ void tls_free(struct tls *t); /* NULL allowed */
 
 /* Continues the handshake. Returns 1 when done, 0 if more input is needed, or a negative errno with a message for
  * the client. The caller sends `out` in every case. */
-must_use int tls_shake(struct tls *t, struct err *err);
+must_use int tls_handshake(struct tls *t, struct err *err);
 /* Decrypts into RX. Returns 1 on progress, 0 if more input is needed, or a negative errno. */
 must_use int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err);
 /* Encrypts the next part of PLAIN into `out`. */

@@ -67,7 +67,7 @@ static int read_outer(struct tls_pipe *p) {
 static int shake(struct tls_pipe *p) {
     struct bus_peer who = {.uid = (uid_t) -1};
     if (p->outer.ended || p->shake_bytes > TLS_PIPE_SHAKE_BYTES) return -EPROTO;
-    int r = p->shake_bytes ? tls_shake(p->tls, NULL) : 0;
+    int r = p->shake_bytes ? tls_handshake(p->tls, NULL) : 0;
     if (r <= 0) return r;
     tls_peer(p->tls, &who);
     auto_fd int fd = p->ops->shaken(p->ctx, &who);
@@ -153,7 +153,7 @@ static uint64_t sender_of(int fd) {
     return halves[0] ? halves[0] : halves[1]; /* IPv4, at a socket for both */
 }
 
-void *tls_pipe_to_go(struct tls_pipe *const *pipes, size_t n) {
+void *tls_pipe_victim(struct tls_pipe *const *pipes, size_t n) {
     size_t first = 0, most = 0;
     for (size_t i = 0; n - i > most; i++) {
         size_t its = 0;
@@ -189,7 +189,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
     return p;
 }
 
-bool tls_pipe_is_left(const struct tls_pipe *p) {
+bool tls_pipe_is_draining(const struct tls_pipe *p) {
     struct pollfd inner = {.fd = p->inner.fd, .events = POLLRDHUP};
     return poll(&inner, 1, 0) > 0;
 }

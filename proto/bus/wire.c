@@ -354,8 +354,8 @@ size_t wire_queued(const struct wire *w) {
     return bytes_left(&w->out) + bytes_left(&w->pending);
 }
 
-int wire_shake(struct wire *w, struct err *err) {
-    int r = tls_shake(w->tls, err);
+int wire_handshake(struct wire *w, struct err *err) {
+    int r = tls_handshake(w->tls, err);
     wire_flush(w);
     return r;
 }

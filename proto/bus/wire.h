@@ -57,8 +57,8 @@ struct wire {
 /* Takes ownership of STREAM, even on failure (NULL), and of TLS on success. */
 must_use struct wire *wire_new(struct wire_pool *pool, struct nng_stream *stream, struct tls *tls);
 void wire_attach(struct wire *w, const struct wire_ops *ops, void *owner); /* call first */
-/* Like tls_shake(). Until the handshake is done, call only this and wire_receive(). */
-must_use int wire_shake(struct wire *w, struct err *err);
+/* Like tls_handshake(). Until the handshake is done, call only this and wire_receive(). */
+must_use int wire_handshake(struct wire *w, struct err *err);
 void wire_close(struct wire *w); /* NULL allowed; rx stays readable until the loop's next turn */
 struct bus_peer wire_peer(const struct wire *w);
 struct host_ip wire_local_ip(const struct wire *w); /* bus_conn_local_ip */

@@ -57,7 +57,7 @@ static size_t mend_text(uint8_t *text, size_t len) {
 }
 
 /* No message of ours has itself in it: this goes no deeper than the schema. */
-size_t mend_texts(const ProtobufCMessageDescriptor *desc, uint8_t *data, size_t len) {
+size_t sanitize_strings(const ProtobufCMessageDescriptor *desc, uint8_t *data, size_t len) {
     struct cursor c = {data, len};
     size_t mended = 0;
     for (uint64_t key, n; take_field(&c, &key, &n);) {
@@ -66,7 +66,7 @@ size_t mend_texts(const ProtobufCMessageDescriptor *desc, uint8_t *data, size_t 
               : NULL;
         if (f && f->type == PROTOBUF_C_TYPE_STRING) mended += mend_text(c.at - n, n);
         if (f && f->type == PROTOBUF_C_TYPE_MESSAGE)
-            mended += mend_texts(f->descriptor, c.at - n, n);
+            mended += sanitize_strings(f->descriptor, c.at - n, n);
     }
     return mended;
 }

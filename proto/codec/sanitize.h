@@ -11,6 +11,6 @@
 
 /* Replaces invalid UTF-8 bytes in the strings of DATA, a packed DESC, with '?', and returns their count. Stops where
  * DATA is malformed. */
-size_t mend_texts(const ProtobufCMessageDescriptor *desc, uint8_t *data, size_t len);
+size_t sanitize_strings(const ProtobufCMessageDescriptor *desc, uint8_t *data, size_t len);
 
 #endif

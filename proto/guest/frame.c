@@ -79,8 +79,8 @@ int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m) {
 }
 
 int guest_channel_flush(struct guest_channel *c) {
-    while (guest_channel_rest(c)) {
-        ssize_t n = write(c->fd, c->out.data + c->sent, guest_channel_rest(c));
+    while (guest_channel_pending(c)) {
+        ssize_t n = write(c->fd, c->out.data + c->sent, guest_channel_pending(c));
         if (n < 0 && errno == EINTR) continue;
         if (n < 0 && errno == EAGAIN) return 0;
         if (n <= 0) return n < 0 ? -errno : -EPIPE;

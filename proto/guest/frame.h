@@ -47,7 +47,7 @@ must_use int guest_channel_next(struct guest_channel *c, const ProtobufCMessageD
 must_use int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m);
 /* Writes without blocking. Returns 0 even if output remains, or -EPIPE. */
 must_use int guest_channel_flush(struct guest_channel *c);
-static inline size_t guest_channel_rest(const struct guest_channel *c) {
+static inline size_t guest_channel_pending(const struct guest_channel *c) {
     return c->out.len - c->sent;
 }
 

@@ -68,7 +68,7 @@ static bool put_recipient(struct buf *head, const uint8_t *recipient, const uint
     return buf_putc(head, '\n') == 0;
 }
 
-static bool put_head(struct buf *head, const struct age_who *w, const uint8_t *file_key) {
+static bool put_head(struct buf *head, const struct age_keys *w, const uint8_t *file_key) {
     uint8_t mac[AGE_MAC];
     buf_puts(head, intro);
     if (w->passphrase && !put_passphrase(head, w->passphrase, file_key)) return false;
@@ -81,7 +81,7 @@ static bool put_head(struct buf *head, const struct age_who *w, const uint8_t *f
     return buf_putc(head, '\n') == 0;
 }
 
-int age_begin(const struct age_who *w, int (*out)(void *ctx, const uint8_t *data, size_t len),
+int age_begin(const struct age_keys *w, int (*out)(void *ctx, const uint8_t *data, size_t len),
               void *ctx, struct age **ret, struct err *err) {
     uint8_t file_key[AGE_FILE_KEY], nonce[AGE_SALT];
     struct buf head;
@@ -169,7 +169,7 @@ static bool skip_intro(const uint8_t *data, size_t len, struct lines *ret) {
     return true;
 }
 
-enum age_lock age_look(const uint8_t *data, size_t len) {
+enum age_lock age_detect(const uint8_t *data, size_t len) {
     struct lines l;
     if (!skip_intro(data, len, &l)) return AGE_OPEN;
     return begins(l.at, (size_t) (l.end - l.at), "-> scrypt ") ? AGE_PASSPHRASE : AGE_KEY;
@@ -191,7 +191,7 @@ static bool try_passphrase(const char *args, size_t len, const uint8_t *sealed, 
     return good;
 }
 
-static bool try_keys(const char *args, size_t len, const uint8_t *sealed, const struct age_who *w,
+static bool try_keys(const char *args, size_t len, const uint8_t *sealed, const struct age_keys *w,
                      uint8_t *file_key) {
     uint8_t share[AGE_KEY_LEN], own[AGE_KEY_LEN], key[AGE_KEY_LEN];
     bool good = false;
@@ -204,7 +204,7 @@ static bool try_keys(const char *args, size_t len, const uint8_t *sealed, const 
 }
 
 /* One who may open it: its line is ARGS, its lines behind that are read here. */
-static bool try_one(struct lines *l, const char *line, size_t len, const struct age_who *w,
+static bool try_one(struct lines *l, const char *line, size_t len, const struct age_keys *w,
                     uint8_t *file_key, bool *ret_opened) {
     static const char scrypt[] = "-> scrypt ", key[] = "-> X25519 ";
     enum { FULL = 64 };
@@ -229,8 +229,8 @@ static int damaged(struct err *err) {
 }
 
 /* L comes to stand behind the head. */
-static int open_head(struct lines *l, const char *begin, const struct age_who *w, uint8_t *file_key,
-                     struct err *err) {
+static int open_head(struct lines *l, const char *begin, const struct age_keys *w,
+                     uint8_t *file_key, struct err *err) {
     const char *line;
     size_t len;
     bool opened = false, alone = false;
@@ -274,7 +274,7 @@ static bool open_parts(const uint8_t *in, size_t len, const uint8_t *key, uint8_
     return good;
 }
 
-int age_open(const uint8_t *data, size_t len, const struct age_who *w, uint8_t **ret,
+int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
              size_t *ret_len, struct err *err) {
     struct lines l;
     uint8_t file_key[AGE_FILE_KEY], key[AGE_KEY_LEN];

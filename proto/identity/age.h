@@ -14,19 +14,19 @@
 enum { AGE_KEY_LEN = 32, AGE_KEYS_MAX = 16, AGE_SCRYPT_LOG = 17 };
 
 /* Recipients when encrypting; identities when decrypting. */
-struct age_who {
+struct age_keys {
     const char *passphrase; /* NULL: use the keys */
     uint8_t keys[AGE_KEYS_MAX][AGE_KEY_LEN];
     size_t n_keys;
 };
 /* Add a public key ("age1...") or a private key ("AGE-SECRET-KEY-1..."). -EINVAL, -ENOSPC. */
-must_use int age_add_public(struct age_who *w, const char *text, struct err *err);
-must_use int age_add_private(struct age_who *w, const char *text, struct err *err);
+must_use int age_add_public(struct age_keys *w, const char *text, struct err *err);
+must_use int age_add_private(struct age_keys *w, const char *text, struct err *err);
 
 struct age; /* streaming encryptor */
 
 /* These functions call OUT synchronously with the ciphertext. A negative return value aborts. */
-must_use int age_begin(const struct age_who *w,
+must_use int age_begin(const struct age_keys *w,
                        int (*out)(void *ctx, const uint8_t *data, size_t len), void *ctx,
                        struct age **ret, struct err *err);
 must_use int age_add(struct age *a, const uint8_t *data, size_t len);
@@ -34,9 +34,9 @@ must_use int age_end(struct age *a); /* without it the file cannot be opened */
 void age_free(struct age *a);        /* NULL allowed */
 
 enum age_lock { AGE_OPEN = 0, AGE_PASSPHRASE, AGE_KEY };
-enum age_lock age_look(const uint8_t *data, size_t len); /* AGE_OPEN: not an age file */
+enum age_lock age_detect(const uint8_t *data, size_t len); /* AGE_OPEN: not an age file */
 /* Decrypts a whole file. -EACCES: wrong key or passphrase; -EBADMSG: modified or truncated. Free *RET with mem_free. */
-must_use int age_open(const uint8_t *data, size_t len, const struct age_who *w, uint8_t **ret,
+must_use int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
                       size_t *ret_len, struct err *err);
 
 #endif

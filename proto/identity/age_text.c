@@ -68,7 +68,7 @@ static bool get_key(const char *text, const char *prefix, bool upper, uint8_t *r
     return sum == 1 && (bits & ((1u << have) - 1)) == 0;
 }
 
-int age_add_public(struct age_who *w, const char *text, struct err *err) {
+int age_add_public(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "a file can be encrypted for at most %d keys", AGE_KEYS_MAX);
     if (strncasecmp(text, "age-secret-key-", 15) == 0) /* and is not repeated */
@@ -82,7 +82,7 @@ int age_add_public(struct age_who *w, const char *text, struct err *err) {
     return 0;
 }
 
-int age_add_private(struct age_who *w, const char *text, struct err *err) {
+int age_add_private(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "at most %d keys are tried", AGE_KEYS_MAX);
     if (!get_key(text, "age-secret-key-", true, w->keys[w->n_keys]))

@@ -285,7 +285,7 @@ static int64_t seconds_of(const ASN1_TIME *t) {
     return known ? (int64_t) days * 86400 + seconds : 0;
 }
 
-void cert__look(const X509 *x, struct cert_info *ret) {
+void cert__inspect(const X509 *x, struct cert_info *ret) {
     char role[CERT_NAME_MAX + 1], id[CERT_NAME_MAX + 1];
     *ret = (struct cert_info){0};
     const X509_NAME *subject = X509_get_subject_name(x);
@@ -301,10 +301,10 @@ void cert__look(const X509 *x, struct cert_info *ret) {
     ERR_clear_error();
 }
 
-int cert_look(const char *pem, struct cert_info *ret, struct err *err) {
+int cert_inspect(const char *pem, struct cert_info *ret, struct err *err) {
     auto_x509 X509 *x = cert__parse(pem);
     if (!x) return err_say(err, -EBADMSG, "the certificate is damaged");
-    cert__look(x, ret);
+    cert__inspect(x, ret);
     return 0;
 }
 

@@ -58,7 +58,7 @@ struct cert_info {
     uint8_t key[CERT_KEY_LEN];      /* SHA-256 of its public key */
 };
 /* The first certificate of PEM. */
-must_use int cert_look(const char *pem, struct cert_info *ret, struct err *err);
+must_use int cert_inspect(const char *pem, struct cert_info *ret, struct err *err);
 bool cert_is_past_half_life(const struct cert_info *info, int64_t now_s);
 /* Computes the fingerprint of the first certificate in PEM, as used in join tokens. */
 must_use int cert_pin(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err);

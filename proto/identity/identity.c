@@ -26,7 +26,7 @@ static int fill(struct identity *id, const char *cas, const char *cert, const ch
         ERR_clear_error();
         return err_say(err, -EBADMSG, "the certificate does not belong to its key");
     }
-    cert__look(own, &id->info);
+    cert__inspect(own, &id->info);
     return 0;
 }
 

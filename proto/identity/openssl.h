@@ -33,6 +33,6 @@ bool cert__has_own_curve(const uint8_t *der, size_t len);
 void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item);
 STACK_OF(X509) * cert__parse_all(const char *pem);
 bool cert__pin(const X509 *x, uint8_t ret[static CERT_PIN_LEN]);
-void cert__look(const X509 *x, struct cert_info *ret);
+void cert__inspect(const X509 *x, struct cert_info *ret);
 
 #endif

@@ -37,8 +37,8 @@ static int64_t seconds_of(const ASN1_TIME *t) {
     return ASN1_TIME_to_tm(t, &tm) == 1 ? (int64_t) timegm(&tm) : 0;
 }
 
-int site_look(const void *pem, size_t len, const char *host, struct site_times *ret,
-              struct err *err) {
+int route_cert_inspect(const void *pem, size_t len, const char *host, struct site_times *ret,
+                       struct err *err) {
     if (len > ROUTE_PEM_MAX)
         return err_say(err, -EINVAL, "certificates and key have more than %d KiB",
                        ROUTE_PEM_MAX >> 10);
@@ -162,10 +162,10 @@ static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
     return err_set(err, -ENOMEM, "copy a key");
 }
 
-int site_read(const void *pem, size_t len, const char *host, struct site_times *ret,
-              struct buf *clean, struct err *err) {
+int route_cert_read(const void *pem, size_t len, const char *host, struct site_times *ret,
+                    struct buf *clean, struct err *err) {
     auto_bio BIO *out = BIO_new(BIO_s_secmem());
-    int r = site_look(pem, len, host, ret, err);
+    int r = route_cert_inspect(pem, len, host, ret, err);
     if (!r) r = copy_all(pem, len, out, err);
     ERR_clear_error();
     if (r < 0 || !clean) return r;
@@ -175,13 +175,13 @@ int site_read(const void *pem, size_t len, const char *host, struct site_times *
     return r < 0 ? err_set(err, r, "copy a certificate") : 0;
 }
 
-int site_check_root(const char *pem, struct err *err) {
+int route_cert_check_root(const char *pem, struct err *err) {
     auto_x509 X509 *x = cert__parse(pem);
     if (strstr(pem, "PRIVATE KEY")) return err_say(err, -EINVAL, "it has a private key");
     return x ? 0 : err_say(err, -EINVAL, "no PEM certificate found");
 }
 
-void site_base64url(struct buf *out, const void *data, size_t len) {
+void route_cert_base64url(struct buf *out, const void *data, size_t len) {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     const uint8_t *bytes = data;
     uint32_t bits = 0;
@@ -198,27 +198,27 @@ static bool add_coordinate(struct buf *out, const EVP_PKEY *k, const char *name)
     BIGNUM *n = NULL;
     bool ok = EVP_PKEY_get_bn_param(k, name, &n) == 1 && BN_bn2binpad(n, bytes, sizeof bytes) > 0;
     BN_free(n);
-    if (ok) site_base64url(out, bytes, sizeof bytes);
+    if (ok) route_cert_base64url(out, bytes, sizeof bytes);
     return ok;
 }
 
-int site_account(const char *key, char jwk[static SITE_JWK_MAX],
-                 char thumbprint[static SITE_THUMBPRINT_MAX], struct err *err) {
+int route_cert_account(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
+                       char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX], struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     struct buf b;
-    buf_init(&b, SITE_JWK_MAX);
+    buf_init(&b, ROUTE_CERT_JWK_MAX);
     buf_puts(&b, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\""); /* the order is the digest's */
     bool ok = k && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_X);
     buf_puts(&b, "\",\"y\":\"");
     ok = ok && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_Y);
     ok = buf_puts(&b, "\"}") == 0 && ok;
     ok = ok && EVP_Digest(b.data, b.len, digest, &n, EVP_sha256(), NULL) == 1;
-    snprintf(jwk, SITE_JWK_MAX, "%s", buf_str(&b));
+    snprintf(jwk, ROUTE_CERT_JWK_MAX, "%s", buf_str(&b));
     buf_reset(&b);
-    site_base64url(&b, digest, n);
-    snprintf(thumbprint, SITE_THUMBPRINT_MAX, "%s", buf_str(&b));
+    route_cert_base64url(&b, digest, n);
+    snprintf(thumbprint, ROUTE_CERT_THUMBPRINT_MAX, "%s", buf_str(&b));
     ok = ok && !buf_error(&b);
     buf_fini(&b);
     ERR_clear_error();

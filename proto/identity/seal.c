@@ -202,7 +202,7 @@ static bool encrypt(struct seal *s, struct head *h, uint8_t *p, int n) {
            EVP_CIPHER_CTX_ctrl(s->ctx, EVP_CTRL_AEAD_GET_TAG, TAG_LEN, h->tag) == 1;
 }
 
-int seal_close(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
+int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     struct head h = {.version = VERSION};
     int r = need_key(s, err);
     if (r < 0) return r;
@@ -251,8 +251,8 @@ static int find_key(const struct seal *s, const struct head *h, const uint8_t **
     return 0;
 }
 
-int seal_open(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret, size_t *ret_len,
-              struct err *err) {
+int seal_decrypt(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret, size_t *ret_len,
+                 struct err *err) {
     struct head h;
     *ret = NULL;
     if (len == 0 || data[0] != 0) return 0;

@@ -38,9 +38,9 @@ void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_N
 must_use int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err);
 
 /* Replaces *data (mem_free) and *len with the ciphertext. They are unchanged on failure. */
-must_use int seal_close(struct seal *s, uint8_t **data, size_t *len, struct err *err);
+must_use int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err);
 /* Decrypts DATA into a new buffer; *ret is NULL if DATA is plaintext. -ENOKEY: unknown key; -EBADMSG: modified. */
-must_use int seal_open(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret,
-                       size_t *ret_len, struct err *err);
+must_use int seal_decrypt(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret,
+                          size_t *ret_len, struct err *err);
 
 #endif

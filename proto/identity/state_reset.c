@@ -18,7 +18,7 @@ static const struct {
     {"agent", "fresh-agent", "agent", "cluster/wireguard.key"},
 };
 
-int fresh_mark(const char *path, struct err *err) {
+int state_reset_mark(const char *path, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -28,7 +28,7 @@ int fresh_mark(const char *path, struct err *err) {
     return r < 0 ? err_set(err, r, "write to %s", path) : 0;
 }
 
-int fresh_begin(const struct paths *p, const char *who, struct err *err) {
+int state_reset_apply(const struct paths *p, const char *who, struct err *err) {
     auto_fd int state = open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (state < 0) return err_set(err, -errno, "open %s", p->state);
     for (size_t i = 0; i < array_len(parts); i++) {

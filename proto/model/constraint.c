@@ -58,7 +58,7 @@ bool constraint_is_service(const struct constraint *c) {
     return str_eq(c->key, "service");
 }
 
-int constraint_parse_leaning(const char *text, struct constraint *ret, struct err *err) {
+int constraint_parse_affinity(const char *text, struct constraint *ret, struct err *err) {
     int r = split(text, ret, err);
     if (r < 0) return r;
     if (!constraint_is_service(ret)) return constraint_parse(text, ret, err);

@@ -21,7 +21,7 @@ must_use int constraint_parse(const char *text, struct constraint *ret, struct e
 
 /* Parses a `prefer` or `avoid` item: a constraint, or "service == NAME" for the nodes that run that service of the
  * app. */
-must_use int constraint_parse_leaning(const char *text, struct constraint *ret, struct err *err);
+must_use int constraint_parse_affinity(const char *text, struct constraint *ret, struct err *err);
 bool constraint_is_service(const struct constraint *c);
 
 /* Node attributes that constraints can test. */

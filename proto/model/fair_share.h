@@ -7,11 +7,11 @@
 #include "proto/base/list.h"
 #include "proto/model/tenant.h"
 
-enum { SHARE_APP_MAX = 2 * TENANT_NAME_MAX + 1 };
+enum { FAIR_SHARE_APP_MAX = 2 * TENANT_NAME_MAX + 1 };
 
-struct share { /* an occupied slot */
+struct fair_share { /* an occupied slot */
     struct list node;
-    char app[SHARE_APP_MAX]; /* "<tenant>@<app>" */
+    char app[FAIR_SHARE_APP_MAX]; /* "<tenant>@<app>" */
 };
 
 struct share_count {
@@ -19,10 +19,10 @@ struct share_count {
     size_t group;       /* all tenants, or all non-tenant apps */
 };
 
-static inline struct share_count share_count(const struct list *taken, const char *app) {
+static inline struct share_count fair_share_count(const struct list *taken, const char *app) {
     struct share_count n = {0};
     list_each (it, taken) {
-        const struct share *s = list_entry(it, struct share, node);
+        const struct fair_share *s = list_entry(it, struct fair_share, node);
         n.app += strcmp(s->app, app) == 0;
         n.tenant += tenant_same(s->app, app);
         n.group += !tenant_len(s->app) == !tenant_len(app);
@@ -31,18 +31,18 @@ static inline struct share_count share_count(const struct list *taken, const cha
 }
 
 /* True if APP may take a slot, with ALL slots per pool and ONE per tenant. */
-static inline bool share_is_free(const struct list *taken, const char *app, size_t all,
-                                 size_t one) {
-    struct share_count n = share_count(taken, app);
+static inline bool fair_share_is_free(const struct list *taken, const char *app, size_t all,
+                                      size_t one) {
+    struct share_count n = fair_share_count(taken, app);
     return n.group < all && (!tenant_len(app) || n.tenant < one);
 }
 
-static inline void share_take(struct list *taken, struct share *s, const char *app) {
+static inline void fair_share_take(struct list *taken, struct fair_share *s, const char *app) {
     snprintf(s->app, sizeof s->app, "%s", app);
     list_add_tail(taken, &s->node);
 }
 
-static inline void share_give(struct share *s) {
+static inline void fair_share_release(struct fair_share *s) {
     list_del(&s->node);
 }
 

@@ -32,7 +32,7 @@ enum {
     LIMIT_PACKET_BYTES = 192 << 10,
     LIMIT_PACKET_FDS = 250, /* the kernel's own is 253 */
 
-    LIMIT_USER_BYTES = 2 * WORDS_USER_MAX - 1, /* NAME:GROUP */
+    LIMIT_USER_BYTES = 2 * OS_USER_MAX - 1, /* NAME:GROUP */
     LIMIT_APPARMOR_BYTES = 255,
     LIMIT_LOG_FILES = 1000,
     LIMIT_PORTS = 4096,     /* published; of an app, and of a node */
@@ -44,7 +44,7 @@ enum {
 
     LIMIT_PRIORITY = 1000000,
     LIMIT_SPREADS = 2,                   /* `placement.preferences` entries that take effect */
-    LIMIT_LEANINGS = 8,                  /* of a service's `prefer`, and of its `avoid` */
+    LIMIT_AFFINITIES = 8,                /* of a service's `prefer`, and of its `avoid` */
     LIMIT_OVERCOMMIT_LEAST_PERCENT = 10, /* total reservations, relative to node capacity */
     LIMIT_OVERCOMMIT_PERCENT = 10000,
 

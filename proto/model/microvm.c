@@ -54,7 +54,7 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
         {*s->ipc_mode, {"ipc", NODE}},
         {s->host_uts, {"uts", NODE}},
         {s->host_cgroup, {"cgroup", NODE}},
-        {*s->network_of || join_container(s->network_mode), {"network_mode", JOINS}},
+        {*s->network_of || shared_ns_container(s->network_mode), {"network_mode", JOINS}},
         {*s->pid_of, {"pid", JOINS}},
         {*s->ipc_of, {"ipc", JOINS}},
         {mounts_host(s),

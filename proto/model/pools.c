@@ -31,23 +31,24 @@ struct block {
     uint32_t subnet, prefix_len;
 };
 
-static bool is_free(const struct reaches *r, const struct block *but, uint32_t subnet,
+static bool is_free(const struct host_subnets *r, const struct block *but, uint32_t subnet,
                     uint32_t prefix_len) {
-    if (but && value_subnets_meet(but->subnet, but->prefix_len, subnet, prefix_len)) return false;
+    if (but && value_subnets_overlap(but->subnet, but->prefix_len, subnet, prefix_len))
+        return false;
     for (size_t i = 0; i < r->n; i++) {
         uint32_t len = r->v[i].prefix_len < SITE ? r->v[i].prefix_len : SITE;
-        if (value_subnets_meet(r->v[i].subnet, len, subnet, prefix_len)) return false;
+        if (value_subnets_overlap(r->v[i].subnet, len, subnet, prefix_len)) return false;
     }
     return true;
 }
 
 /* A block of PREFIX_LEN that is free: FIRST, or else from the ranges for private use. */
-static bool find(const struct reaches *r, const struct block *but, uint32_t first,
+static bool find(const struct host_subnets *r, const struct block *but, uint32_t first,
                  uint32_t prefix_len, struct block *ret) {
     *ret = (struct block){first, prefix_len};
     if (is_free(r, but, first, prefix_len)) return true;
-    for (size_t i = 0; i < REACH_RANGES; i++) {
-        const struct reach_range *range = &reach_ranges[i];
+    for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++) {
+        const struct reach_range *range = &host_subnets_ranges[i];
         if (range->prefix_len > prefix_len) continue;
         for (uint32_t k = 0; k < 1u << (prefix_len - range->prefix_len); k++) {
             ret->subnet = range->subnet + (k << (32 - prefix_len));
@@ -57,7 +58,7 @@ static bool find(const struct reaches *r, const struct block *but, uint32_t firs
     return false;
 }
 
-bool pools_choose(const struct reaches *r, struct pools *ret) {
+bool pools_choose(const struct host_subnets *r, struct pools *ret) {
     struct block networks, vips;
     *ret = POOLS_FIXED;
     ret->chosen = true;
@@ -74,10 +75,10 @@ bool pools_choose(const struct reaches *r, struct pools *ret) {
 /* --- what people say, and what comes in ------------------------------------------------------ */
 
 static bool is_private(uint32_t subnet, uint32_t prefix_len) {
-    for (size_t i = 0; i < REACH_RANGES; i++)
-        if (prefix_len >= reach_ranges[i].prefix_len &&
-            value_subnets_meet(subnet, prefix_len, reach_ranges[i].subnet,
-                               reach_ranges[i].prefix_len))
+    for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++)
+        if (prefix_len >= host_subnets_ranges[i].prefix_len &&
+            value_subnets_overlap(subnet, prefix_len, host_subnets_ranges[i].subnet,
+                                  host_subnets_ranges[i].prefix_len))
             return true;
     return false;
 }
@@ -100,7 +101,8 @@ int pools_check(const struct pools *p, struct err *err) {
     char a[POOLS_CIDR_MAX], b[POOLS_CIDR_MAX];
     int r = check_one("the pool of networks", p->networks, p->networks_len, 8, 20, err);
     if (!r) r = check_one("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
-    if (r < 0 || !value_subnets_meet(p->networks, p->networks_len, p->vips, p->vips_len)) return r;
+    if (r < 0 || !value_subnets_overlap(p->networks, p->networks_len, p->vips, p->vips_len))
+        return r;
     return err_say(err, -EINVAL, "the pools overlap: %s of networks, %s of virtual addresses",
                    pools_cidr(p->networks, p->networks_len, a),
                    pools_cidr(p->vips, p->vips_len, b));
@@ -108,9 +110,9 @@ int pools_check(const struct pools *p, struct err *err) {
 
 /* The one that people have not named makes room for the other. */
 static void make_room(const char *networks, const char *vips, struct pools *p) {
-    static const struct reaches nobody;
+    static const struct host_subnets nobody;
     struct block a = {p->networks, p->networks_len}, b = {p->vips, p->vips_len}, other;
-    if (!value_subnets_meet(a.subnet, a.prefix_len, b.subnet, b.prefix_len)) return;
+    if (!value_subnets_overlap(a.subnet, a.prefix_len, b.subnet, b.prefix_len)) return;
     if (!*vips && find(&nobody, &a, POOLS_FIXED.vips, VIPS, &other)) p->vips = other.subnet;
     if (!*vips) p->vips_len = VIPS;
     if (!*networks && find(&nobody, &b, POOLS_FIXED.networks, NETWORKS_MOST, &other))
@@ -149,10 +151,11 @@ void pools_put(const struct pools *p, Orlop__Pools *m) {
 
 /* --- what is told ---------------------------------------------------------------------------- */
 
-bool pools_meet(const struct pools *p, const struct reach *r, char ret[static POOLS_TEXT_MAX]) {
+bool pools_overlap(const struct pools *p, const struct host_subnet *r,
+                   char ret[static POOLS_TEXT_MAX]) {
     char there[POOLS_CIDR_MAX], here[POOLS_CIDR_MAX];
-    bool networks = reach_meets(r, p->networks, p->networks_len);
-    if (!networks && !reach_meets(r, p->vips, p->vips_len)) return false;
+    bool networks = host_subnet_overlaps(r, p->networks, p->networks_len);
+    if (!networks && !host_subnet_overlaps(r, p->vips, p->vips_len)) return false;
     snprintf(ret, POOLS_TEXT_MAX,
              "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to "
              "reach hosts there",

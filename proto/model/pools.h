@@ -21,7 +21,7 @@ struct pools {
 
 /* Picks the first pools that overlap neither R nor the surrounding site ranges. If there are none, returns false and
  * the default. */
-bool pools_choose(const struct reaches *r, struct pools *ret);
+bool pools_choose(const struct host_subnets *r, struct pools *ret);
 
 /* Parses two CIDRs. "" keeps the value in *POOLS, unless it conflicts with the other. -EINVAL. */
 must_use int pools_parse(const char *networks, const char *vips, struct pools *pools,
@@ -37,6 +37,7 @@ enum { POOLS_CIDR_MAX = 20, POOLS_TEXT_MAX = 256 };
 const char *pools_cidr(uint32_t subnet, uint32_t prefix_len, char buf[static POOLS_CIDR_MAX]);
 
 /* True if a node's subnet R overlaps a pool. RET then gets a warning to follow the node's name: "reaches ...". */
-bool pools_meet(const struct pools *p, const struct reach *r, char ret[static POOLS_TEXT_MAX]);
+bool pools_overlap(const struct pools *p, const struct host_subnet *r,
+                   char ret[static POOLS_TEXT_MAX]);
 
 #endif

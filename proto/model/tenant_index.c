@@ -6,7 +6,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 
-enum { NAMES = TENANT_PLACES - 1 };
+enum { NAMES = TENANT_INDEXES - 1 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static char names[NAMES][TENANT_NAME_MAX + 1]; /* "<tenant>@"; "": free */

@@ -8,9 +8,9 @@
 
 #include <stdint.h>
 
-enum { TENANT_PLACES = 1024 };
+enum { TENANT_INDEXES = 1024 };
 
-/* Returns the index, below TENANT_PLACES, for the qualified name FULL (tenant.h); 0 without a tenant. */
+/* Returns the index, below TENANT_INDEXES, for the qualified name FULL (tenant.h); 0 without a tenant. */
 uint32_t tenant_place(const char *full);
 
 #endif

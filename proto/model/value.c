@@ -35,11 +35,11 @@ int value_image(const char *s, struct err *err) {
 
 int value_user(const char *s, struct err *err) {
     struct words_user w;
-    return words_user(s, &w, err);
+    return os_user(s, &w, err);
 }
 
 int value_group(const char *s, struct err *err) {
-    char text[WORDS_USER_MAX + 3];
+    char text[OS_USER_MAX + 3];
     int n = snprintf(text, sizeof text, "0:%s", s);
     return n < (int) sizeof text ? value_user(text, err)
                                  : err_say(err, -EINVAL, "the name of a group is too long");
@@ -53,17 +53,17 @@ int value_apparmor(const char *s, struct err *err) {
 }
 
 int value_signal(const char *s, struct err *err) {
-    int r = words_signal(s, err);
+    int r = os_signal(s, err);
     return r < 0 ? r : 0;
 }
 
 int value_capability(const char *s, struct err *err) {
     uint64_t bits;
-    return words_capability(s, &bits, err);
+    return os_capability(s, &bits, err);
 }
 
 int value_ulimit(const char *s, struct err *err) {
-    int r = words_rlimit(s, err);
+    int r = os_rlimit(s, err);
     return r < 0 ? r : 0;
 }
 
@@ -200,7 +200,7 @@ int value_subnet(const char *s, struct err *err) {
         return err_say(err, -EINVAL,
                        "subnet \"%.80s\" is not a.b.c.d/n with n of 8 to 29 and no host bits", s);
     for (size_t i = 0; i < array_len(taken); i++)
-        if (value_subnets_meet(subnet, prefix_len, taken[i].base, taken[i].len))
+        if (value_subnets_overlap(subnet, prefix_len, taken[i].base, taken[i].len))
             return err_say(err, -EINVAL, "subnet %s overlaps %s", s, taken[i].what);
     return 0;
 }

@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 
 /* True if the subnets overlap. Prefix lengths are 0 to 32. */
-static inline bool value_subnets_meet(uint32_t a, uint32_t a_len, uint32_t b, uint32_t b_len) {
+static inline bool value_subnets_overlap(uint32_t a, uint32_t a_len, uint32_t b, uint32_t b_len) {
     uint32_t shorter = a_len < b_len ? a_len : b_len;
     return shorter == 0 || (a ^ b) >> (32 - shorter) == 0;
 }

@@ -11,16 +11,17 @@
 #include "proto/base/str.h"
 
 /* Sent with -EAGAIN. Do not reword: every release matches this text to distinguish it from a rejection. */
-#define UNSURE_TEXT "it is not known whether this was done: ask again"
+#define WRITE_OUTCOME_TEXT "it is not known whether this was done: ask again"
 
 /* True if an attempt that failed with ERR may have been applied. */
-static inline bool unsure_is(const struct err *err) {
-    return err->code == -ECONNRESET || (err->code == -EAGAIN && str_eq(err->text, UNSURE_TEXT));
+static inline bool write_outcome_unknown(const struct err *err) {
+    return err->code == -ECONNRESET ||
+           (err->code == -EAGAIN && str_eq(err->text, WRITE_OUTCOME_TEXT));
 }
 
 /* Adds to ERR, the last attempt's error, that an earlier attempt may have been applied. */
-static inline void unsure_say(struct err *err) {
-    if (err->code && !unsure_is(err))
+static inline void write_outcome_warn(struct err *err) {
+    if (err->code && !write_outcome_unknown(err))
         (void) err_wrap(err, err->code,
                         "an earlier attempt may have been applied; the last one failed");
 }

@@ -47,7 +47,7 @@ static void parse_attributes(const char *at, size_t left, struct route *ret) {
     }
 }
 
-static void take_route(struct reaches *l, const char *body, size_t len) {
+static void take_route(struct host_subnets *l, const char *body, size_t len) {
     struct rtmsg m;
     struct route r = {0};
     char by[IF_NAMESIZE] = "a route";
@@ -59,12 +59,12 @@ static void take_route(struct reaches *l, const char *body, size_t len) {
     parse_attributes(body + NLMSG_ALIGN(sizeof m), len - sizeof m, &r);
     if (r.link) (void) if_indextoname(r.link, by);
     if (str_starts(by, "ol")) return; /* ours */
-    if (m.rtm_dst_len >= WIDEST) reach_add(l, r.subnet, m.rtm_dst_len, by);
-    if (r.has_gateway) reach_add(l, r.gateway, 32, by);
+    if (m.rtm_dst_len >= WIDEST) host_subnets_add(l, r.subnet, m.rtm_dst_len, by);
+    if (r.has_gateway) host_subnets_add(l, r.gateway, 32, by);
 }
 
 /* True: that was the last one. */
-static bool take_answer(struct reaches *l, const char *at, size_t left, int *ret) {
+static bool take_answer(struct host_subnets *l, const char *at, size_t left, int *ret) {
     struct nlmsghdr h;
     while (left >= sizeof h) {
         memcpy(&h, at, sizeof h);
@@ -82,7 +82,7 @@ static bool take_answer(struct reaches *l, const char *at, size_t left, int *ret
     return false;
 }
 
-static int look_at_routes(struct reaches *l) {
+static int look_at_routes(struct host_subnets *l) {
     struct {
         struct nlmsghdr h;
         struct rtmsg m;
@@ -105,7 +105,7 @@ static int look_at_routes(struct reaches *l) {
 
 /* --- resolvers ------------------------------------------------------------------------------- */
 
-static void look_at_resolvers(struct reaches *l, const char *path) {
+static void look_at_resolvers(struct host_subnets *l, const char *path) {
     auto_free char *text = NULL;
     char word[64], address[64];
     uint32_t ip;
@@ -114,12 +114,12 @@ static void look_at_resolvers(struct reaches *l, const char *path) {
         line += *line == '\n';
         if (sscanf(line, "%63s %63s", word, address) == 2 && str_eq(word, "nameserver") &&
             str_to_ipv4(address, &ip) == 0)
-            reach_add(l, ip, 32, "resolv.conf");
+            host_subnets_add(l, ip, 32, "resolv.conf");
     }
 }
 
-int reach_look(struct reaches *ret, struct err *err) {
-    *ret = (struct reaches){0};
+int host_subnets_scan(struct host_subnets *ret, struct err *err) {
+    *ret = (struct host_subnets){0};
     int r = look_at_routes(ret);
     if (r < 0) return err_set(err, r, "list this node's IP routes");
     look_at_resolvers(ret, "/etc/resolv.conf");

@@ -14,7 +14,7 @@
 
 /* --- signals --- */
 
-int words_signal(const char *name, struct err *err) {
+int os_signal(const char *name, struct err *err) {
     uint32_t n;
     if (str_to_u32(name, (uint32_t) SIGRTMAX, &n) == 0 && n > 0) return (int) n;
     const char *bare = strncasecmp(name, "SIG", 3) == 0 ? name + 3 : name;
@@ -83,17 +83,17 @@ static const char *const cap_names[] = {
 _Static_assert(array_len(cap_names) == CAP_LAST_CAP + 1, "one name per capability");
 
 #define CAP(name) (UINT64_C(1) << CAP_##name)
-uint64_t words_default_capabilities(void) {
+uint64_t os_default_capabilities(void) {
     return CAP(CHOWN) | CAP(DAC_OVERRIDE) | CAP(FSETID) | CAP(FOWNER) | CAP(MKNOD) | CAP(NET_RAW) |
            CAP(SETGID) | CAP(SETUID) | CAP(SETFCAP) | CAP(SETPCAP) | CAP(NET_BIND_SERVICE) |
            CAP(SYS_CHROOT) | CAP(KILL) | CAP(AUDIT_WRITE);
 }
 
-const char *words_of_capability(unsigned number) {
+const char *os_capability_name(unsigned number) {
     return cap_names[number];
 }
 
-int words_capability(const char *name, uint64_t *ret, struct err *err) {
+int os_capability(const char *name, uint64_t *ret, struct err *err) {
     if (strcasecmp(name, "ALL") == 0) {
         *ret = ~UINT64_C(0);
         return 0;
@@ -109,7 +109,7 @@ int words_capability(const char *name, uint64_t *ret, struct err *err) {
 
 /* --- resource limits --- */
 
-const char *words_of_rlimit(unsigned resource) {
+const char *os_rlimit_name(unsigned resource) {
     static const char *const names[RLIM_NLIMITS] = {
         [RLIMIT_AS] = "as",           [RLIMIT_CORE] = "core",
         [RLIMIT_CPU] = "cpu",         [RLIMIT_DATA] = "data",
@@ -123,41 +123,41 @@ const char *words_of_rlimit(unsigned resource) {
     return resource < RLIM_NLIMITS ? names[resource] : "unknown";
 }
 
-int words_rlimit(const char *name, struct err *err) {
+int os_rlimit(const char *name, struct err *err) {
     for (unsigned i = 0; i < RLIM_NLIMITS; i++)
-        if (str_eq(name, words_of_rlimit(i))) return (int) i;
+        if (str_eq(name, os_rlimit_name(i))) return (int) i;
     return err_say(err, -EINVAL, "unknown resource limit \"%.64s\"", name);
 }
 
 /* --- users --- */
 
-int words_uid(const char *text, uint32_t *ret) {
+int os_uid(const char *text, uint32_t *ret) {
     return str_to_u32(text, UINT32_MAX - 1,
                       ret); /* 4294967295 means "leave as it is" to setresuid */
 }
 
-bool words_is_number(const char *s) {
+bool os_is_number(const char *s) {
     return *s && s[strspn(s, "0123456789")] == 0;
 }
 
 /* The first character keeps numbers with a sign out. */
-bool words_is_user_name(const char *s) {
+bool os_is_user_name(const char *s) {
     if (!*s || strchr("-+~", *s)) return false;
     for (; *s; s++)
         if ((unsigned char) *s <= ' ' || *s == 127 || strchr(":,/", *s)) return false;
     return true;
 }
 
-static int split_word(const char *from, size_t n, char to[static WORDS_USER_MAX]) {
-    if (n == 0 || n >= WORDS_USER_MAX) return -EINVAL;
+static int split_word(const char *from, size_t n, char to[static OS_USER_MAX]) {
+    if (n == 0 || n >= OS_USER_MAX) return -EINVAL;
     memcpy(to, from, n);
     to[n] = 0;
     uint32_t id;
-    if (words_is_number(to)) return words_uid(to, &id) < 0 ? -EINVAL : 0;
-    return words_is_user_name(to) ? 0 : -EINVAL;
+    if (os_is_number(to)) return os_uid(to, &id) < 0 ? -EINVAL : 0;
+    return os_is_user_name(to) ? 0 : -EINVAL;
 }
 
-int words_user(const char *text, struct words_user *ret, struct err *err) {
+int os_user(const char *text, struct words_user *ret, struct err *err) {
     struct words_user w = {.user = ""};
     const char *colon = strchr(text, ':');
     size_t n = strcspn(text, ":");

@@ -126,8 +126,8 @@ int program_run(const char *path, char *const argv[], const char *input, int tim
     return run(path, argv, input, timeout_ms, true, output, size);
 }
 
-int program_ask(const char *path, char *const argv[], const char *input, int timeout_ms,
-                char *output, size_t size) {
+int program_capture(const char *path, char *const argv[], const char *input, int timeout_ms,
+                    char *output, size_t size) {
     return run(path, argv, input, timeout_ms, false, output, size);
 }
 

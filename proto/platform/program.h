@@ -33,8 +33,8 @@ must_use int program_run(const char *path, char *const argv[], const char *input
                          char *output, size_t size);
 
 /* The same, but captures only stdout; stderr is inherited. */
-must_use int program_ask(const char *path, char *const argv[], const char *input, int timeout_ms,
-                         char *output, size_t size);
+must_use int program_capture(const char *path, char *const argv[], const char *input,
+                             int timeout_ms, char *output, size_t size);
 
 /* NAME in an absolute directory of $PATH. -ENOENT. */
 must_use int program_in_path(const char *name, char ret[static PROGRAM_PATH_MAX]);

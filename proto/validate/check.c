@@ -46,7 +46,7 @@ static int check_ranges(const Orlop__Network *n, struct err *err) {
         return err_say(err, -EINVAL, "network %s: ip_range and aux_addresses require a subnet",
                        n->key);
     if (*n->ip_range && (str_to_cidr4(n->ip_range, &range, &range_len) < 0 || range_len < len ||
-                         !value_subnets_meet(subnet, len, range, range_len)))
+                         !value_subnets_overlap(subnet, len, range, range_len)))
         return err_say(err, -EINVAL, "network %s: ip_range \"%.40s\" is not within %s", n->key,
                        n->ip_range, n->subnet);
     if (n->n_aux_addresses > CHECK_AUX_MAX)
@@ -54,7 +54,7 @@ static int check_ranges(const Orlop__Network *n, struct err *err) {
                        n->n_aux_addresses, CHECK_AUX_MAX);
     for (size_t i = 0; i < n->n_aux_addresses; i++)
         if (str_to_ipv4(n->aux_addresses[i], &address) < 0 ||
-            !value_subnets_meet(subnet, len, address, 32))
+            !value_subnets_overlap(subnet, len, address, 32))
             return err_say(err, -EINVAL, "network %s: aux address \"%.40s\" is not in %s", n->key,
                            n->aux_addresses[i], n->subnet);
     return 0;
@@ -390,7 +390,7 @@ int check_hello(const Orlop__Hello *h, struct err *err) {
     if (h->store.len != 16) return err_say(err, -EINVAL, "the store id must have 16 bytes");
     if (h->boot == 0) return err_say(err, -EINVAL, "boot numbers start at 1");
     if (!h->inventory) return err_say(err, -EINVAL, "the node inventory is missing");
-    if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > REACH_MAX ||
+    if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > HOST_SUBNETS_MAX ||
         protobuf_c_message_get_packed_size(&h->inventory->base) > 64 << 10)
         return err_say(err, -EINVAL, "the inventory is too large");
     if (h->inventory->wireguard_key.len && h->inventory->wireguard_key.len != 32)

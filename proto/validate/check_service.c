@@ -35,7 +35,7 @@ int check__refs_init(struct check_refs *r, struct err *err) {
         if (map_get(&r->services, s->name))
             return err_say(err, -EINVAL, "service %s is defined twice", s->name);
         if (map_set(&r->services, s->name, s) < 0) return -ENOMEM;
-        if (join_may_trace(s) && map_set(&r->tracers, s->name, s) < 0) return -ENOMEM;
+        if (shared_ns_may_trace(s) && map_set(&r->tracers, s->name, s) < 0) return -ENOMEM;
         if (!microvm_wanted(s) && add_folders(r, s) < 0) return -ENOMEM;
     }
     int e = 0;
@@ -238,9 +238,10 @@ static int check_placement(const Orlop__Service *s, struct err *err) {
 
 static int check_leanings(char *const *list, size_t n, const char *key, struct err *err) {
     struct constraint c;
-    int r =
-        n > LIMIT_LEANINGS ? err_say(err, -EINVAL, "%zu items; at most %d", n, LIMIT_LEANINGS) : 0;
-    for (size_t i = 0; i < n && !r; i++) r = constraint_parse_leaning(list[i], &c, err);
+    int r = n > LIMIT_AFFINITIES
+                ? err_say(err, -EINVAL, "%zu items; at most %d", n, LIMIT_AFFINITIES)
+                : 0;
+    for (size_t i = 0; i < n && !r; i++) r = constraint_parse_affinity(list[i], &c, err);
     return r < 0 ? err_wrap(err, r, "%s", key) : 0;
 }
 
@@ -253,7 +254,7 @@ static int check_choice(const Orlop__Choice *c, struct err *err) {
 }
 
 static bool is_shared_mode(const char *mode) {
-    const char *id = join_container(mode);
+    const char *id = shared_ns_container(mode);
     if (!id) return !*mode || str_eq(mode, "host");
     return strlen(id) == 64 && !id[strspn(id, "0123456789abcdef")];
 }
@@ -276,7 +277,7 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
     settings_copy(s, &passed_on);
     int r = settings_check(&passed_on, err);
     if (r < 0) return r;
-    bool network = host || *s->network_of || join_container(s->network_mode),
+    bool network = host || *s->network_of || shared_ns_container(s->network_mode),
          ipc = *s->ipc_mode || *s->ipc_of;
     for (size_t i = 0; i < s->n_sysctls; i++)
         if (!sysctl_is_namespaced(s->sysctls[i]->key, network, ipc))
@@ -441,8 +442,7 @@ static int check_limits(const Orlop__Service *s, struct err *err) {
 static bool adds_capability(const Orlop__Service *s) {
     uint64_t bits;
     for (size_t i = 0; i < s->n_cap_add; i++)
-        if (words_capability(s->cap_add[i], &bits, NULL) < 0 ||
-            bits & ~words_default_capabilities())
+        if (os_capability(s->cap_add[i], &bits, NULL) < 0 || bits & ~os_default_capabilities())
             return true;
     return false;
 }
@@ -453,7 +453,7 @@ static const char *confines_less(const Orlop__Service *s) {
         bool has;
         const char *what;
     } t[] = {
-        {join_any_container(s) != NULL, "namespaces of another app's container"},
+        {shared_ns_any_container(s) != NULL, "namespaces of another app's container"},
         {*s->pid_mode, "the host's PID namespace"},
         {*s->ipc_mode, "the host's IPC namespace"},
         {s->host_cgroup, "the host's cgroup namespace"},

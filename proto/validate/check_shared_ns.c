@@ -37,11 +37,11 @@ static int check_one(const struct check_refs *refs, const Orlop__Service *s, con
 }
 
 /* A capability has many spellings: cap_sys_ptrace, too. */
-bool join_may_trace(const Orlop__Service *s) {
+bool shared_ns_may_trace(const Orlop__Service *s) {
     uint64_t trace, bits;
-    if (words_capability("SYS_PTRACE", &trace, NULL) < 0) return false;
+    if (os_capability("SYS_PTRACE", &trace, NULL) < 0) return false;
     for (size_t i = 0; i < s->n_cap_add && !s->privileged; i++)
-        if (words_capability(s->cap_add[i], &bits, NULL) == 0 && bits & trace) return true;
+        if (os_capability(s->cap_add[i], &bits, NULL) == 0 && bits & trace) return true;
     return false;
 }
 

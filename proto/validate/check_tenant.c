@@ -57,8 +57,8 @@ static int check_sharers_of(const Orlop__App *a, const char *name, struct err *e
     size_t sharers = 0, needs = 0;
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__Service *s = a->services[i];
-        const char *joined[JOIN_MAX];
-        size_t n = join_services(s, joined);
+        const char *joined[SHARED_NS_MAX];
+        size_t n = shared_ns_services(s, joined);
         while (n && !str_eq(joined[n - 1], name)) n--;
         if (!n) continue;
         sharers++;
@@ -74,8 +74,8 @@ static int check_sharers_of(const Orlop__App *a, const char *name, struct err *e
 static int check_sharers(const Orlop__App *a, struct err *err) {
     int r = 0;
     for (size_t i = 0; i < a->n_services && !r; i++) {
-        const char *joined[JOIN_MAX];
-        for (size_t n = join_services(a->services[i], joined); n && !r; n--)
+        const char *joined[SHARED_NS_MAX];
+        for (size_t n = shared_ns_services(a->services[i], joined); n && !r; n--)
             r = check_sharers_of(a, joined[n - 1], err);
     }
     return r;

@@ -89,7 +89,7 @@ must_use int cgroup_set_rate(const char *parent, const char *name, const struct 
                              struct err *err);
 
 /* Calls EACH for every cgroup whose processes are all exiting. GROUP is "@GROUP" or "". */
-void cgroup_each_ending(const char *parent, void (*each)(const char *group, void *arg), void *arg);
+void cgroup_each_exiting(const char *parent, void (*each)(const char *group, void *arg), void *arg);
 
 must_use int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret);
 /* Calls EACH for every process, recursively. */

@@ -54,7 +54,8 @@ static void each_ending(int dir, const char *group, void (*each)(const char *gro
     (void) closedir(d);
 }
 
-void cgroup_each_ending(const char *parent, void (*each)(const char *group, void *arg), void *arg) {
+void cgroup_each_exiting(const char *parent, void (*each)(const char *group, void *arg),
+                         void *arg) {
     const struct cgroup_forest *f = cgroup__forest();
     const struct cgroup_tree *v1 = cgroup__v1_with(f, "pids");
     if (!v1 && !f->has_v2) return;

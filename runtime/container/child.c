@@ -87,7 +87,7 @@ static void reset_signals(uint64_t ignored) {
             (void) syscall(SYS_rt_sigaction, s, dfl, NULL, SIGNAL_MASK_BYTES);
 }
 
-int child__alone(struct child *c, struct err *err) {
+int child__isolate(struct child *c, struct err *err) {
     reset_signals(c->ignored_signals);
     (void) umask(0);
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) return err_set(err, -errno, "become undumpable");
@@ -213,7 +213,7 @@ static int set_limit(uint32_t resource, uint64_t soft, uint64_t hard, struct err
     if (r == -EPERM && syscall(SYS_prlimit64, 0, resource, NULL, &rl) == 0)
         snprintf(own, sizeof own, " (the node's own limit is %llu)",
                  (unsigned long long) rl.rlim_max);
-    return err_set(err, r, "set %s to %llu:%llu%s", words_of_rlimit(resource),
+    return err_set(err, r, "set %s to %llu:%llu%s", os_rlimit_name(resource),
                    (unsigned long long) soft, (unsigned long long) hard, own);
 }
 
@@ -279,7 +279,7 @@ int child__find_program(struct child *c, struct err *err) {
 
 /* clang-format off */
 const struct child_phase child__start_phases[] = {
-    {"prepare", child__alone},        /* first: no pipe of a sibling stays open */
+    {"prepare", child__isolate},        /* first: no pipe of a sibling stays open */
     {"apparmor", child__apparmor},
     {"log", stdio__open_fifos},       /* the FIFOs are the host's paths */
     {"cgroup", child__join_tasks},

@@ -72,7 +72,7 @@ _Noreturn void child__run(struct child *c);
 
 /* Close all descriptors but 0 to 2 and what the child needs: a waiting child must not keep the
  * pipes of its siblings open. Reset signals. */
-int child__alone(struct child *c, struct err *err);
+int child__isolate(struct child *c, struct err *err);
 int child__apparmor(struct child *c, struct err *err);
 /* Closes the descriptors that the child does not need, except ALSO. */
 int child__close_others(const struct child *c, const int *also, size_t n_also);
@@ -109,7 +109,7 @@ int rootfs__pivot(struct child *c, struct err *err);
 /* mounts.c */
 int mounts__apply(struct child *c, struct err *err);
 int mounts__workdir(struct child *c, struct err *err);
-int mounts__shut_devices(const struct child *c, int mount, struct err *err); /* with guard_proc */
+int mounts__set_nodev(const struct child *c, int mount, struct err *err); /* with guard_proc */
 /* Checks that TARGET (NAME in the spec) is an allowed mount point. */
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err);
 

@@ -206,7 +206,7 @@ static bool spawn_by_launcher(const struct request *q, struct container_process 
     return true;
 }
 
-int container_make_ahead(int *ret_network, struct err *err) {
+int container_prewarm(int *ret_network, struct err *err) {
     (void) launcher_take(); /* it stays idle; without one a copy of us is cloned */
     int fd = child__make_network(err);
     if (fd < 0) return fd;

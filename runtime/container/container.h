@@ -58,11 +58,11 @@ struct container_host {
     const char *stdin_path; /* FIFO for spec.stdin_open without a terminal; NULL: no writer */
     const int *stdio;       /* three overrides for the streams; -1 or NULL: the default */
     int within;             /* pidfd of an enclosing PID namespace's init; 0: none */
-    int network;            /* from container_make_ahead, single use; 0: create a new one */
+    int network;            /* from container_prewarm, single use; 0: create a new one */
 };
 
 /* Speeds up the first start by pre-creating a launcher thread and *RET_NETWORK, a network namespace with lo up. */
-must_use int container_make_ahead(int *ret_network, struct err *err);
+must_use int container_prewarm(int *ret_network, struct err *err);
 
 /* Clones the container SPEC, whose fd_ fields index FDS. The child opens the existing FIFOs STDOUT_PATH and
  * STDERR_PATH O_RDWR and chowns them to the workload; stdin is /dev/null. On success the caller owns RET's

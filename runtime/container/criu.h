@@ -15,15 +15,15 @@
 #define CRIU_PHASE "memory" /* the phase reported for a failed restore */
 
 enum {
-    CRIU_ANSWER = 3, /* a pipe */
-    CRIU_FOLDER,     /* the checkpoint directory */
+    CRIU_RESPONSE = 3, /* a pipe */
+    CRIU_DIR,          /* the checkpoint directory */
     CRIU_SUBJECT, /* save: /proc/PID; resume: the sandbox's root, with all that is mounted on it */
     CRIU_FREEZER, /* save: the cgroup's directory */
     CRIU_LOCK,    /* save: a file locked (F_OFD_SETLK) until the save ends */
     CRIU_FDS_END,
 };
 
-struct criu_answer {
+struct criu_response {
     struct err err;
     int32_t pid; /* resume: the container's first process, an orphan */
 };

@@ -99,7 +99,7 @@ static int copy_host(int dev, struct err *err) {
 
 int devices__apply(struct child *c, struct err *err) {
     if (!c->spec->n_devices && !c->spec->privileged) return 0;
-    auto_fd int dev = mounts__plain_folder(c->root, "dev", err);
+    auto_fd int dev = mounts__plain_dir(c->root, "dev", err);
     int r = dev < 0 ? dev : 0;
     if (r == 0 && c->spec->privileged) r = copy_host(dev, err);
     for (size_t i = 0; r == 0 && i < c->spec->n_devices; i++)

@@ -171,7 +171,7 @@ static int enter_pids(struct child *c, struct err *err) {
 
 /* clang-format off */
 static const struct child_phase exec_phases[] = {
-    {"prepare", child__alone},
+    {"prepare", child__isolate},
     {"apparmor", child__apparmor},
     {"cgroup", child__join_tasks},
     {"oom", child__set_oom_score},
@@ -193,7 +193,7 @@ static const struct child_phase exec_phases[] = {
 static int read_target(struct child *c, pid_t pid, struct err *err) {
     char path[48];
     auto_free char *text = NULL;
-    int r = limits_read(pid, c->limits, err);
+    int r = rlimits_read(pid, c->limits, err);
     if (r < 0) return r;
     snprintf(path, sizeof path, "/proc/%d/oom_score_adj", pid);
     r = fd_read_file(AT_FDCWD, path, 32, &text, NULL);

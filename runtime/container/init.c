@@ -67,7 +67,7 @@ static void hide_origin(void) {
     if (to - from >= sizeof name) memcpy((void *) from, name, sizeof name);
 }
 
-/* The child's signals are blocked since it began (child__alone), so none is lost in between. */
+/* The child's signals are blocked since it began (child__isolate), so none is lost in between. */
 int init__split(struct process *p, struct err *err) {
     sigset_t all;
     sigfillset(&all);

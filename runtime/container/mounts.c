@@ -127,7 +127,7 @@ int mounts__open_or_make(int root, const char *path, bool file, struct err *err)
     return err_set(err, fd, "%s in the container", path);
 }
 
-int mounts__plain_folder(int root, const char *name, struct err *err) {
+int mounts__plain_dir(int root, const char *name, struct err *err) {
     for (int tries = 0;; tries++) {
         int fd = sys_openat2(root, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0,
                              RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
@@ -173,7 +173,7 @@ int mounts__put_new(int top, const char *folder, const char *fs, const struct mo
 
 int mounts__put(int root, const char *folder, const char *fs, const struct mount_option *options,
                 unsigned attributes, struct err *err) {
-    auto_fd int target = mounts__plain_folder(root, folder, err);
+    auto_fd int target = mounts__plain_dir(root, folder, err);
     if (target < 0) return target;
     auto_fd int m = mounts__new_fs(fs, options, attributes, err);
     if (m < 0) return m;
@@ -189,7 +189,7 @@ uint64_t mounts__id(int fd) {
 
 /* The cgroup holds back only who is in it. A user of the node with the uid of one of its processes comes in by
  * /proc/PID/root, and could open any device for which the container or its image has made a node. */
-int mounts__shut_devices(const struct child *c, int mount, struct err *err) {
+int mounts__set_nodev(const struct child *c, int mount, struct err *err) {
     const struct mount_attr a = {.attr_set = MOUNT_ATTR_NODEV};
     int r = c->spec->guard_proc ? sys_mount_setattr(mount, "", AT_EMPTY_PATH, &a) : 0;
     return r < 0 ? err_set(err, r, "forbid devices on a mount") : 0;
@@ -248,7 +248,7 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     if (source < 0) return err_wrap(err, source, "mount %s", m->target);
     r = check_kind(m, source, target, err);
     if (r < 0) return r;
-    r = mounts__shut_devices(c, source, err);
+    r = mounts__set_nodev(c, source, err);
     if (r == 0) r = mounts__move(source, target, err);
     return r < 0 ? err_wrap(err, r, "mount %s", m->target) : 0;
 }

@@ -16,7 +16,7 @@ struct mount_option { /* ends with a NULL key; a NULL value makes it a flag */
  * dangling ones, resolve inside the root. */
 must_use int mounts__open_or_make(int root, const char *path, bool file, struct err *err);
 /* Opens or creates the relative directory NAME in ROOT without following symlinks. */
-must_use int mounts__plain_folder(int root, const char *name, struct err *err);
+must_use int mounts__plain_dir(int root, const char *name, struct err *err);
 /* Creates a detached file system mount. */
 must_use int mounts__new_fs(const char *fs, const struct mount_option *options, unsigned attributes,
                             struct err *err);

@@ -17,7 +17,7 @@ static uint64_t available_caps(void) {
 static int collect(char *const *names, size_t n, uint64_t *ret, struct err *err) {
     uint64_t bits, all = 0;
     for (size_t i = 0; i < n; i++) {
-        int r = words_capability(names[i], &bits, err);
+        int r = os_capability(names[i], &bits, err);
         if (r < 0) return r;
         all |= bits;
     }
@@ -37,10 +37,10 @@ int prepare_caps(char *const *add, size_t n_add, char *const *drop, size_t n_dro
     for (unsigned i = 0; plus != all && i <= CAP_LAST_CAP; i++)
         if ((plus & ~have) >> i & 1)
             return err_say(err, -EINVAL, "capability %s is not available on this node",
-                           words_of_capability(i));
+                           os_capability_name(i));
     if (minus == all)
         *ret = plus & have;
     else
-        *ret = (words_default_capabilities() | plus) & ~minus & have;
+        *ret = (os_default_capabilities() | plus) & ~minus & have;
     return 0;
 }

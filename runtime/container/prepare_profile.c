@@ -94,7 +94,7 @@ static size_t how_many_held(const Orlop__SeccompCondition *c, uint64_t caps) {
     size_t n = 0;
     uint64_t bit;
     for (size_t i = 0; i < c->n_caps; i++)
-        if (words_capability(c->caps[i], &bit, NULL) == 0 && (caps & bit) == bit) n++;
+        if (os_capability(c->caps[i], &bit, NULL) == 0 && (caps & bit) == bit) n++;
     return n;
 }
 

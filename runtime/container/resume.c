@@ -28,7 +28,7 @@ static int set_bounds(struct child *c, struct err *err) {
 
 /* clang-format off */
 const struct child_phase resume__phases[] = {
-    {"prepare", child__alone},
+    {"prepare", child__isolate},
     {"log", stdio__open_fifos},
     {"cgroup", child__join_tasks},
     {"network", child__make_namespaces},
@@ -57,7 +57,8 @@ _Noreturn static void become_helper(const struct child *c, int answer) {
     bool ok = prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0;
     for (size_t i = 0; ok && i < array_len(fds); i++)
         ok = (fds[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, CRIU_FDS_END)) >= 0;
-    for (size_t i = 0; ok && i < array_len(fds); i++) ok = dup2(fds[i], CRIU_ANSWER + (int) i) >= 0;
+    for (size_t i = 0; ok && i < array_len(fds); i++)
+        ok = dup2(fds[i], CRIU_RESPONSE + (int) i) >= 0;
     sigemptyset(&none);
     if (ok && sys_close_range(CRIU_FREEZER, ~0u, 0) == 0 &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0)
@@ -67,7 +68,7 @@ _Noreturn static void become_helper(const struct child *c, int answer) {
 
 static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *err) {
     struct pollfd p[] = {{.fd = from, .events = POLLIN}, {.fd = c->process.status_fd}};
-    struct criu_answer a;
+    struct criu_response a;
     int n = poll(p, array_len(p), RESUME_S * 1000); /* all signals are blocked */
     if (n < 0) return err_set(err, -errno, "wait for criu");
     if (n == 0) return err_say(err, -ETIMEDOUT, "criu restore timed out after %d s", RESUME_S);

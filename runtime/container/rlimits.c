@@ -27,7 +27,7 @@ static int parse_value(const char **at, rlim_t *ret) {
     return 0;
 }
 
-int limits_parse(const char *text, struct rlimit ret[static RLIM_NLIMITS]) {
+int rlimits_parse(const char *text, struct rlimit ret[static RLIM_NLIMITS]) {
     struct rlimit out[RLIM_NLIMITS];
     const char *line = text;
     for (int i = -1; i < RLIM_NLIMITS; i++) { /* -1: the headings */
@@ -46,13 +46,13 @@ int limits_parse(const char *text, struct rlimit ret[static RLIM_NLIMITS]) {
     return 0;
 }
 
-int limits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS], struct err *err) {
+int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS], struct err *err) {
     char path[48];
     auto_free char *text = NULL;
     snprintf(path, sizeof path, "/proc/%d/limits", pid);
     int r = fd_read_file(AT_FDCWD, path, FILE_MAX, &text, NULL);
     if (r == -ENOENT) r = -ESRCH; /* it has ended */
     if (r < 0) return err_set(err, r, "read the limits of the container");
-    r = limits_parse(text, ret);
+    r = rlimits_parse(text, ret);
     return r < 0 ? err_say(err, r, "cannot parse %s", path) : 0;
 }

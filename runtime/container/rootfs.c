@@ -43,7 +43,7 @@ int rootfs__attach(struct child *c, struct err *err) {
     c->root = c->fds[c->spec->fd_root];
     int r = sys_move_mount(c->root, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "mount the root on %s", place)
-                 : mounts__shut_devices(c, c->root, err);
+                 : mounts__set_nodev(c, c->root, err);
 }
 
 /* M, a mount or what making one said, is the kernel's: nobody mounts anything on it. */
@@ -193,7 +193,7 @@ static int shut_other_nodes(const struct child *c, int dev, struct err *err) {
         int r = m < 0 ? m : sys_move_mount(m, "", dev, nodes[i].name, MOVE_MOUNT_F_EMPTY_PATH);
         if (r < 0) return err_set(err, r, "mount /dev/%s", nodes[i].name);
     }
-    return mounts__shut_devices(c, dev, err);
+    return mounts__set_nodev(c, dev, err);
 }
 
 /* Masks and standard input rest on it: prove that it is the real one. */
@@ -212,7 +212,7 @@ static int make_pts(struct child *c, int dev, struct err *err) {
                                         MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC, err);
         return guard(c, m);
     }
-    auto_fd int target = mounts__plain_folder(dev, "pts", err);
+    auto_fd int target = mounts__plain_dir(dev, "pts", err);
     int r = target < 0 ? target : mounts__move(c->devpts, target, err);
     return r < 0 ? r : guard(c, c->devpts);
 }
@@ -226,7 +226,7 @@ static int bind_shm(const struct child *c, int dev, struct err *err) {
     struct mount_attr a = {.attr_set = locked};
     int r = sys_mount_setattr(shm, "", AT_EMPTY_PATH, &a);
     if (r < 0) return err_set(err, r, "the shared /dev/shm");
-    auto_fd int target = mounts__plain_folder(dev, "shm", err);
+    auto_fd int target = mounts__plain_dir(dev, "shm", err);
     if (target < 0) return target;
     if ((r = mounts__move(shm, target, err)) < 0) return r;
     auto_fd int q = mounts__put_new(dev, "mqueue", "mqueue", NULL, locked, err);
@@ -258,7 +258,7 @@ int rootfs__dev(struct child *c, struct err *err) {
 /* By descriptor of the terminal itself: no name below /dev/pts is looked up. */
 int rootfs__console(struct child *c, struct err *err) {
     if (!c->process.tty) return 0;
-    auto_fd int dev = mounts__plain_folder(c->root, "dev", err);
+    auto_fd int dev = mounts__plain_dir(c->root, "dev", err);
     if (dev < 0) return dev;
     auto_fd int target = mounts__open_or_make(dev, "console", true, err);
     if (target < 0) return target;

@@ -12,13 +12,13 @@
 int main(int argc, char **argv) {
     bool saves = argc == 8 && str_eq(argv[1], "save");
     bool ok = saves || (argc == 3 && str_eq(argv[1], "resume"));
-    for (int fd = CRIU_ANSWER; ok && fd <= (saves ? CRIU_LOCK : CRIU_SUBJECT); fd++)
-        ok = fcntl(fd, F_SETFD, fd == CRIU_FOLDER ? 0 : FD_CLOEXEC) == 0;
+    for (int fd = CRIU_RESPONSE; ok && fd <= (saves ? CRIU_LOCK : CRIU_SUBJECT); fd++)
+        ok = fcntl(fd, F_SETFD, fd == CRIU_DIR ? 0 : FD_CLOEXEC) == 0;
     if (!ok) {
         (void) fputs("orlop-criu is started by `orlop agent`\n", stderr);
         return 2;
     }
-    struct criu_answer a = {0};
+    struct criu_response a = {0};
     (void) umask(022);
     a.err.code =
         saves ? criu_save(&(struct criu_save){argv[2], argv[3], argv[4], argv[5], argv[6], argv[7]},
@@ -26,5 +26,5 @@ int main(int argc, char **argv) {
               : criu_resume(argv[2], &a.pid, &a.err);
     /* Who has the answer finds it free, whoever has a copy of the descriptor. */
     if (saves) (void) fcntl(CRIU_LOCK, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
-    return write(CRIU_ANSWER, &a, sizeof a) != sizeof a;
+    return write(CRIU_RESPONSE, &a, sizeof a) != sizeof a;
 }

@@ -25,7 +25,7 @@ static bool is_own(const char *device, const char *type, const char *host) {
 }
 
 /* proc(5): ID PARENT DEVICE ROOT TARGET OPTIONS... - TYPE ... */
-int texts_outside(char *container, const char *host, struct strv *ret, struct err *err) {
+int criu_parse_mounts(char *container, const char *host, struct strv *ret, struct err *err) {
     enum { DEVICE = 2, TARGET = 4 };
     for (char *line; (line = strsep(&container, "\n")) != NULL && *line;) {
         char *field[TARGET + 1];
@@ -43,7 +43,7 @@ int texts_outside(char *container, const char *host, struct strv *ret, struct er
 }
 
 /* "(00.01) 1: Error (criu/mount.c:12): mnt: What: why". Without that mark: what a shell or the loader has said. */
-void texts_cause(char *log, char *ret, size_t size) {
+void criu_parse_error(char *log, char *ret, size_t size) {
     /* What it tries at its start and does without; and the line before it names a program that has failed. */
     static const char *const harmless[] = {"RLIMIT_NOFILE for self", "Unable to create tun",
                                            "execvp(\"ip", "execvp(\"sh\"", "): exited, status="};

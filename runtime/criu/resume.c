@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Restore, run in the new container's cgroup and namespaces with the host's root. CRIU takes external mounts by
- * path, so each is resolved once by descriptor and remounted under RUN_ROOM, out of other writers' reach. */
+ * path, so each is resolved once by descriptor and remounted under CRIU_WORK_DIR, out of other writers' reach. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -34,13 +34,13 @@ static int show_mount(const char *target, const char *name, struct err *err) {
 static int add_outside(struct run *run, struct err *err) {
     auto_free char *all = NULL;
     size_t len = 0;
-    int r = fd_read_file(CRIU_FOLDER, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
+    int r = fd_read_file(CRIU_DIR, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
     if (r < 0) return err_set(err, r, "read the list of external mounts");
     for (size_t i = 0, at = 0; r == 0 && at < len; i++, at += strlen(all + at) + 1) {
         char name[24];
         if (i >= CRIU_STREAMS) {
             snprintf(name, sizeof name, "m%zu", i);
-            run_add(run, "--external=mnt[%s]:" RUN_ROOM "/%s", name, name);
+            run_add(run, "--external=mnt[%s]:" CRIU_WORK_DIR "/%s", name, name);
             r = show_mount(all + at, name, err);
         } else if (all[at]) {
             int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* for as long as we are */
@@ -78,8 +78,8 @@ int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {
     struct run run = {0};
     int r = run_begin(&run, criu, "restore", err);
     run_add(&run, "--restore-detached");
-    run_add(&run, "--pidfile=" RUN_ROOM "/pid");
-    run_add(&run, "--root=" RUN_ROOM "/root");
+    run_add(&run, "--pidfile=" CRIU_WORK_DIR "/pid");
+    run_add(&run, "--root=" CRIU_WORK_DIR "/root");
     if (r == 0) r = show_mount("/", "root", err);
     if (r == 0) r = add_outside(&run, err);
     if (r == 0) r = replace_tmp(criu, err);

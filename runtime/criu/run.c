@@ -33,8 +33,10 @@ static int make_room(struct err *err) {
     static const char *const tools[] = {"tar", "gzip"}; /* for a tmpfs */
     char path[PROGRAM_PATH_MAX], link[16];
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
-    if (r == 0) r = sys_mount("orlop-criu", RUN_ROOM, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700");
-    if (r == 0 && (chdir(RUN_ROOM) < 0 || mkdir("bin", 0700) < 0 || mkdir("plugins", 0700) < 0))
+    if (r == 0)
+        r = sys_mount("orlop-criu", CRIU_WORK_DIR, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700");
+    if (r == 0 &&
+        (chdir(CRIU_WORK_DIR) < 0 || mkdir("bin", 0700) < 0 || mkdir("plugins", 0700) < 0))
         r = -errno;
     for (size_t i = 0; r == 0 && i < array_len(tools); i++) {
         if (program_in_path(tools[i], path) < 0)
@@ -49,9 +51,9 @@ int run_begin(struct run *r, const char *criu, const char *verb, struct err *err
     run_add(r, "%s", criu);
     run_add(r, "%s", verb);
     run_add(r, "--no-default-config");
-    run_add(r, "--libdir=" RUN_ROOM "/plugins");
-    run_add(r, "--work-dir=" RUN_ROOM);
-    run_add(r, "--images-dir=/proc/self/fd/%d", CRIU_FOLDER);
+    run_add(r, "--libdir=" CRIU_WORK_DIR "/plugins");
+    run_add(r, "--work-dir=" CRIU_WORK_DIR);
+    run_add(r, "--images-dir=/proc/self/fd/%d", CRIU_DIR);
     run_add(r, "--verbosity=1");
     run_add(r, "--manage-cgroups=ignore");
     run_add(r, "--tcp-close"); /* it comes back at another address, and its peers have gone on */
@@ -60,7 +62,7 @@ int run_begin(struct run *r, const char *criu, const char *verb, struct err *err
 }
 
 _Noreturn static void become_criu(char **argv, int log, bool mortal) {
-    static char path[] = "PATH=" RUN_ROOM "/bin";
+    static char path[] = "PATH=" CRIU_WORK_DIR "/bin";
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if ((!mortal || prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) && dup2(null, 0) == 0 &&
         dup2(log, 1) == 1 && dup2(log, 2) == 2)
@@ -82,7 +84,7 @@ int run_criu(struct run *r, bool mortal, struct err *err) {
         return err_say(err, -EIO, "criu was killed by signal %d", WTERMSIG(status));
     ssize_t n = pread(log, text, sizeof text - 1, 0);
     text[n < 0 ? 0 : n] = 0;
-    texts_cause(text, cause, sizeof cause);
+    criu_parse_error(text, cause, sizeof cause);
     return *cause ? err_say(err, -EIO, "criu failed: %s", cause)
                   : err_say(err, -EIO, "criu exited with code %d", WEXITSTATUS(status));
 }

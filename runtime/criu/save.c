@@ -76,12 +76,11 @@ static int name_mounts(struct strv *ret, struct err *err) {
     auto_free char *its = NULL, *ours = NULL;
     int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &its, NULL);
     if (r == 0) r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &ours, NULL);
-    return r < 0 ? err_set(err, r, "read its mounts") : texts_outside(its, ours, ret, err);
+    return r < 0 ? err_set(err, r, "read its mounts") : criu_parse_mounts(its, ours, ret, err);
 }
 
 static int write_outside(const struct strv *outside, struct err *err) {
-    auto_fd int fd =
-        openat(CRIU_FOLDER, CRIU_OUTSIDE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    auto_fd int fd = openat(CRIU_DIR, CRIU_OUTSIDE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : 0;
     for (size_t i = 0; r == 0 && i < outside->n; i++)
         r = fd_write_all(fd, outside->v[i], strlen(outside->v[i]) + 1);
@@ -116,7 +115,7 @@ static int dump(const struct criu_save *s, const struct strv *outside, struct er
 
 int criu_save(const struct criu_save *s, struct err *err) {
     struct strv outside = {0};
-    struct pollfd agent = {.fd = CRIU_ANSWER};
+    struct pollfd agent = {.fd = CRIU_RESPONSE};
     pid_t pid = _Fork();
     if (pid < 0) return err_set(err, -errno, "fork");
     if (pid > 0) _exit(0);

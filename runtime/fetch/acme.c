@@ -12,13 +12,13 @@
 enum { ACME_FIRST_PAUSE_MS = 100, ACME_PAUSE_MS = 3000, ACME_LOOKS = 40, ACME_REQUEST_MAX = 4096 };
 enum { ACME_CREATED = 201 };
 
-static bool status_is(const struct acme_talk *t, const char *status) {
+static bool status_is(const struct acme_client *t, const char *status) {
     const char *now = acme_text(t->json, "status");
     return now && str_eq(now, status);
 }
 
 /* Until what is at URL is BUSY no more. It is the last answer then. */
-static bool await_change(struct acme_talk *t, const char *url, const char *busy) {
+static bool await_change(struct acme_client *t, const char *url, const char *busy) {
     int pause_ms = ACME_FIRST_PAUSE_MS;
     for (int i = 0; i < ACME_LOOKS; i++) {
         (void) poll(NULL, 0, pause_ms);
@@ -30,7 +30,7 @@ static bool await_change(struct acme_talk *t, const char *url, const char *busy)
 }
 
 /* One that is there already is found by its key, and may have another address. */
-static bool log_in(struct acme_talk *t, const json_t *directory) {
+static bool log_in(struct acme_client *t, const json_t *directory) {
     const char *nonces = acme_text(directory, "newNonce");
     json_t *q = json_pack("{sb}", "termsOfServiceAgreed", 1);
     (void) snprintf(t->nonce_url, sizeof t->nonce_url, "%s", nonces ? nonces : "");
@@ -51,7 +51,7 @@ static const json_t *http_challenge(const json_t *authorization) {
     return NULL;
 }
 
-static bool authorize(struct acme_talk *t, const char *url) {
+static bool authorize(struct acme_client *t, const char *url) {
     if (!acme_post(t, url, NULL)) return false;
     if (status_is(t, "pending")) {
         const json_t *challenge = http_challenge(t->json);
@@ -77,14 +77,14 @@ static bool write_signing_request(const char *pem, const char *host, struct buf 
               X509_REQ_add_extensions(q, all) == 1 && X509_REQ_set_pubkey(q, key) == 1 &&
               X509_REQ_sign(q, key, EVP_sha256()) > 0;
     int n = ok ? i2d_X509_REQ(q, &der) : -1;
-    if (n > 0) site_base64url(out, der, (size_t) n);
+    if (n > 0) route_cert_base64url(out, der, (size_t) n);
     OPENSSL_free(der);
     X509_EXTENSION_free(e);
     sk_X509_EXTENSION_pop_free(all, X509_EXTENSION_free);
     return n > 0 && !buf_error(out);
 }
 
-static bool finalize(struct acme_talk *t, const char *order_url, const char *key) {
+static bool finalize(struct acme_client *t, const char *order_url, const char *key) {
     struct buf request;
     buf_init(&request, ACME_REQUEST_MAX);
     bool ok = write_signing_request(key, t->order->host, &request) || acme_fail(t, "out of memory");
@@ -95,7 +95,7 @@ static bool finalize(struct acme_talk *t, const char *order_url, const char *key
     return ok && (status_is(t, "valid") || acme_refused(t, json_object_get(t->json, "error")));
 }
 
-static bool order_one(struct acme_talk *t, const json_t *directory, const char *key,
+static bool order_one(struct acme_client *t, const json_t *directory, const char *key,
                       char ret[static ROUTE_PEM_MAX]) {
     char order_url[ACME_URL_MAX];
     json_t *q = json_pack("{s[{ssss}]}", "identifiers", "type", "dns", "value", t->order->host);
@@ -112,7 +112,7 @@ static bool order_one(struct acme_talk *t, const json_t *directory, const char *
 }
 
 void acme_get(const struct acme_order *order, struct acme_result *ret) {
-    struct acme_talk t;
+    struct acme_client t;
     struct err err = {0};
     char *key = NULL;
     bool ok = acme_open(&t, order, ret->refusal) &&

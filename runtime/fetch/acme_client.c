@@ -14,7 +14,7 @@ enum { ACME_BODY_MAX = 64 << 10, ACME_ANSWER_S = 30, ACME_NONCE_TRIES = 20, ES25
 
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 
-bool acme_fail(struct acme_talk *t, const char *fmt, ...) {
+bool acme_fail(struct acme_client *t, const char *fmt, ...) {
     va_list ap;
     va_start(ap, fmt);
     (void) vsnprintf(t->refusal, ACME_REFUSAL_MAX, fmt, ap);
@@ -22,7 +22,7 @@ bool acme_fail(struct acme_talk *t, const char *fmt, ...) {
     return false;
 }
 
-bool acme_refused(struct acme_talk *t, const json_t *problem) {
+bool acme_refused(struct acme_client *t, const json_t *problem) {
     const char *type = acme_text(problem, "type"), *detail = acme_text(problem, "detail");
     const char *more =
         acme_text(json_array_get(json_object_get(problem, "subproblems"), 0), "detail");
@@ -39,14 +39,14 @@ static size_t on_acme_body(char *data, size_t one, size_t n, void *ctx) {
     return buf_add(ctx, data, one * n) == 0 ? one * n : 0;
 }
 
-static void keep_header(const struct acme_talk *t, const char *name,
+static void keep_header(const struct acme_client *t, const char *name,
                         char ret[static ACME_URL_MAX]) {
     struct curl_header *h = NULL;
     bool has = curl_easy_header(t->curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK;
     (void) snprintf(ret, ACME_URL_MAX, "%s", has ? h->value : "");
 }
 
-static void set_options(struct acme_talk *t, const char *url, char *why) {
+static void set_options(struct acme_client *t, const char *url, char *why) {
     struct curl_blob root = {(void *) (uintptr_t) t->order->root, strlen(t->order->root),
                              CURL_BLOB_COPY};
     curl_easy_reset(t->curl);
@@ -64,7 +64,7 @@ static void set_options(struct acme_talk *t, const char *url, char *why) {
 }
 
 /* True: there is an answer, whichever. BODY: NULL for GET. */
-static bool exchange(struct acme_talk *t, const char *url, const char *body) {
+static bool exchange(struct acme_client *t, const char *url, const char *body) {
     char why[CURL_ERROR_SIZE] = "";
     struct curl_slist *type = curl_slist_append(NULL, "Content-Type: application/jose+json");
     set_options(t, url, why);
@@ -90,16 +90,16 @@ static bool exchange(struct acme_talk *t, const char *url, const char *body) {
     return true;
 }
 
-static bool is_granted(struct acme_talk *t) {
+static bool is_granted(struct acme_client *t) {
     return t->status / 100 == 2 || acme_refused(t, t->json);
 }
 
-static bool keep_url(struct acme_talk *t, const char *url, char ret[static ACME_URL_MAX]) {
+static bool keep_url(struct acme_client *t, const char *url, char ret[static ACME_URL_MAX]) {
     if (!str_empty(url) && snprintf(ret, ACME_URL_MAX, "%s", url) < ACME_URL_MAX) return true;
     return acme_fail(t, "invalid ACME response: a URL is missing");
 }
 
-bool acme_fetch(struct acme_talk *t, const char *url) {
+bool acme_fetch(struct acme_client *t, const char *url) {
     char own[ACME_URL_MAX];
     return keep_url(t, url, own) && exchange(t, own, NULL) && is_granted(t);
 }
@@ -127,19 +127,19 @@ static bool sign_es256(const char *pem, const char *text, size_t len,
 static bool add_encoded(struct buf *out, const json_t *j) {
     char text[4 * ACME_URL_MAX];
     size_t n = j ? json_dumpb(j, text, sizeof text, JSON_COMPACT) : 0;
-    if (n <= sizeof text) site_base64url(out, text, n);
+    if (n <= sizeof text) route_cert_base64url(out, text, n);
     return n && n <= sizeof text;
 }
 
-static json_t *protected_of(const struct acme_talk *t, const char *url) {
-    char jwk[SITE_JWK_MAX], thumbprint[SITE_THUMBPRINT_MAX];
-    if (site_account(t->order->account_key, jwk, thumbprint, NULL) < 0) return NULL;
+static json_t *protected_of(const struct acme_client *t, const char *url) {
+    char jwk[ROUTE_CERT_JWK_MAX], thumbprint[ROUTE_CERT_THUMBPRINT_MAX];
+    if (route_cert_account(t->order->account_key, jwk, thumbprint, NULL) < 0) return NULL;
     return json_pack("{ssssssso}", "alg", "ES256", "nonce", t->nonce, "url", url,
                      *t->account ? "kid" : "jwk",
                      *t->account ? json_string(t->account) : json_loads(jwk, 0, NULL));
 }
 
-static bool write_request(const struct acme_talk *t, const char *url, const json_t *payload,
+static bool write_request(const struct acme_client *t, const char *url, const json_t *payload,
                           struct buf *out) {
     uint8_t signature[2 * ES256_HALF];
     json_t *head = protected_of(t, url);
@@ -153,7 +153,7 @@ static bool write_request(const struct acme_talk *t, const char *url, const json
     if (ok) {
         buf_printf(out, "{\"protected\":\"%.*s\",\"payload\":\"%s\",\"signature\":\"", (int) dot,
                    b.data, b.data + dot + 1);
-        site_base64url(out, signature, sizeof signature);
+        route_cert_base64url(out, signature, sizeof signature);
         buf_puts(out, "\"}");
     }
     buf_fini(&b);
@@ -161,7 +161,7 @@ static bool write_request(const struct acme_talk *t, const char *url, const json
     return ok && !buf_error(out);
 }
 
-static bool post_once(struct acme_talk *t, const char *url, const json_t *payload) {
+static bool post_once(struct acme_client *t, const char *url, const json_t *payload) {
     struct buf request;
     if (!*t->nonce && !acme_fetch(t, t->nonce_url)) return false;
     buf_init(&request, ACME_BODY_MAX);
@@ -173,7 +173,7 @@ static bool post_once(struct acme_talk *t, const char *url, const json_t *payloa
 }
 
 /* Servers forget their nonces, and send another with the complaint. */
-bool acme_post(struct acme_talk *t, const char *url, json_t *payload) {
+bool acme_post(struct acme_client *t, const char *url, json_t *payload) {
     char own[ACME_URL_MAX];
     bool ok = keep_url(t, url, own), stale = true;
     for (int i = 0; ok && stale && i < ACME_NONCE_TRIES; i++) {
@@ -185,14 +185,14 @@ bool acme_post(struct acme_talk *t, const char *url, json_t *payload) {
     return ok && is_granted(t);
 }
 
-bool acme_open(struct acme_talk *t, const struct acme_order *order, char *refusal) {
-    *t = (struct acme_talk){.order = order, .curl = curl_easy_init()};
+bool acme_open(struct acme_client *t, const struct acme_order *order, char *refusal) {
+    *t = (struct acme_client){.order = order, .curl = curl_easy_init()};
     t->refusal = refusal;
     buf_init(&t->body, ACME_BODY_MAX);
     return t->curl || acme_fail(t, "out of memory");
 }
 
-void acme_close(struct acme_talk *t) {
+void acme_close(struct acme_client *t) {
     curl_easy_cleanup(t->curl);
     json_decref(t->json);
     buf_fini(&t->body);

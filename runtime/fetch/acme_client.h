@@ -8,7 +8,7 @@
 #include "proto/base/buf.h"
 #include "proto/ipc/acme.h"
 
-struct acme_talk {
+struct acme_client {
     const struct acme_order *order;
     char *refusal; /* ACME_REFUSAL_MAX bytes: why a function here has returned false */
     void *curl;
@@ -22,17 +22,17 @@ struct acme_talk {
     char location[ACME_URL_MAX];
 };
 
-bool acme_open(struct acme_talk *t, const struct acme_order *order, char *refusal);
-void acme_close(struct acme_talk *t);
+bool acme_open(struct acme_client *t, const struct acme_order *order, char *refusal);
+void acme_close(struct acme_client *t);
 
 /* These return true for a 2xx status. URL may point into the last response; NULL is reported as an error. */
-bool acme_fetch(struct acme_talk *t, const char *url);
+bool acme_fetch(struct acme_client *t, const char *url);
 /* Takes ownership of PAYLOAD. NULL sends a POST-as-GET. */
-bool acme_post(struct acme_talk *t, const char *url, json_t *payload);
+bool acme_post(struct acme_client *t, const char *url, json_t *payload);
 
 /* Both record an error and return false. PROBLEM is an RFC 7807 object, or NULL. */
-bool acme_fail(struct acme_talk *t, const char *fmt, ...) printf_like(2, 3);
-bool acme_refused(struct acme_talk *t, const json_t *problem);
+bool acme_fail(struct acme_client *t, const char *fmt, ...) printf_like(2, 3);
+bool acme_refused(struct acme_client *t, const json_t *problem);
 
 /* The string at KEY, or NULL. */
 static inline const char *acme_text(const json_t *object, const char *key) {

@@ -62,10 +62,10 @@ static bool is_plain(const char *s) {
 int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
     auto_json json_t *doc = NULL;
     const char *token = NULL;
-    int r = image__doc_load(text, n, "the token server's response", &doc, err);
+    int r = image__json_load(text, n, "the token server's response", &doc, err);
     if (r < 0) return r;
-    if (json_is_object(doc)) r = image__doc_string(doc, "token", &token, err);
-    if (r == 0 && str_empty(token)) r = image__doc_string(doc, "access_token", &token, err);
+    if (json_is_object(doc)) r = image__json_string(doc, "token", &token, err);
+    if (r == 0 && str_empty(token)) r = image__json_string(doc, "access_token", &token, err);
     if (r < 0) return r;
     if (str_empty(token) || strlen(token) > TOKEN_MAX || !is_plain(token))
         return err_say(err, -EBADMSG, "the token server's response has no token");
@@ -73,7 +73,7 @@ int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
     return *ret ? 0 : err_set(err, -ENOMEM, "token");
 }
 
-static int on_token(void *ctx, const struct http_answer *a, const char *data, size_t n,
+static int on_token(void *ctx, const struct fetch_response *a, const char *data, size_t n,
                     struct err *err) {
     (void) a;
     if (buf_add(ctx, data, n) == 0) return 0;
@@ -107,7 +107,7 @@ static bool has_login(const struct auth *a) {
     return a->login && !a->login_refused && (*a->login->user || *a->login->token);
 }
 
-static int check_realm(const struct auth *a, const struct http_answer *refused,
+static int check_realm(const struct auth *a, const struct fetch_response *refused,
                        const struct fetch_challenge *c, struct err *err) {
     if (!str_starts(c->realm, "https://") && !str_starts(c->realm, "http://"))
         return err_say(err, -EBADMSG, "%s requires a token, but names no token server",
@@ -123,7 +123,7 @@ static int check_realm(const struct auth *a, const struct http_answer *refused,
 }
 
 static int ask(struct auth *a, struct http *h, const struct fetch_challenge *c,
-               struct http_answer *answer, struct buf *body, struct err *err) {
+               struct fetch_response *answer, struct buf *body, struct err *err) {
     bool login = has_login(a), refresh = login && *a->login->token;
     auto_free char *query = scope_query(a, c, refresh);
     if (!query) return err_set(err, -ENOMEM, "token");
@@ -147,8 +147,8 @@ static bool is_busy(long status) {
     return status == 408 || status == 429 || status >= 500;
 }
 
-static int take_token(struct auth *a, struct http *h, const struct http_answer *refused,
-                      const struct fetch_challenge *c, struct http_answer *answer,
+static int take_token(struct auth *a, struct http *h, const struct fetch_response *refused,
+                      const struct fetch_challenge *c, struct fetch_response *answer,
                       struct err *err) {
     struct buf body;
     char *token = NULL;
@@ -182,8 +182,8 @@ static int take_token(struct auth *a, struct http *h, const struct http_answer *
     return r;
 }
 
-static int renew(struct auth *a, struct http *h, const struct http_answer *refused,
-                 struct http_answer *ret, struct err *err) {
+static int renew(struct auth *a, struct http *h, const struct fetch_response *refused,
+                 struct fetch_response *ret, struct err *err) {
     struct fetch_challenge c;
     fetch_challenge_parse(refused->challenge, &c);
     if (c.bearer) return take_token(a, h, refused, &c, ret, err);
@@ -195,8 +195,8 @@ static int renew(struct auth *a, struct http *h, const struct http_answer *refus
     return a->value ? 0 : err_set(err, -ENOMEM, "login");
 }
 
-int auth_renew(struct auth *a, struct http *h, const struct http_answer *refused, unsigned number,
-               struct http_answer *ret, struct err *err) {
+int auth_renew(struct auth *a, struct http *h, const struct fetch_response *refused,
+               unsigned number, struct fetch_response *ret, struct err *err) {
     pthread_mutex_lock(&a->mutex);
     int r = a->number == number ? renew(a, h, refused, ret, err)
                                 : 0; /* else another thread has done it */

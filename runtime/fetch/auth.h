@@ -31,8 +31,8 @@ must_use int auth_value(struct auth *a, char **ret, unsigned *ret_number);
 
 /* Handles REFUSED, a 401 response to generation NUMBER. 0: retry with the new value. -EACCES: nothing is left to
  * try. Other errors may be transient: the token request failed, and *ret is its response. */
-must_use int auth_renew(struct auth *a, struct http *h, const struct http_answer *refused,
-                        unsigned number, struct http_answer *ret, struct err *err);
+must_use int auth_renew(struct auth *a, struct http *h, const struct fetch_response *refused,
+                        unsigned number, struct fetch_response *ret, struct err *err);
 
 /* Extracts the token from a token server's response. Free it with mem_free. -EBADMSG. */
 must_use int auth_read_token(const char *text, size_t n, char **ret, struct err *err);

@@ -67,7 +67,7 @@ static int write_all(int fd, const char *data, size_t n, uint64_t at, struct err
 }
 
 /* Some answer a Range with all of it, some with another part. */
-static int begin_answer(struct load *l, const struct http_answer *a, struct err *err) {
+static int begin_answer(struct load *l, const struct fetch_response *a, struct err *err) {
     l->begun = true;
     l->skip = a->status == 200 ? l->from : 0;
     if (a->status != 206 || a->from == l->from) return 0;
@@ -76,7 +76,7 @@ static int begin_answer(struct load *l, const struct http_answer *a, struct err 
 
 static void tell(struct load *l) {
     int64_t now = clock_mono_ms();
-    if (now - l->said_ms < FETCH_SAYS_MS) return;
+    if (now - l->said_ms < FETCH_PROGRESS_MS) return;
     l->said_ms = now;
     l->say(l->ctx, l->done);
 }
@@ -87,7 +87,7 @@ static void on_time(void *ctx, uint64_t sent) {
     tell(ctx);
 }
 
-static int on_bytes(void *ctx, const struct http_answer *a, const char *data, size_t n,
+static int on_bytes(void *ctx, const struct fetch_response *a, const char *data, size_t n,
                     struct err *err) {
     struct load *l = ctx;
     int r = l->begun ? 0 : begin_answer(l, a, err);
@@ -107,7 +107,7 @@ static int on_bytes(void *ctx, const struct http_answer *a, const char *data, si
     return 0;
 }
 
-static int ask(struct load *l, struct registry_line *line, struct err *err) {
+static int ask(struct load *l, struct registry_conn *line, struct err *err) {
     char what[96];
     const char *type = l->blob->type;
     (void) snprintf(what, sizeof what, "%s/sha256:%s", *type ? "manifests" : "blobs", l->blob->hex);
@@ -120,7 +120,7 @@ static int ask(struct load *l, struct registry_line *line, struct err *err) {
                              .ctx = l};
     l->from = l->done;
     l->begun = false;
-    int r = registry_ask(line, what, &call, err);
+    int r = registry_request(line, what, &call, err);
     if (r == 0 && l->done < l->blob->size)
         r = err_say(err, -ECONNRESET, "%s truncated layer %.12s after %llu of %llu bytes",
                     line->answer.host, l->blob->hex, (unsigned long long) l->done,
@@ -128,7 +128,7 @@ static int ask(struct load *l, struct registry_line *line, struct err *err) {
     return r;
 }
 
-static int load_rest(struct load *l, struct registry_line *line, struct err *err) {
+static int load_rest(struct load *l, struct registry_conn *line, struct err *err) {
     bool anew = false; /* once: else a part and a 416 could take turns for ever */
     while (l->done < l->blob->size) {
         uint64_t before = l->done;
@@ -141,7 +141,7 @@ static int load_rest(struct load *l, struct registry_line *line, struct err *err
             continue;
         }
         if (l->done > before && l->done - before >= PROGRESS_BYTES) line->tries = 0;
-        if (registry_again(line, r, err) < 0) return r;
+        if (registry_retry(line, r, err) < 0) return r;
     }
     return 0;
 }
@@ -155,7 +155,7 @@ static int check(struct load *l, struct err *err) {
                    l->blob->hex, hex);
 }
 
-int fetch_blob(struct registry_line *line, const struct fetch_blob *b, int fd,
+int fetch_blob(struct registry_conn *line, const struct fetch_blob *b, int fd,
                void (*say)(void *ctx, uint64_t bytes), void *ctx, struct err *err) {
     struct load l = {.blob = b, .fd = fd, .say = say, .ctx = ctx};
     line->tries = 0;

@@ -8,7 +8,7 @@
 #include "runtime/image/fetch_protocol.h"
 
 /* SAY reports progress. -EBADMSG: digest mismatch; the caller must delete the file. */
-must_use int fetch_blob(struct registry_line *l, const struct fetch_blob *b, int fd,
+must_use int fetch_blob(struct registry_conn *l, const struct fetch_blob *b, int fd,
                         void (*say)(void *ctx, uint64_t bytes), void *ctx, struct err *err);
 
 #endif

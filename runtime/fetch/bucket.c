@@ -13,7 +13,7 @@
 #define TAG_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789\"-_.=+/"
 
 struct upload {
-    struct registry_line line;
+    struct registry_conn line;
     const struct fetch_image *object;
     char *id; /* escaped; NULL: it has not begun */
     unsigned n_parts;
@@ -35,7 +35,7 @@ bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
 }
 
 /* Its code alone: the message may quote what was signed. A completion can fail with 200. */
-static int judge_answer(const struct http_answer *a, struct err *err) {
+static int judge_answer(const struct fetch_response *a, struct err *err) {
     char code[64] = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
     bool has_code = bucket_element(a->text, "Code", code, sizeof code);
@@ -46,7 +46,7 @@ static int judge_answer(const struct http_answer *a, struct err *err) {
 /* QUERY is in the form in which it is signed: older libcurls do not bring it into that. HEX: NULL for CALL's text. */
 static int ask_bucket(struct upload *u, const char *query, struct http_call call, const char *hex,
                       struct err *err) {
-    struct registry_line *l = &u->line;
+    struct registry_conn *l = &u->line;
     char own_hex[IMAGE_HEX_MAX];
     auto_free char *url = mem_printf("%s?%s%s", u->object->url, query, u->id ? u->id : "");
     if (!url || (!hex && image__hash_bytes(call.text, call.size, own_hex) < 0))
@@ -121,8 +121,8 @@ static int take_order(struct upload *u, int control, struct err *err) {
 
 void bucket_serve(int control, struct registry *r) {
     auto_free struct upload *u = mem_zalloc(sizeof *u);
-    struct fetch_answer a = {.kind = FETCH_FOUND};
-    if (!u || registry_line_init(&u->line, r) < 0) return;
+    struct fetch_reply a = {.kind = FETCH_FOUND};
+    if (!u || registry_conn_init(&u->line, r) < 0) return;
     u->object = r->image;
     (void) snprintf(u->line.options.host, sizeof u->line.options.host, "%s", r->image->registry);
     buf_init(&u->parts, (size_t) FETCH_PARTS_MAX * 256);
@@ -142,5 +142,5 @@ void bucket_serve(int control, struct registry *r) {
     }
     mem_free(u->id);
     buf_fini(&u->parts);
-    registry_line_fini(&u->line);
+    registry_conn_fini(&u->line);
 }

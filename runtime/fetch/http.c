@@ -28,7 +28,7 @@ struct http {
 
     /* Of the call under way: */
     const struct http_call *call;
-    struct http_answer *answer;
+    struct fetch_response *answer;
     struct err err; /* what take() said, or another callback */
     bool looked;    /* the answer has its headers */
     bool elsewhere; /* the host is not the registry's */
@@ -53,7 +53,7 @@ static void copy_header(CURL *c, const char *name, char *ret, size_t size) {
 }
 
 static void look(struct http *h) {
-    struct http_answer *a = h->answer;
+    struct fetch_response *a = h->answer;
     curl_off_t wait = 0;
     size_t at = 0;
     const char *v;
@@ -72,7 +72,7 @@ static void look(struct http *h) {
     if (v && strncasecmp(v, "bytes ", 6) == 0) a->from = strtoull(v + 6, NULL, 10);
 }
 
-static void keep_text(struct http_answer *a, const char *data, size_t n) {
+static void keep_text(struct fetch_response *a, const char *data, size_t n) {
     size_t have = strlen(a->text), room = sizeof a->text - 1 - have;
     memcpy(a->text + have, data, n < room ? n : room); /* zeroed before: NUL is behind it */
 }
@@ -196,7 +196,7 @@ bool http_is_loopback(const char *url) {
     return parse_place(url, &p) == 0 && fetch_is_loopback(p.host);
 }
 
-bool http_same_place(const char *url, const char *other) {
+bool http_same_origin(const char *url, const char *other) {
     struct place a = {0}, b = {0};
     return parse_place(url, &a) == 0 && parse_place(other, &b) == 0 && same_place(&a, &b);
 }
@@ -260,7 +260,7 @@ static void set_tls(struct http *h, const struct place *p) {
 }
 
 static void set_time(struct http *h) {
-    const struct fetch_patience *p = &h->o->patience;
+    const struct fetch_retry *p = &h->o->patience;
     (void) curl_easy_setopt(h->curl, CURLOPT_NOSIGNAL, 1L);
     (void) curl_easy_setopt(h->curl, CURLOPT_CONNECTTIMEOUT_MS, (long) p->connect_ms);
     (void) curl_easy_setopt(h->curl, CURLOPT_TIMEOUT_MS, h->call->large ? 0L : (long) p->small_ms);
@@ -275,7 +275,7 @@ static void set_time(struct http *h) {
 static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up,
                        curl_off_t up) {
     struct http *h = ctx;
-    const struct fetch_patience *p = &h->o->patience;
+    const struct fetch_retry *p = &h->o->patience;
     int64_t now = clock_mono_ms(), since = now - h->moved_ms;
     (void) all_down;
     (void) all_up;
@@ -475,7 +475,7 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
 static int perform(struct http *h, const char *url, const struct place *p, bool login,
                    struct err *err) {
     struct curl_slist *headers = NULL;
-    struct http_answer *a = h->answer;
+    struct fetch_response *a = h->answer;
     h->err = (struct err){0};
     h->looked = false;
     h->refusal = 0;
@@ -505,7 +505,7 @@ static int perform(struct http *h, const char *url, const struct place *p, bool 
     return r;
 }
 
-static bool is_redirect(const struct http_answer *a) {
+static bool is_redirect(const struct fetch_response *a) {
     return (a->status == 301 || a->status == 302 || a->status == 303 || a->status == 307 ||
             a->status == 308) &&
            *a->location;
@@ -531,7 +531,8 @@ static bool is_registry(const struct http *h, const struct place *p) {
     return strncasecmp(h->o->host, p->host, n) == 0 && (!h->o->host[n] || h->o->host[n] == ':');
 }
 
-int http_do(struct http *h, const struct http_call *c, struct http_answer *ret, struct err *err) {
+int http_do(struct http *h, const struct http_call *c, struct fetch_response *ret,
+            struct err *err) {
     struct place p = {0};
     bool login = true;
     auto_free char *url = mem_alloc(HTTP_URL_MAX);

@@ -23,7 +23,7 @@ enum {
     HTTP_REDIRECTS_MAX = 10,
 };
 
-struct http_answer {
+struct fetch_response {
     long status;
     char host[FETCH_HOST_MAX]; /* the responding host */
     bool elsewhere;            /* HOST is a redirect target, not the registry */
@@ -39,7 +39,7 @@ static inline bool http_is_success(long status) {
 }
 
 /* Receives body data of a 200 or 206 response. A negative return value aborts with that code. */
-typedef int (*http_take)(void *ctx, const struct http_answer *a, const char *data, size_t n,
+typedef int (*http_take)(void *ctx, const struct fetch_response *a, const char *data, size_t n,
                          struct err *err);
 
 /* S3 SigV4 signing. Redirects treat it like credentials. */
@@ -74,7 +74,7 @@ struct http_call {
 struct http; /* connections that stay open from call to call */
 
 struct http_options {
-    struct fetch_patience patience;
+    struct fetch_retry patience;
     struct fetch_trust trust;
     const char *ca_file;       /* NULL: FETCH_CA_FILE */
     char host[FETCH_HOST_MAX]; /* the registry */
@@ -86,7 +86,7 @@ must_use int http_new(const struct http_options *o, struct http **ret); /* O is 
 void http_free(struct http *h);                                         /* NULL allowed */
 
 /* RET is also filled for an incomplete response. */
-must_use int http_do(struct http *h, const struct http_call *c, struct http_answer *ret,
+must_use int http_do(struct http *h, const struct http_call *c, struct fetch_response *ret,
                      struct err *err);
 
 /* Resolves LOCATION relative to URL, in place. */
@@ -94,7 +94,7 @@ must_use int http_follow(char url[static HTTP_URL_MAX], const char *location);
 /* Tests the host that curl would connect to, ignoring userinfo. */
 bool http_is_loopback(const char *url);
 /* The same scheme, host and port? */
-bool http_same_place(const char *url, const char *other);
+bool http_same_origin(const char *url, const char *other);
 
 /* Percent-encodes S. Free the result with mem_free. */
 must_use char *http_escape(const char *s);

@@ -34,7 +34,7 @@ struct hosts {
 
 static int furnish(void *ctx, int root, struct err *err) {
     const struct hosts *h = ctx;
-    return fetch_furnish(root, h->e, h->n, h->trust, err);
+    return fetch_populate_root(root, h->e, h->n, h->trust, err);
 }
 
 static int confine(const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
@@ -69,7 +69,7 @@ static int prepare(struct registry *r, const struct fetch_image *image, struct e
     static struct fetch_settings settings; /* with the logins of mirrors, to the end */
     int e = fetch_settings_read(&settings, err);
     if (e < 0) return e;
-    r->patience = fetch_patience_default;
+    r->patience = fetch_retry_default;
     const char *test = getenv("ORLOP_TEST_PAUSE_MS"); /* tests stop registries */
     uint32_t pause_ms;
     if (test && str_to_u32(test, UINT16_MAX, &pause_ms) == 0) r->patience.pause_ms = pause_ms;
@@ -106,13 +106,13 @@ int main(int argc, char *argv[]) {
         (void) fputs("orlop-fetch is started by `orlop agent`\n", stderr);
         return 2;
     }
-    mem_be_thrifty();
+    mem_tune_daemon();
     if (webhook) _exit(webhook_serve(WEBHOOK_CONTROL, confine));
     if (acme) return serve_acme();
     if (fetch_receive(FETCH_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
     int r = prepare(&registry, &image, &err);
     if (r < 0) {
-        struct fetch_answer a = {.kind = FETCH_FAILED, .err = err};
+        struct fetch_reply a = {.kind = FETCH_FAILED, .err = err};
         a.err.code = r;
         return fetch_send(FETCH_CONTROL, &a, sizeof a, -1) < 0;
     }

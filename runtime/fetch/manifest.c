@@ -17,7 +17,7 @@ static const char accepted[] = IMAGE_TYPE_INDEX
     ", " IMAGE_TYPE_MANIFEST ", application/vnd.docker.distribution.manifest.list.v2+json"
     ", application/vnd.docker.distribution.manifest.v2+json";
 
-static int on_document(void *ctx, const struct http_answer *a, const char *data, size_t n,
+static int on_document(void *ctx, const struct fetch_response *a, const char *data, size_t n,
                        struct err *err) {
     if (buf_add(ctx, data, n) == 0) return 0;
     return err_say(err, -EFBIG, "%s returned a manifest of more than %d MiB", a->host,
@@ -25,18 +25,18 @@ static int on_document(void *ctx, const struct http_answer *a, const char *data,
 }
 
 /* HEAD costs nothing of what registries count. Some refuse it: then nothing is known. */
-static bool still_known(struct registry_line *l, const char *what) {
+static bool still_known(struct registry_conn *l, const char *what) {
     const char *known = l->registry->image->known;
     struct http_call call = {.accept = accepted, .head = true};
     struct err err;
-    if (!*known || registry_ask(l, what, &call, &err) < 0) return false;
+    if (!*known || registry_request(l, what, &call, &err) < 0) return false;
     return str_starts(l->answer.digest, "sha256:") && str_eq(l->answer.digest + 7, known);
 }
 
 /* Its body may be another's than asked for: by mistake, or on purpose. */
-static int check(const struct registry_line *l, const struct buf *text, const char *want,
+static int check(const struct registry_conn *l, const struct buf *text, const char *want,
                  char ret_hex[static IMAGE_HEX_MAX], struct err *err) {
-    const struct http_answer *a = &l->answer;
+    const struct fetch_response *a = &l->answer;
     if (str_starts(a->type, "text/html"))
         return fetch_cause(a, l->registry->image, CAUSE_LOGIN, err);
     int r = image__hash_bytes(buf_str(text), text->len, ret_hex);
@@ -48,15 +48,15 @@ static int check(const struct registry_line *l, const struct buf *text, const ch
 }
 
 /* The document that WHAT names, into TEXT. WANT "": whatever it is. */
-static int get(struct registry_line *l, const char *what, const char *want, struct buf *text,
+static int get(struct registry_conn *l, const char *what, const char *want, struct buf *text,
                char ret_hex[static IMAGE_HEX_MAX], struct err *err) {
     int r;
     l->tries = 0;
     do {
         struct http_call call = {.accept = accepted, .take = on_document, .ctx = text};
         buf_reset(text);
-        r = registry_ask(l, what, &call, err);
-    } while (r < 0 && registry_again(l, r, err) == 0);
+        r = registry_request(l, what, &call, err);
+    } while (r < 0 && registry_retry(l, r, err) == 0);
     return r < 0 ? r : check(l, text, want, ret_hex, err);
 }
 
@@ -79,7 +79,7 @@ static int choose(const struct fetch_image *i, const struct buf *text, struct im
     return r;
 }
 
-static int keep(int fd, const struct buf *text, struct fetch_answer *ret, size_t i,
+static int keep(int fd, const struct buf *text, struct fetch_reply *ret, size_t i,
                 struct err *err) {
     int r = fd_write_all(fd, buf_str(text), text->len);
     if (r < 0) return err_set(err, r, "write a manifest");
@@ -88,7 +88,7 @@ static int keep(int fd, const struct buf *text, struct fetch_answer *ret, size_t
 }
 
 /* Down through indexes, of which one may hold another. */
-static int descend(struct registry_line *l, int fd, struct buf *text, struct fetch_answer *ret,
+static int descend(struct registry_conn *l, int fd, struct buf *text, struct fetch_reply *ret,
                    struct err *err) {
     for (size_t i = 0; i < FETCH_DOCUMENTS_MAX; i++) {
         enum image_media media;
@@ -97,7 +97,7 @@ static int descend(struct registry_line *l, int fd, struct buf *text, struct fet
         int r = keep(fd, text, ret, i, err);
         if (r == 0 &&
             l->registry->image->foreign) /* the agent would refuse it, once it is parsed */
-            r = image__doc_admit(buf_str(text), text->len, "index or manifest", err);
+            r = image__json_admit(buf_str(text), text->len, "index or manifest", err);
         if (r == 0) r = image__document_kind(buf_str(text), text->len, "manifest", &media, err);
         if (r < 0 || media == IMAGE_MEDIA_MANIFEST) return r;
         r = choose(l->registry->image, text, &d, err);
@@ -112,7 +112,7 @@ static int descend(struct registry_line *l, int fd, struct buf *text, struct fet
     return err_say(err, -EINVAL, "indexes are nested deeper than %d", FETCH_DOCUMENTS_MAX);
 }
 
-static int find(struct registry_line *l, int fd, struct buf *text, struct fetch_answer *ret,
+static int find(struct registry_conn *l, int fd, struct buf *text, struct fetch_reply *ret,
                 struct err *err) {
     const struct fetch_image *i = l->registry->image;
     struct image_manifest m = {0};
@@ -127,10 +127,10 @@ static int find(struct registry_line *l, int fd, struct buf *text, struct fetch_
     return r;
 }
 
-int fetch_manifest(struct registry_line *l, int fd, struct fetch_answer *ret, struct err *err) {
+int fetch_manifest(struct registry_conn *l, int fd, struct fetch_reply *ret, struct err *err) {
     struct buf text;
     buf_init(&text, IMAGE_JSON_MAX);
-    *ret = (struct fetch_answer){.kind = FETCH_FOUND};
+    *ret = (struct fetch_reply){.kind = FETCH_FOUND};
     int r = find(l, fd, &text, ret, err);
     buf_fini(&text);
     return r;

@@ -7,7 +7,7 @@
 
 /* Writes the documents for FETCH_FOUND to FD. -ENOEXEC: no manifest matches the platform; the message lists the
  * available ones. */
-must_use int fetch_manifest(struct registry_line *l, int fd, struct fetch_answer *ret,
+must_use int fetch_manifest(struct registry_conn *l, int fd, struct fetch_reply *ret,
                             struct err *err);
 
 #endif

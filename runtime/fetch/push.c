@@ -14,7 +14,7 @@
 #include "runtime/image/manifest.h"
 
 struct push {
-    struct registry_line *line;
+    struct registry_conn *line;
     struct fetch_blob *blob;
     int fd;
     int64_t said_ms;
@@ -26,15 +26,15 @@ struct push {
 static void on_sent(void *ctx, uint64_t bytes) {
     struct push *p = ctx;
     int64_t now = clock_mono_ms();
-    if (now - p->said_ms < FETCH_SAYS_MS) return;
+    if (now - p->said_ms < FETCH_PROGRESS_MS) return;
     p->said_ms = now;
     p->say(p->ctx, bytes);
 }
 
 static int cause(const struct push *p, struct err *err) {
     const struct fetch_login *l = &p->line->registry->image->login;
-    return fetch_cause_push(&p->line->answer, p->line->registry->image,
-                            *l->user || *l->token ? CAUSE_LOGIN : CAUSE_NO_LOGIN, err);
+    return registry_error_push(&p->line->answer, p->line->registry->image,
+                               *l->user || *l->token ? CAUSE_LOGIN : CAUSE_NO_LOGIN, err);
 }
 
 /* Each answer may send us to another address; one without leaves us where we are. */
@@ -124,7 +124,7 @@ static int put_manifest(struct push *p, struct http_call *put, struct err *err) 
 /* Old ones know Docker's types alone. What an index names keeps its digest, so its type too. */
 static bool refuses_oci(const struct push *p) {
     static const char *const words[] = {"MANIFEST_INVALID", "TAG_INVALID", "UNSUPPORTED"};
-    const struct http_answer *a = &p->line->answer;
+    const struct fetch_response *a = &p->line->answer;
     bool refuses = a->status == 415;
     for (size_t i = 0; i < array_len(words); i++)
         refuses |= a->status == 400 && strstr(a->text, words[i]) != NULL;
@@ -157,7 +157,7 @@ static int push_manifest(struct push *p, struct err *err) {
     return again;
 }
 
-int push_blob(struct registry_line *l, struct fetch_blob *b, int fd,
+int push_blob(struct registry_conn *l, struct fetch_blob *b, int fd,
               void (*say)(void *ctx, uint64_t bytes), void *ctx, bool *ret_was_there,
               struct err *err) {
     auto_free struct push *p = mem_zalloc(sizeof *p);
@@ -165,6 +165,6 @@ int push_blob(struct registry_line *l, struct fetch_blob *b, int fd,
     *p = (struct push){.line = l, .blob = b, .fd = fd, .say = say, .ctx = ctx};
     for (;;) {
         int r = *b->type ? push_manifest(p, err) : push_layer(p, ret_was_there, err);
-        if (r == 0 || registry_again(l, r, err) < 0) return r;
+        if (r == 0 || registry_retry(l, r, err) < 0) return r;
     }
 }

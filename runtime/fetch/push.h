@@ -9,7 +9,7 @@
 
 /* SAY reports progress. *ret_was_there: no upload was needed. The digest in B changes if an OCI manifest had to be
  * converted to Docker media types. */
-must_use int push_blob(struct registry_line *l, struct fetch_blob *b, int fd,
+must_use int push_blob(struct registry_conn *l, struct fetch_blob *b, int fd,
                        void (*say)(void *ctx, uint64_t bytes), void *ctx, bool *ret_was_there,
                        struct err *err);
 

@@ -32,21 +32,21 @@ void registry_fini(struct registry *r) {
     for (size_t i = 0; i < r->n; i++) auth_fini(&r->auth[i]);
 }
 
-int registry_line_init(struct registry_line *l, struct registry *r) {
+int registry_conn_init(struct registry_conn *l, struct registry *r) {
     l->registry = r;
     l->options =
         (struct http_options){.patience = r->patience, .trust = r->trust, .ca_file = r->ca_file};
     return http_new(&l->options, &l->http);
 }
 
-void registry_line_fini(struct registry_line *l) {
+void registry_conn_fini(struct registry_conn *l) {
     http_free(l->http);
     l->http = NULL;
 }
 
 /* --- one place ------------------------------------------------------------------------------- */
 
-static bool is_good(const struct http_answer *a) {
+static bool is_good(const struct fetch_response *a) {
     return a->status == 200 || a->status == 206;
 }
 
@@ -57,14 +57,14 @@ static enum cause_login login_of(const struct registry *r, size_t i) {
 }
 
 /* Not a mirror that has nothing for us, nor a port for TLS, which has a 400 for who speaks without. */
-static void hear(struct registry *r, size_t i, const struct http_answer *a) {
+static void hear(struct registry *r, size_t i, const struct fetch_response *a) {
     const struct fetch_endpoint *e = &r->endpoints[i];
     bool deaf = a->status == 400 && !strstr(a->type, "json") && str_starts(e->url, "http://");
     if (a->status && !a->elsewhere && !deaf && (!e->mirror || is_good(a)))
         atomic_store(&r->spoke[i], true);
 }
 
-static int ask_with_login(struct registry_line *l, size_t at, struct http_call *call,
+static int ask_with_login(struct registry_conn *l, size_t at, struct http_call *call,
                           struct err *err) {
     struct auth *auth = &l->registry->auth[at];
     for (int i = 0;; i++) {
@@ -80,7 +80,7 @@ static int ask_with_login(struct registry_line *l, size_t at, struct http_call *
         hear(l->registry, at, &l->answer);
         /* Whom the registry sends us to does not say where its login goes. */
         if (r < 0 || l->answer.status != 401 || l->answer.elsewhere || i == LOGINS_MAX) return r;
-        auto_free struct http_answer *refusal = mem_dup(&l->answer, sizeof l->answer);
+        auto_free struct fetch_response *refusal = mem_dup(&l->answer, sizeof l->answer);
         if (!refusal) return err_set(err, -ENOMEM, "send a registry request");
         r = auth_renew(auth, l->http, refusal, number, &l->answer, err);
         if (r == -EACCES || r == -EBADMSG) l->answer = *refusal;
@@ -90,7 +90,7 @@ static int ask_with_login(struct registry_line *l, size_t at, struct http_call *
 }
 
 /* A mirror is the machine's own choice, and so is a registry that its settings name. */
-static void set_place(struct registry_line *l, const struct fetch_endpoint *e) {
+static void set_place(struct registry_conn *l, const struct fetch_endpoint *e) {
     bool own = e->mirror || e->named || l->registry->trust.named;
     memcpy(l->options.host, e->host, sizeof l->options.host);
     l->options.insecure = e->insecure;
@@ -98,7 +98,7 @@ static void set_place(struct registry_line *l, const struct fetch_endpoint *e) {
 }
 
 /* WHAT of the image; NULL: is a registry there? */
-static int ask_endpoint(struct registry_line *l, size_t i, const char *what, struct http_call *call,
+static int ask_endpoint(struct registry_conn *l, size_t i, const char *what, struct http_call *call,
                         struct err *err) {
     struct registry *r = l->registry;
     const struct fetch_endpoint *e = &r->endpoints[i];
@@ -113,25 +113,25 @@ static int ask_endpoint(struct registry_line *l, size_t i, const char *what, str
     if (code < 0 || is_good(&l->answer)) return code;
     return r->image->mode == FETCH_PULL
                ? fetch_cause(&l->answer, r->image, login_of(r, i), err)
-               : fetch_cause_push(&l->answer, r->image, login_of(r, i), err);
+               : registry_error_push(&l->answer, r->image, login_of(r, i), err);
 }
 
 /* --- the next one ---------------------------------------------------------------------------- */
 
-static bool is_silent(int code, const struct http_answer *a) {
+static bool is_silent(int code, const struct fetch_response *a) {
     return a->status == 0 &&
            (code == -EPROTO || code == -ECONNREFUSED || code == -ECONNRESET || code == -ETIMEDOUT);
 }
 
 /* What a mirror lacks, its registry has. Who has never answered over TLS may speak without, where that is allowed. */
-static bool try_next(const struct registry *r, size_t i, int code, const struct http_answer *a) {
+static bool try_next(const struct registry *r, size_t i, int code, const struct fetch_response *a) {
     if (i + 1 >= r->n || code == -ENOMEM) return false;
     if (r->endpoints[i].mirror) return !is_good(a); /* else some of it may have been taken */
     return is_silent(code, a) && !atomic_load(&r->spoke[i]);
 }
 
-int registry_ask(struct registry_line *l, const char *what, struct http_call *call,
-                 struct err *err) {
+int registry_request(struct registry_conn *l, const char *what, struct http_call *call,
+                     struct err *err) {
     struct registry *r = l->registry;
     struct err own, over_tls = {0};
     if (!err) err = &own;
@@ -141,7 +141,7 @@ int registry_ask(struct registry_line *l, const char *what, struct http_call *ca
         /* Without TLS nobody is there either: it had a bad moment, and what it was counts. */
         if (code < 0 && over_tls.code < 0 && !atomic_load(&r->spoke[i])) {
             *err = over_tls;
-            l->answer = (struct http_answer){0};
+            l->answer = (struct fetch_response){0};
             return err->code;
         }
         if (code == 0 || !try_next(r, i, code, &l->answer)) return code;
@@ -155,7 +155,7 @@ static bool has_spoken(const struct registry *r) {
     return false;
 }
 
-int registry_again(struct registry_line *l, int code, const struct err *err) {
+int registry_retry(struct registry_conn *l, int code, const struct err *err) {
     struct registry *r = l->registry;
     bool refused = l->answer.status >= 400;
     /* Addresses that a registry gives out for its blobs hold for minutes: it gives another one. */
@@ -172,11 +172,11 @@ int registry_again(struct registry_line *l, int code, const struct err *err) {
 
 /* --- writing --------------------------------------------------------------------------------- */
 
-static int send_to(struct registry_line *l, size_t i, const char *url, struct http_call *call,
+static int send_to(struct registry_conn *l, size_t i, const char *url, struct http_call *call,
                    struct err *err) {
     struct registry *r = l->registry;
     const struct fetch_endpoint *e = &r->endpoints[i];
-    bool own = http_same_place(url, e->url);
+    bool own = http_same_origin(url, e->url);
     set_place(l, e);
     call->url = url;
     *err = (struct err){0};
@@ -186,13 +186,13 @@ static int send_to(struct registry_line *l, size_t i, const char *url, struct ht
     return code;
 }
 
-int registry_greet(struct registry_line *l, struct err *err) {
+int registry_ping(struct registry_conn *l, struct err *err) {
     struct registry *r = l->registry;
     int code;
     l->tries = 0;
     do {
         struct http_call call = {0};
-        code = registry_ask(l, NULL, &call, err);
+        code = registry_request(l, NULL, &call, err);
         for (size_t i = 0; i < r->n; i++)
             if (r->auth[i].login_refused)
                 return err_say(err, -EACCES,
@@ -200,11 +200,11 @@ int registry_greet(struct registry_line *l, struct err *err) {
                                r->image->registry);
         if (code == 0 || !has_spoken(r))
             return code; /* people wait for it, and may have mistyped */
-    } while (registry_again(l, code, err) == 0);
+    } while (registry_retry(l, code, err) == 0);
     return code;
 }
 
-int registry_send(struct registry_line *l, const char *url, struct http_call *call,
+int registry_send(struct registry_conn *l, const char *url, struct http_call *call,
                   struct err *err) {
     struct registry *r = l->registry;
     size_t i = atomic_load(&r->at);

@@ -11,22 +11,22 @@ enum { SAID_MAX = 100 };
 
 /* "message" of the first of its errors, ": " before it; "" when it says none. Its own words often are the cause: a
  * token that has run out, an image that a policy bars. */
-static void said(const struct http_answer *a, char ret[static SAID_MAX]) {
+static void said(const struct fetch_response *a, char ret[static SAID_MAX]) {
     const char *message = NULL;
     json_t *list = NULL;
     *ret = 0;
     auto_json json_t *doc = json_loads(a->text, 0, NULL); /* HTTP_TEXT_MAX bytes at most */
-    if (!json_is_object(doc) || image__doc_array(doc, "errors", &list, NULL) < 0) return;
+    if (!json_is_object(doc) || image__json_array(doc, "errors", &list, NULL) < 0) return;
     const json_t *first = json_array_get(list, 0);
-    if (!json_is_object(first) || image__doc_string(first, "message", &message, NULL) < 0 ||
+    if (!json_is_object(first) || image__json_string(first, "message", &message, NULL) < 0 ||
         str_empty(message))
         return;
     (void) snprintf(ret, SAID_MAX, ": %s", message);
     str_make_printable(ret, "");
 }
 
-static int refused(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
-                   struct err *err) {
+static int refused(const struct fetch_response *a, const struct fetch_image *i,
+                   enum cause_login login, struct err *err) {
     char why[SAID_MAX];
     said(a, why);
     switch (login) {
@@ -48,7 +48,7 @@ static int refused(const struct http_answer *a, const struct fetch_image *i, enu
         i->registry, i->repository, i->registry, why);
 }
 
-static int missing(const struct http_answer *a, const struct fetch_image *i, struct err *err) {
+static int missing(const struct fetch_response *a, const struct fetch_image *i, struct err *err) {
     char why[SAID_MAX];
     said(a, why);
     if (*i->hex)
@@ -57,8 +57,8 @@ static int missing(const struct http_answer *a, const struct fetch_image *i, str
     return err_say(err, -ENOENT, "%s has no %s:%s%s", i->registry, i->repository, i->tag, why);
 }
 
-static int limited(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
-                   struct err *err) {
+static int limited(const struct fetch_response *a, const struct fetch_image *i,
+                   enum cause_login login, struct err *err) {
     char when[64] = "for up to a few hours";
     if (a->retry_after_s > 0)
         (void) snprintf(when, sizeof when, "for %lld minutes",
@@ -69,7 +69,7 @@ static int limited(const struct http_answer *a, const struct fetch_image *i, enu
                    login == CAUSE_NO_LOGIN ? "` raises the limit" : "");
 }
 
-int fetch_cause(const struct http_answer *a, const struct fetch_image *i, enum cause_login login,
+int fetch_cause(const struct fetch_response *a, const struct fetch_image *i, enum cause_login login,
                 struct err *err) {
     char why[SAID_MAX];
     if (a->elsewhere)
@@ -90,8 +90,8 @@ int fetch_cause(const struct http_answer *a, const struct fetch_image *i, enum c
     return err_say(err, -EIO, "%s returned HTTP %ld%s", a->host, a->status, why);
 }
 
-int fetch_cause_push(const struct http_answer *a, const struct fetch_image *i,
-                     enum cause_login login, struct err *err) {
+int registry_error_push(const struct fetch_response *a, const struct fetch_image *i,
+                        enum cause_login login, struct err *err) {
     char why[SAID_MAX];
     bool refused = a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html"));
     said(a, why);

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-const struct fetch_patience fetch_patience_default = {
+const struct fetch_retry fetch_retry_default = {
     .pause_ms = 2000,
     .wait_ms = 300000,
     .tries = 5,
@@ -18,7 +18,7 @@ static bool may_pass(int code, long status) {
     return code == -ETIMEDOUT || code == -ECONNRESET || code == -ECONNREFUSED;
 }
 
-int64_t fetch_pause_ms(const struct fetch_patience *p, unsigned tries, int code, long status,
+int64_t fetch_pause_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
                        int64_t retry_after_s) {
     if (!may_pass(code, status) || tries >= p->tries) return -1;
     if (retry_after_s > p->wait_ms / 1000) return -1;

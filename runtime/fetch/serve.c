@@ -24,23 +24,23 @@ struct job {
     struct server *server;
     struct fetch_blob blob;
     int fd;
-    struct registry_line line;
+    struct registry_conn line;
 };
 
 /* The agent may have hung up: then nobody needs it any more. */
-static void say(const struct server *s, const struct fetch_answer *a) {
+static void say(const struct server *s, const struct fetch_reply *a) {
     (void) !fetch_send(s->control, a, sizeof *a, -1);
 }
 
 static void say_failed(const struct server *s, const char *hex, int code, const struct err *err) {
-    struct fetch_answer a = {.kind = FETCH_FAILED, .err = *err};
+    struct fetch_reply a = {.kind = FETCH_FAILED, .err = *err};
     a.err.code = code;
     if (code == -EBADMSG) (void) snprintf(a.hex, sizeof a.hex, "%s", hex);
     say(s, &a);
 }
 
 static void on_waiting(void *ctx, const char *why) {
-    struct fetch_answer a = {.kind = FETCH_WAITING};
+    struct fetch_reply a = {.kind = FETCH_WAITING};
     (void) snprintf(a.err.text, sizeof a.err.text, "%s", why);
     say(ctx, &a);
 }
@@ -49,14 +49,14 @@ static void on_waiting(void *ctx, const char *why) {
 
 static void on_bytes(void *ctx, uint64_t bytes) {
     const struct job *j = ctx;
-    struct fetch_answer a = {.kind = FETCH_BYTES, .bytes = bytes};
+    struct fetch_reply a = {.kind = FETCH_BYTES, .bytes = bytes};
     memcpy(a.hex, j->blob.hex, sizeof a.hex);
     say(j->server, &a);
 }
 
 static void job_end(struct job *j) {
     struct server *s = j->server;
-    registry_line_fini(&j->line);
+    registry_conn_fini(&j->line);
     fd_close(&j->fd);
     mem_free(j);
     pthread_mutex_lock(&s->mutex);
@@ -68,7 +68,7 @@ static void job_end(struct job *j) {
 static void *run(void *ctx) {
     struct job *j = ctx;
     struct err err = {0};
-    int r = registry_line_init(&j->line, j->server->registry);
+    int r = registry_conn_init(&j->line, j->server->registry);
     if (r < 0) (void) err_set(&err, r, "load a layer");
     bool push = j->server->registry->image->mode == FETCH_PUSH, was_there = false;
     if (r == 0)
@@ -77,7 +77,7 @@ static void *run(void *ctx) {
     if (r < 0)
         say_failed(j->server, j->blob.hex, r, &err);
     else {
-        struct fetch_answer a = {.kind = FETCH_LOADED, .bytes = was_there ? 0 : j->blob.size};
+        struct fetch_reply a = {.kind = FETCH_LOADED, .bytes = was_there ? 0 : j->blob.size};
         memcpy(a.hex, j->blob.hex, sizeof a.hex);
         say(j->server, &a);
     }
@@ -121,20 +121,20 @@ static void wait_for_threads(struct server *s) {
 
 /* --- the manifest ---------------------------------------------------------------------------- */
 
-static int find(struct server *s, int manifest, struct fetch_answer *ret, struct err *err) {
-    auto_free struct registry_line *l = mem_zalloc(sizeof *l);
-    int r = l ? registry_line_init(l, s->registry) : -ENOMEM;
+static int find(struct server *s, int manifest, struct fetch_reply *ret, struct err *err) {
+    auto_free struct registry_conn *l = mem_zalloc(sizeof *l);
+    int r = l ? registry_conn_init(l, s->registry) : -ENOMEM;
     if (r < 0) return err_set(err, r, "send a registry request");
     ret->kind = FETCH_FOUND;
     r = s->registry->image->mode == FETCH_PULL ? fetch_manifest(l, manifest, ret, err)
-                                               : registry_greet(l, err);
-    registry_line_fini(l);
+                                               : registry_ping(l, err);
+    registry_conn_fini(l);
     return r;
 }
 
 void fetch_serve(int control, struct registry *r, int manifest, bool abandon) {
     struct server s = {.control = control, .registry = r};
-    struct fetch_answer found = {0};
+    struct fetch_reply found = {0};
     struct err err = {0};
     pthread_mutex_init(&s.mutex, NULL); /* these cannot fail with default attributes */
     pthread_cond_init(&s.less, NULL);

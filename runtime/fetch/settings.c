@@ -48,7 +48,7 @@ static int check_mirror(const char *one, struct err *err) {
 static int add_mirrors(struct fetch_settings *s, const char *registry, const json_t *obj,
                        const char *key, struct err *err) {
     struct strv all = {0};
-    int r = image__doc_strv(obj, key, &all, err);
+    int r = image__json_strv(obj, key, &all, err);
     for (size_t i = 0; r == 0 && i < all.n; i++) {
         auto_free char *one = trim(all.v[i]);
         r = one ? check_mirror(one, err) : err_set(err, -ENOMEM, "mirrors");
@@ -64,7 +64,7 @@ static int read_mirrors(struct fetch_settings *s, const json_t *doc, struct err 
     const char *registry;
     json_t *value;
     int r = add_mirrors(s, "docker.io", doc, "registry-mirrors", err);
-    if (r == 0) r = image__doc_object(doc, "mirrors", &map, err);
+    if (r == 0) r = image__json_object(doc, "mirrors", &map, err);
     if (r < 0) return r;
     json_object_foreach(map, registry, value) {
         if (strchr(registry, '/'))
@@ -92,7 +92,7 @@ static bool is_host(const char *one) {
 /* Whoever writes one means a registry that does not work without: one that says nothing is no help. */
 static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err *err) {
     struct strv all = {0};
-    int r = image__doc_strv(doc, "insecure-registries", &all, err);
+    int r = image__json_strv(doc, "insecure-registries", &all, err);
     for (size_t i = 0; r == 0 && i < all.n; i++) {
         auto_free char *one = trim(all.v[i]);
         if (!one) r = err_set(err, -ENOMEM, "insecure-registries");
@@ -116,7 +116,7 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
 static int copy(const json_t *entry, const char *key, char ret[static FETCH_SECRET_MAX],
                 struct err *err) {
     const char *s = NULL;
-    int r = image__doc_string(entry, key, &s, err);
+    int r = image__json_string(entry, key, &s, err);
     if (r < 0) return r;
     if (str_empty(s) || strlen(s) >= FETCH_SECRET_MAX)
         return err_set(err, -EINVAL, "\"%s\" is %s", key, str_empty(s) ? "missing" : "too long");
@@ -136,7 +136,7 @@ static int read_login(struct fetch_mirror_login *l, const char *host, const json
 static int read_logins(struct fetch_settings *s, const json_t *doc, struct err *err) {
     json_t *map = NULL, *entry;
     const char *host;
-    int r = image__doc_object(doc, "auths", &map, err);
+    int r = image__json_object(doc, "auths", &map, err);
     if (r < 0 || !json_object_size(map)) return r;
     s->logins = mem_array(json_object_size(map), sizeof *s->logins);
     if (!s->logins) return err_set(err, -ENOMEM, "auths");

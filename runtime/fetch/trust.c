@@ -90,8 +90,8 @@ static int look_in_certs_dirs(const struct fetch_endpoint *e, int root, struct f
     return r;
 }
 
-int fetch_furnish(int root, const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
-                  struct err *err) {
+int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
+                        struct err *err) {
     static const char *const names[] = {"etc/hosts", "etc/resolv.conf", "etc/nsswitch.conf",
                                         "etc/gai.conf"};
     if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "create etc");

@@ -8,7 +8,7 @@
 #include "runtime/fetch/http.h"
 
 static void post_once(struct http *h, const struct webhook_post *p, struct webhook_result *ret) {
-    static struct http_answer answer;
+    static struct fetch_response answer;
     const char *const headers[] = {p->headers[0], p->headers[1], p->headers[2], NULL};
     const struct http_call call = {.url = p->url,
                                    .method = "POST",
@@ -32,7 +32,7 @@ static int open_way(const char *url, webhook_confine confine, struct http **ret,
     const char *host = webhook_host(url, &len);
     (void) snprintf(to.host, sizeof to.host, "%.*s", len, host);
     memcpy(options.host, to.host, sizeof options.host);
-    options.patience = fetch_patience_default;
+    options.patience = fetch_retry_default;
     options.patience.connect_ms = options.patience.small_ms = WEBHOOK_ANSWER_MS;
     int r = confine(&to, 1, &options.trust, err);
     if (r == 0 && (r = http_new(&options, ret)) < 0) return err_set(err, r, "libcurl");

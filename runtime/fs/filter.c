@@ -15,7 +15,7 @@
 
 enum { LINKS_MAX = 4 << 20, CHUNK = 128 << 10 };
 
-struct tree_sieve {
+struct tree_filter {
     char name[TREE_NAME_MAX];
     char folder[TAR_PATH_MAX]; /* the last one that is still open, with its slash */
     struct map links;          /* hashes of the symlinks' paths */
@@ -27,16 +27,16 @@ struct tree_sieve {
     char head[TAR_BLOCK + TAR_EXTRA_MAX + 1];
 };
 
-struct tree_sieve *tree_sieve_new(const char *path) {
+struct tree_filter *tree_filter_new(const char *path) {
     char name[TREE_NAME_MAX];
-    struct tree_sieve *s = mem_zalloc(sizeof *s);
+    struct tree_filter *s = mem_zalloc(sizeof *s);
     if (!s) return NULL;
     snprintf(s->name, sizeof s->name, "%s", tree_name_of(path, name));
     s->want = TAR_BLOCK;
     return s;
 }
 
-void tree_sieve_free(struct tree_sieve *s) {
+void tree_filter_free(struct tree_filter *s) {
     if (s) map_fini(&s->links);
     mem_free(s);
 }
@@ -46,7 +46,7 @@ static bool is_word(const char *text, size_t n, const char *word) {
 }
 
 /* Its own name is from AT to END of its path. */
-static bool has_place(const struct tree_sieve *s, size_t at, size_t end) {
+static bool has_place(const struct tree_filter *s, size_t at, size_t end) {
     const char *own = s->m.path + at;
     size_t n = end - at;
     if (!at) return is_word(own, n, s->name) && (s->m.type == '5' || !str_eq(s->name, "."));
@@ -54,7 +54,7 @@ static bool has_place(const struct tree_sieve *s, size_t at, size_t end) {
            strncmp(s->folder, s->m.path, at) == 0;
 }
 
-static int take_member(struct tree_sieve *s, struct buf *out, struct err *err) {
+static int take_member(struct tree_filter *s, struct buf *out, struct err *err) {
     const struct tar_member *m = &s->m;
     char key[24];
     bool is_folder = m->type == '5', slash = str_ends(m->path, "/");
@@ -75,7 +75,7 @@ static int take_member(struct tree_sieve *s, struct buf *out, struct err *err) {
 }
 
 /* HEAD has what was wanted. */
-static int take_head(struct tree_sieve *s, struct buf *out, struct err *err) {
+static int take_head(struct tree_filter *s, struct buf *out, struct err *err) {
     static const char end[2 * TAR_BLOCK];
     int r = tar_get((const uint8_t *) s->head, &s->m, err);
     if (r < 0) return r;
@@ -93,13 +93,13 @@ static int take_head(struct tree_sieve *s, struct buf *out, struct err *err) {
     s->have = 0;
     s->want = TAR_BLOCK;
     s->head[TAR_BLOCK + len] = 0;
-    if (is_extra) return tar_learn(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
+    if (is_extra) return tar_parse_extra(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
     tar_apply(&s->extra, &s->m);
     return take_member(s, out, err);
 }
 
-int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf *out,
-                   struct err *err) {
+int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
+                    struct err *err) {
     for (size_t at = 0, len; at < n && !s->ended; at += len) {
         const char *from = (const char *) data + at;
         uint64_t most = s->content ? s->content : s->want - s->have;
@@ -118,7 +118,7 @@ int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf 
 }
 
 /* To the end of IN: who sends may not be done with the tar. */
-static int pass_all(struct tree_sieve *s, int in, int out, struct buf *passed, struct err *err) {
+static int pass_all(struct tree_filter *s, int in, int out, struct buf *passed, struct err *err) {
     auto_free char *chunk = mem_alloc(CHUNK);
     if (!chunk) return err_set(err, -ENOMEM, "copy");
     for (;;) {
@@ -127,7 +127,7 @@ static int pass_all(struct tree_sieve *s, int in, int out, struct buf *passed, s
         if (n < 0) return err_set(err, -errno, "read the tar archive");
         if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar archive is truncated");
         buf_reset(passed);
-        int r = tree_sieve_add(s, chunk, (size_t) n, passed, err);
+        int r = tree_filter_add(s, chunk, (size_t) n, passed, err);
         if (r < 0) return r;
         r = fd_write_all(out, buf_str(passed), passed->len);
         if (r < 0) return err_set(err, r, "forward the tar archive");
@@ -135,11 +135,11 @@ static int pass_all(struct tree_sieve *s, int in, int out, struct buf *passed, s
 }
 
 int tree_pass(int in, int out, const char *path, struct err *err) {
-    struct tree_sieve *s = tree_sieve_new(path);
+    struct tree_filter *s = tree_filter_new(path);
     struct buf passed;
     buf_init(&passed, 8 * CHUNK);
     int r = s ? pass_all(s, in, out, &passed, err) : err_set(err, -ENOMEM, "copy");
     buf_fini(&passed);
-    tree_sieve_free(s);
+    tree_filter_free(s);
     return r;
 }

@@ -8,13 +8,13 @@
 
 #include "proto/base/buf.h"
 
-struct tree_sieve;
+struct tree_filter;
 
 /* PATH is the requested path. NULL: out of memory. */
-struct tree_sieve *tree_sieve_new(const char *path);
-void tree_sieve_free(struct tree_sieve *s); /* NULL allowed */
+struct tree_filter *tree_filter_new(const char *path);
+void tree_filter_free(struct tree_filter *s); /* NULL allowed */
 /* Filters N more bytes into OUT. Returns 1 at the end of the archive. -EBADMSG is fatal. */
-must_use int tree_sieve_add(struct tree_sieve *s, const void *data, size_t n, struct buf *out,
-                            struct err *err);
+must_use int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
+                             struct err *err);
 
 #endif

@@ -133,7 +133,7 @@ static int put_one(struct packer *p, int top, size_t len, dev_t mount, unsigned 
     return 0;
 }
 
-void tree_tell_left_out(size_t n, int fd) {
+void tree_warn_skipped(size_t n, int fd) {
     if (n)
         (void) dprintf(fd, "orlop: devices, pipes and sockets are not copied: %zu left out\n", n);
 }

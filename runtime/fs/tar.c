@@ -222,7 +222,7 @@ static bool take_records(struct tar_extra *x, const char *data, size_t len) {
     return true;
 }
 
-int tar_learn(struct tar_extra *x, char type, const char *data, size_t len, struct err *err) {
+int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len, struct err *err) {
     bool ok = true;
     if (type == 'L') ok = take_path(x->path, &x->has_path, data, strnlen(data, len));
     if (type == 'K') ok = take_path(x->link, &x->has_link, data, strnlen(data, len));

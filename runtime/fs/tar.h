@@ -41,8 +41,8 @@ struct tar_extra {
 must_use int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret,
                      struct err *err);
 /* Parses the NUL-terminated content of an extended header of type x, g, L or K. */
-must_use int tar_learn(struct tar_extra *x, char type, const char *data, size_t len,
-                       struct err *err);
+must_use int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len,
+                             struct err *err);
 /* Applies X to M and resets X. */
 void tar_apply(struct tar_extra *x, struct tar_member *m);
 

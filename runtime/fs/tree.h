@@ -22,7 +22,7 @@ struct tree_pack {
 /* -EPIPE: the reader has closed. *RET_LEFT_OUT counts skipped devices, pipes and sockets. */
 must_use int tree_pack(const struct tree_pack *p, size_t *ret_left_out, struct err *err);
 /* Prints a warning to FD, unless N is 0. */
-void tree_tell_left_out(size_t n, int fd);
+void tree_warn_skipped(size_t n, int fd);
 
 struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */

@@ -295,7 +295,7 @@ static int learn(struct unpacker *u) {
     size_t n = (size_t) u->m.size;
     int r = read_all(u, u->chunk, n + tar_padding(n));
     u->chunk[n] = 0;
-    return r < 0 ? r : tar_learn(&u->extra, u->m.type, u->chunk, n, u->err);
+    return r < 0 ? r : tar_parse_extra(&u->extra, u->m.type, u->chunk, n, u->err);
 }
 
 /* Who sends may be a guest, or a node that was taken over: the other files of the folder are not his to write. */

@@ -25,7 +25,7 @@ static int run(const Orlop__KeeperCopy *c) {
     struct err err = {0};
     size_t left_out = 0;
     int r = tree_copy(&how, ROOT, c->write ? 0 : 1, &left_out, &err);
-    if (r >= 0) tree_tell_left_out(left_out, 2);
+    if (r >= 0) tree_warn_skipped(left_out, 2);
     /* Who sends, and did not to the end, has said why; so has who reads no more. */
     bool told = r == -EPIPE || (r == -ENODATA && !c->into);
     if (r < 0 && !told) dprintf(2, "orlop: %s\n", err.text);

@@ -27,7 +27,7 @@ static const struct guest_ops ops = {
 static int live(struct err *err) {
     int r = machine_boot(err);
     if (r == 0) r = memory_watch(err);
-    if (r == 0) r = start_make_ahead(err);
+    if (r == 0) r = start_prewarm(err);
     if (r < 0) return r;
     auto_fd int port = machine_open_port(err);
     if (port < 0) return port;
@@ -43,7 +43,7 @@ int main(void) {
         return 2;
     }
     fd_fill_standard();
-    mem_be_thrifty();
+    mem_tune_daemon();
     (void) signal(SIGPIPE, SIG_IGN);
     if (live(&err) < 0) (void) fprintf(stderr, "orlop-guest: %s\n", err.text);
     machine_off();

@@ -127,6 +127,6 @@ int resume_workload(const Orlop__GuestStart *s, int pidfd, struct err *err) {
         sethostname(spec->hostname, strlen(spec->hostname)) < 0)
         return err_set(err, -errno, "set the host name");
     r = read_addresses(&a, err);
-    if (r == 0) r = attach_anew(spec->links, spec->n_links, err);
+    if (r == 0) r = attach_readdress(spec->links, spec->n_links, err);
     return r < 0 ? r : renew_sockets(&a, err);
 }

@@ -56,14 +56,14 @@ void run_drop(struct run *r) {
 
 /* --- saying --- */
 
-int run_say(struct run_line *l, const Orlop__GuestUp *m) {
+int run_send(struct run_line *l, const Orlop__GuestUp *m) {
     struct err err;
     ensure(guest_session_up(&l->session, m, &err) == 0);
     return guest_channel_add(&l->channel, &m->base);
 }
 
-int run_say_failed(struct run_line *l, uint64_t number, int error, const char *phase,
-                   const char *text) {
+int run_send_failed(struct run_line *l, uint64_t number, int error, const char *phase,
+                    const char *text) {
     char name[32], sentence[ERR_TEXT_MAX];
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
@@ -77,7 +77,7 @@ int run_say_failed(struct run_line *l, uint64_t number, int error, const char *p
     m.process = number;
     m.what_case = ORLOP__GUEST_UP__WHAT_FAILED;
     m.failed = &f;
-    return run_say(l, &m);
+    return run_send(l, &m);
 }
 
 static int say_number(struct run_line *l, uint64_t process, Orlop__GuestUp__WhatCase what,
@@ -89,10 +89,10 @@ static int say_number(struct run_line *l, uint64_t process, Orlop__GuestUp__What
         m.started = number;
     else
         m.credit = number;
-    return run_say(l, &m);
+    return run_send(l, &m);
 }
 
-int run_say_ended(struct run *r, struct run_line *l, bool out_of_memory) {
+int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory) {
     Orlop__GuestEnd e = ORLOP__GUEST_END__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     e.wait_status = r->wait_status;
@@ -101,7 +101,7 @@ int run_say_ended(struct run *r, struct run_line *l, bool out_of_memory) {
     m.what_case = ORLOP__GUEST_UP__WHAT_ENDED;
     m.ended = &e;
     forget(r);
-    return run_say(l, &m);
+    return run_send(l, &m);
 }
 
 /* --- its life --- */
@@ -128,7 +128,7 @@ static int read_report(const struct run *r, struct container_report *ret) {
 static int fail(struct run *r, struct run_line *l, const struct container_report *why) {
     uint64_t number = r->number;
     run_drop(r);
-    return run_say_failed(l, number, why->error, why->phase, why->text);
+    return run_send_failed(l, number, why->error, why->phase, why->text);
 }
 
 /* What makes an exec ready leaves the workload in its place when it ends, or nothing. */
@@ -187,7 +187,7 @@ static int give_credit(struct run *r, struct run_line *l) {
 
 static size_t room(const struct run *r, const struct run_line *l) {
     const struct guest_process *p = guest_session_find(&l->session, r->number);
-    if (!p || guest_channel_rest(&l->channel) > QUEUE_MAX) return 0;
+    if (!p || guest_channel_pending(&l->channel) > QUEUE_MAX) return 0;
     return p->output < GUEST_DATA_MAX ? p->output : GUEST_DATA_MAX;
 }
 
@@ -210,7 +210,7 @@ static int move_output(struct run *r, struct run_line *l, int stream) {
         m.errors = bytes;
     else
         m.output = bytes;
-    int e = run_say(l, &m);
+    int e = run_send(l, &m);
     return e < 0 ? e : 1;
 }
 

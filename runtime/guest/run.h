@@ -37,9 +37,9 @@ void run_begin(struct run *r, uint64_t number, const struct container_process *p
 void run_drop(struct run *r); /* in any state */
 
 /* Validates M against the session and queues it. */
-must_use int run_say(struct run_line *l, const Orlop__GuestUp *m);
-must_use int run_say_failed(struct run_line *l, uint64_t number, int error, const char *phase,
-                            const char *text);
+must_use int run_send(struct run_line *l, const Orlop__GuestUp *m);
+must_use int run_send_failed(struct run_line *l, uint64_t number, int error, const char *phase,
+                             const char *text);
 
 /* Reports the process as running to a new host session. */
 must_use int run_resume(struct run *r, struct run_line *l);
@@ -48,9 +48,9 @@ must_use int run_take_input(struct run *r, const void *data, size_t n);
 void run_signal(struct run *r, int signal);
 void run_resize(struct run *r, unsigned rows, unsigned cols);
 
-/* Does all non-blocking work. Returns 1 once the process has exited and its output is sent; then call run_say_ended. */
+/* Does all non-blocking work. Returns 1 once the process has exited and its output is sent; then call run_send_ended. */
 must_use int run_turn(struct run *r, struct run_line *l);
-must_use int run_say_ended(struct run *r, struct run_line *l, bool out_of_memory);
+must_use int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory);
 /* Fills P for poll(2) and returns the count. */
 size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[static RUN_POLLS]);
 

@@ -65,7 +65,7 @@ static int start(struct guest *g, const Orlop__GuestStart *s, struct arena *a) {
     if (r < 0) {
         fd_close(&g->workload.input);
         g->over = true;
-        return run_say_failed(&g->line, 0, -r, phase, err.text);
+        return run_send_failed(&g->line, 0, -r, phase, err.text);
     }
     struct container_process *p = &g->workload.process;
     (void) !write(p->go_fd, "g", 1); /* EPIPE: it has failed, and its report says why */
@@ -129,7 +129,7 @@ static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec 
         run_begin(find_free(g), number, &process, master, steal_fd(&p.in[1]),
                   (const int[2]){steal_fd(&p.out[0]), steal_fd(&p.err[0])});
     close_pipes(&p);
-    return r < 0 ? run_say_failed(&g->line, number, -r, "exec", err.text) : 0;
+    return r < 0 ? run_send_failed(&g->line, number, -r, "exec", err.text) : 0;
 }
 
 /* --- snapshots --- */
@@ -139,7 +139,7 @@ static int stand_still(struct guest *g) {
     g->still = true;
     m.what_case = ORLOP__GUEST_UP__WHAT_STILL;
     m.still = g->ops->freeze(true);
-    return run_say(&g->line, &m);
+    return run_send(&g->line, &m);
 }
 
 /* Whoever had execs, or wrote to the workload, is not there any more. */
@@ -153,7 +153,7 @@ static int resume(struct guest *g, const Orlop__GuestStart *s) {
     if (r == 0) return run_resume(first, &g->line);
     if (first) run_drop(first);
     g->over = true;
-    return run_say_failed(&g->line, 0, -r, "vm", err.text);
+    return run_send_failed(&g->line, 0, -r, "vm", err.text);
 }
 
 /* --- frames --- */
@@ -167,7 +167,7 @@ static int greet(struct guest *g) {
     h.kernel = name.release;
     m.what_case = ORLOP__GUEST_UP__WHAT_HELLO;
     m.hello = &h;
-    int r = run_say(&g->line, &m);
+    int r = run_send(&g->line, &m);
     return r < 0 ? r : guest_channel_flush(&g->line.channel);
 }
 
@@ -227,7 +227,7 @@ static int end(struct guest *g, struct run *r) {
         (void) !cgroup_read_usage(g->workload.cgroup_parent, g->workload.cgroup, &u);
         g->ops->ended();
     }
-    return run_say_ended(r, &g->line, u.oom_kills > 0);
+    return run_send_ended(r, &g->line, u.oom_kills > 0);
 }
 
 static int turn(struct guest *g, struct err *err) {
@@ -247,7 +247,7 @@ static int turn(struct guest *g, struct err *err) {
 static void wait(struct guest *g) {
     static struct pollfd p[1 + GUEST_PROCESSES_MAX * RUN_POLLS];
     size_t n = 1;
-    bool rest = guest_channel_rest(&g->line.channel) > 0;
+    bool rest = guest_channel_pending(&g->line.channel) > 0;
     p[0] = (struct pollfd){.fd = g->line.channel.fd,
                            .events = (short) (POLLIN | (rest ? POLLOUT : 0))};
     for (size_t i = 0; !g->still && i < array_len(g->runs); i++)
@@ -263,7 +263,7 @@ int guest_serve(int channel, const struct guest_ops *ops, struct err *err) {
     guest_channel_init(&g->line.channel, channel, GUEST_DOWN_MAX);
     int r = open_output(g, err);
     if (r == 0 && (r = greet(g)) < 0) (void) err_set(err, r, "greet the host");
-    while (r == 0 && !(g->over && guest_channel_rest(&g->line.channel) == 0)) {
+    while (r == 0 && !(g->over && guest_channel_pending(&g->line.channel) == 0)) {
         wait(g);
         r = take_frames(g, err);
         if (r == 0) r = turn(g, err);

@@ -168,9 +168,9 @@ static int make_cgroup(uint64_t pids, struct err *err) {
 
 static int network; /* for the workload */
 
-int start_make_ahead(struct err *err) {
+int start_prewarm(struct err *err) {
     int r = make_cgroup(0, err);
-    return r < 0 ? r : container_make_ahead(&network, err);
+    return r < 0 ? r : container_prewarm(&network, err);
 }
 
 /* The one that is there has the usual limit. */

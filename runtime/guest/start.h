@@ -6,7 +6,7 @@
 #include "serve.h"
 
 /* Does workload-independent setup before the hello message, so that templates include it. */
-must_use int start_make_ahead(struct err *err);
+must_use int start_prewarm(struct err *err);
 
 /* Implements guest_ops.start. */
 must_use int start_workload(const Orlop__GuestStart *s, struct arena *a,

@@ -65,21 +65,21 @@ static int visit(struct walk *w, const struct image_descriptor *d, bool document
     return r < 0 ? r : add(w, &p, err);
 }
 
-int image__pieces_list(struct image_store *s, const char *hex, struct image_pieces *ret,
-                       struct err *err) {
+int image__blobs_list(struct image_store *s, const char *hex, struct image_pieces *ret,
+                      struct err *err) {
     struct walk w = {.store = s};
     struct image_descriptor root = {0};
     (void) snprintf(root.hex, sizeof root.hex, "%s", hex);
     int r = visit(&w, &root, true, 0, err);
     map_fini(&w.seen);
     if (r < 0)
-        image__pieces_fini(&w.pieces);
+        image__blobs_fini(&w.pieces);
     else
         *ret = w.pieces;
     return r;
 }
 
-void image__pieces_fini(struct image_pieces *p) {
+void image__blobs_fini(struct image_pieces *p) {
     mem_free(p->v);
     *p = (struct image_pieces){0};
 }

@@ -19,9 +19,9 @@ struct image_pieces { /* unique, in dependency order; the root is last */
 };
 
 /* Walks the manifest or index HEX, without following missing documents. -EBADMSG if one is corrupt. */
-must_use int image__pieces_list(struct image_store *s, const char *hex, struct image_pieces *ret,
-                                struct err *err);
-void image__pieces_fini(struct image_pieces *p);
+must_use int image__blobs_list(struct image_store *s, const char *hex, struct image_pieces *ret,
+                               struct err *err);
+void image__blobs_fini(struct image_pieces *p);
 
 /* What E's name stands for: the index when all of it is here, else the manifest. */
 static inline const char *image__root_of(const struct image_entry *e) {

@@ -81,7 +81,7 @@ int image__time_parse(const char *text, int64_t *ret_unix_ms) {
 
 static int copy_string(const json_t *obj, const char *key, char **ret, struct err *err) {
     const char *s = NULL;
-    int r = image__doc_string(obj, key, &s, err);
+    int r = image__json_string(obj, key, &s, err);
     if (r < 0) return r;
     *ret = mem_strdup(s ? s : "");
     return *ret ? 0 : err_set(err, -ENOMEM, "\"%s\"", key);
@@ -91,7 +91,7 @@ static int copy_string(const json_t *obj, const char *key, char **ret, struct er
 static int copy_short(const json_t *obj, const char *key, const char *usual, char *ret, size_t size,
                       struct err *err) {
     const char *s = NULL;
-    int r = image__doc_string(obj, key, &s, err);
+    int r = image__json_string(obj, key, &s, err);
     if (r < 0) return r;
     if (str_empty(s)) s = usual;
     if (strlen(s) >= size) return err_set(err, -EINVAL, "\"%s\" is too long", key);
@@ -102,14 +102,14 @@ static int copy_short(const json_t *obj, const char *key, const char *usual, cha
 static int parse_health(const json_t *obj, struct image_config *c, struct err *err) {
     json_t *h = NULL;
     uint64_t retries = 0;
-    int r = image__doc_object(obj, "Healthcheck", &h, err);
+    int r = image__json_object(obj, "Healthcheck", &h, err);
     if (r < 0 || !h) return r;
-    r = image__doc_strv(h, "Test", &c->health_test, err);
-    if (r == 0) r = image__doc_u64(h, "Interval", &c->health_interval_ms, err);
-    if (r == 0) r = image__doc_u64(h, "Timeout", &c->health_timeout_ms, err);
-    if (r == 0) r = image__doc_u64(h, "StartPeriod", &c->health_start_period_ms, err);
-    if (r == 0) r = image__doc_u64(h, "StartInterval", &c->health_start_interval_ms, err);
-    if (r == 0) r = image__doc_u64(h, "Retries", &retries, err);
+    r = image__json_strv(h, "Test", &c->health_test, err);
+    if (r == 0) r = image__json_u64(h, "Interval", &c->health_interval_ms, err);
+    if (r == 0) r = image__json_u64(h, "Timeout", &c->health_timeout_ms, err);
+    if (r == 0) r = image__json_u64(h, "StartPeriod", &c->health_start_period_ms, err);
+    if (r == 0) r = image__json_u64(h, "StartInterval", &c->health_start_interval_ms, err);
+    if (r == 0) r = image__json_u64(h, "Retries", &retries, err);
     if (r < 0) return r;
     if (retries > UINT32_MAX) return err_set(err, -EINVAL, "\"Retries\" is too large");
     c->health_retries = (uint32_t) retries;
@@ -123,12 +123,12 @@ static int parse_health(const json_t *obj, struct image_config *c, struct err *e
 
 static int parse_run(const json_t *doc, struct image_config *c, struct err *err) {
     json_t *o = NULL;
-    int r = image__doc_object(doc, "config", &o, err);
-    if (r == 0) r = image__doc_strv(o, "Entrypoint", &c->entrypoint, err);
-    if (r == 0) r = image__doc_strv(o, "Cmd", &c->cmd, err);
-    if (r == 0) r = image__doc_strv(o, "Env", &c->env, err);
-    if (r == 0) r = image__doc_keys(o, "ExposedPorts", &c->exposed, err);
-    if (r == 0) r = image__doc_keys(o, "Volumes", &c->volumes, err);
+    int r = image__json_object(doc, "config", &o, err);
+    if (r == 0) r = image__json_strv(o, "Entrypoint", &c->entrypoint, err);
+    if (r == 0) r = image__json_strv(o, "Cmd", &c->cmd, err);
+    if (r == 0) r = image__json_strv(o, "Env", &c->env, err);
+    if (r == 0) r = image__json_keys(o, "ExposedPorts", &c->exposed, err);
+    if (r == 0) r = image__json_keys(o, "Volumes", &c->volumes, err);
     if (r == 0) r = copy_string(o, "User", &c->user, err);
     if (r == 0) r = copy_string(o, "WorkingDir", &c->working_dir, err);
     if (r == 0) r = copy_string(o, "StopSignal", &c->stop_signal, err);
@@ -142,9 +142,9 @@ static int parse_rootfs(const json_t *doc, struct strv *diff_ids, struct err *er
     json_t *o = NULL;
     const char *type = NULL;
     char hex[IMAGE_HEX_MAX];
-    int r = image__doc_object(doc, "rootfs", &o, err);
-    if (r == 0) r = image__doc_string(o, "type", &type, err);
-    if (r == 0) r = image__doc_strv(o, "diff_ids", diff_ids, err);
+    int r = image__json_object(doc, "rootfs", &o, err);
+    if (r == 0) r = image__json_string(o, "type", &type, err);
+    if (r == 0) r = image__json_strv(o, "diff_ids", diff_ids, err);
     if (r < 0) return r;
     if (!type || !str_eq(type, "layers"))
         return err_set(err, -EINVAL, "\"rootfs\" must be of type \"layers\"");
@@ -174,7 +174,7 @@ static int config_from(const json_t *doc, struct image_config_doc *d, struct err
     if (!json_is_object(doc)) return err_set(err, -EINVAL, "must be an object");
     int r = copy_short(doc, "architecture", image__arch(), d->arch, sizeof d->arch, err);
     if (r == 0) r = copy_short(doc, "os", "linux", d->os, sizeof d->os, err);
-    if (r == 0) r = image__doc_string(doc, "created", &created, err);
+    if (r == 0) r = image__json_string(doc, "created", &created, err);
     if (r < 0) return r;
     if (created && *created && image__time_parse(created, &d->created_unix_ms) < 0)
         return err_set(err, -EINVAL, "invalid \"created\" time \"%.40s\"", created);
@@ -187,7 +187,7 @@ int image__config_parse(const char *data, size_t n, const char *what, struct ima
                         struct err *err) {
     auto_json json_t *doc = NULL;
     struct image_config_doc d = {0};
-    int r = image__doc_load(data, n, what, &doc, err);
+    int r = image__json_load(data, n, what, &doc, err);
     if (r < 0) return r;
     r = config_from(doc, &d, err);
     if (r < 0) {
@@ -212,6 +212,6 @@ int image__config_make(const char *diff_hex, const char *cmd, int64_t created_un
                                       "architecture", image__arch(), "os", "linux", "config", run,
                                       "rootfs", "type", "layers", "diff_ids", diff_id);
     if (!doc) return -ENOMEM;
-    *ret = image__doc_text(doc);
+    *ret = image__json_text(doc);
     return *ret ? 0 : -ENOMEM;
 }

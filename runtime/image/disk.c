@@ -82,15 +82,15 @@ static int check_seal(int fd) {
 /* --- the disk --- */
 
 /* Whole on the disk before it has its name. */
-static int make(struct image_store *s, const char *hex, int root, const struct image_share *share,
+static int make(struct image_store *s, const char *hex, int root, const struct image_quota *share,
                 struct err *err) {
     struct image_stage g = {.dir = -1};
     int r = image__stage_open(s, &g, err);
     auto_fd int all =
         openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be a path */
     if (r == 0 && all < 0) r = err_set(err, -errno, "open the image's files");
-    if (r == 0 && share) r = image__share_shed_disks(s, share, hex, err);
-    if (r == 0 && (r = image__share_disk_room(s, hex, &g.room)) < 0)
+    if (r == 0 && share) r = image__quota_evict_disks(s, share, hex, err);
+    if (r == 0 && (r = image__quota_disk_limit(s, hex, &g.room)) < 0)
         (void) err_set(err, r, "measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
@@ -127,7 +127,7 @@ static int note_checked(struct image_store *s, const char *hex) {
 
 /* There is one, and it is as it was written. */
 static int check_or_make(struct image_store *s, const char *hex, int root,
-                         const struct image_share *share, struct err *err) {
+                         const struct image_quota *share, struct err *err) {
     auto_fd int fd = open_disk(s, hex);
     int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
     if (r == -EBADMSG)
@@ -150,7 +150,7 @@ static bool is_being_made(const struct image_store *s, const char *hex) {
 }
 
 static int make_alone(struct image_store *s, const char *hex, int root,
-                      const struct image_share *share, struct err *err) {
+                      const struct image_quota *share, struct err *err) {
     struct image_maker self = {.hex = hex};
     pthread_mutex_lock(&s->mutex);
     while (is_being_made(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
@@ -165,7 +165,7 @@ static int make_alone(struct image_store *s, const char *hex, int root,
 }
 
 static int open_or_make(struct image_store *s, const char *hex, int root,
-                        const struct image_share *share, struct err *err) {
+                        const struct image_quota *share, struct err *err) {
     int fd = is_checked(s, hex) ? open_disk(s, hex) : -ENOENT;
     if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "open the image's disk") : fd;
     char held[IMAGE_DIGEST_MAX];
@@ -178,15 +178,15 @@ static int open_or_make(struct image_store *s, const char *hex, int root,
     return fd < 0 ? err_wrap(err, fd, "the image's disk") : fd;
 }
 
-int image_disk(struct image_store *s, const char *digest, int root, const struct image_share *share,
+int image_disk(struct image_store *s, const char *digest, int root, const struct image_quota *share,
                struct err *err) {
     struct image_entry e = {0};
     int r = image__store_find(s, digest, &e, NULL, err);
     if (r < 0) return r;
-    bool is_new = share && share->bytes && !image__share_has_disk(s, share, e.hex);
+    bool is_new = share && share->bytes && !image__quota_has_disk(s, share, e.hex);
     /* One that is there takes as much of the share as one that is made. */
     if (is_new && faccessat(s->disks, e.hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
-        r = image__share_shed_disks(s, share, e.hex, err);
+        r = image__quota_evict_disks(s, share, e.hex, err);
     auto_fd int fd = r < 0 ? r : open_or_make(s, e.hex, root, share, err);
     if (fd < 0 || !is_new) return steal_fd(&fd);
     pthread_mutex_lock(&s->mutex);

@@ -9,7 +9,7 @@ enum {
     USUAL_MS = 7 * 24 * 3600 * 1000,
 };
 
-size_t image__garbage_next(const struct garbage_image *v, size_t n) {
+size_t image__evict_next(const struct garbage_image *v, size_t n) {
     size_t oldest = n;
     for (size_t i = 0; i < n; i++) {
         if (v[i].used || !v[i].pulled || v[i].idle_ms < SOON_MS) continue;
@@ -18,7 +18,7 @@ size_t image__garbage_next(const struct garbage_image *v, size_t n) {
     return oldest;
 }
 
-uint64_t image__garbage_excess(uint64_t total, uint64_t available) {
+uint64_t image__evict_excess(uint64_t total, uint64_t available) {
     const uint64_t used = total > available ? total - available : 0;
     const uint64_t most = total / 100 * FULL_PERCENT;
     return used > most ? used - most : 0;

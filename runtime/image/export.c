@@ -196,12 +196,12 @@ static void name_for_docker(struct image_export *e, const struct image_manifest 
 /* Those of other platforms stay behind when another machine's store asks. */
 static int add_pieces(struct image_export *e, const char *root, const char *name, struct err *err) {
     struct image_pieces p = {0};
-    int r = image__pieces_list(e->store, root, &p, err);
+    int r = image__blobs_list(e->store, root, &p, err);
     if (r < 0) return r;
     name_in_index(e, &p.v[p.n - 1], name);
     for (size_t i = p.n; r == 0 && i-- > 0;)
         if ((r = add_blob(e, p.v[i].hex, p.v[i].size)) < 0) (void) err_set(err, r, "export");
-    image__pieces_fini(&p);
+    image__blobs_fini(&p);
     return r;
 }
 

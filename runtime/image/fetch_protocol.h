@@ -16,7 +16,7 @@
 enum {
     FETCH_CONTROL = 3,
     FETCH_AT_ONCE = 3,           /* blobs; as many as Docker takes */
-    FETCH_SAYS_MS = 200,         /* minimum interval of BYTES per blob */
+    FETCH_PROGRESS_MS = 200,     /* minimum interval of BYTES per blob */
     FETCH_SILENT_MS = 420000,    /* maximum interval between messages */
     FETCH_DOCUMENTS_MAX = 6,     /* an index in an index ..., and a manifest */
     FETCH_PARTS_MAX = 10000,     /* of an object in a bucket */
@@ -65,7 +65,7 @@ enum fetch_kind {
     FETCH_FAILED,  /* err; hex: a corrupt blob to discard, or "" */
 };
 
-struct fetch_answer {
+struct fetch_reply {
     enum fetch_kind kind;
     char hex[IMAGE_HEX_MAX];
     uint64_t bytes, sizes[FETCH_DOCUMENTS_MAX];

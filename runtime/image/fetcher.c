@@ -82,7 +82,7 @@ static bool is_digest(const char *hex) {
     return strnlen(hex, IMAGE_HEX_MAX) == IMAGE_HEX_LEN && image_is_hex(hex, IMAGE_HEX_LEN);
 }
 
-int image__fetcher_hear(const struct image_fetcher *f, struct fetch_answer *ret, struct err *err) {
+int image__fetcher_recv(const struct image_fetcher *f, struct fetch_reply *ret, struct err *err) {
     int fd;
     int r = fetch_receive(f->control, ret, sizeof *ret, &fd);
     fd_close(&fd); /* it has none to give */

@@ -23,7 +23,7 @@ must_use int image__fetcher_start(const struct fetch_image *i, int manifest,
 must_use int image__fetcher_load(const struct image_fetcher *f, const struct fetch_blob *b, int fd,
                                  struct err *err);
 /* Waits. FETCH_FAILED is an error here, too, with *ret filled. */
-must_use int image__fetcher_hear(const struct image_fetcher *f, struct fetch_answer *ret,
+must_use int image__fetcher_recv(const struct image_fetcher *f, struct fetch_reply *ret,
                                  struct err *err);
 void image__fetcher_end(struct image_fetcher *f); /* a control of -1 is allowed */
 

@@ -40,11 +40,11 @@ static int mark_image(struct image_store *s, const char *hex, struct map *blobs,
 static int mark_index(struct image_store *s, const char *hex, struct map *blobs, struct err *err) {
     struct image_pieces p = {0};
     struct err why = {0};
-    int r = image__pieces_list(s, hex, &p, &why);
+    int r = image__blobs_list(s, hex, &p, &why);
     if (r == -EINVAL || r == -EFBIG) return 0;
     if (r < 0) return err_say(err, r, "%s", why.text);
     for (size_t i = 0; r == 0 && i < p.n; i++) r = mark(blobs, p.v[i].hex);
-    image__pieces_fini(&p);
+    image__blobs_fini(&p);
     return r < 0 ? err_set(err, r, "collect garbage") : 0;
 }
 

@@ -56,7 +56,7 @@ struct image_info {
 void image_info_fini(struct image_info *i);
 
 /* A tenant's image quota (quota.h). An image that does not fit with those in use fails with -EDQUOT. */
-struct image_share {
+struct image_quota {
     const char *tenant;        /* "<tenant>@"; NULL: no tenant, other fields ignored */
     uint64_t bytes;            /* quota on this node; 0, UINT64_MAX: unlimited */
     const struct strv *in_use; /* digests that its own tasks name */
@@ -64,17 +64,17 @@ struct image_share {
 /* Like image_take, and charges DIGESTS to the tenant. Another tenant's image must fit with all that this one has
  * taken since its last eviction (-EDQUOT), unless FORCE is set for a task that has already run. -EAGAIN if an image
  * was just removed. Ignores IN_USE. */
-must_use int image_share_take(struct image_store *s, const struct image_share *share,
-                              const struct strv *digests, bool force, struct err *err);
+must_use int image_quota_charge(struct image_store *s, const struct image_quota *share,
+                                const struct strv *digests, bool force, struct err *err);
 /* Registers that TENANT used DIGEST before the store was opened (AS_DISK: in a micro-VM). -ENOMEM. */
-must_use int image_share_recall(struct image_store *s, const char *tenant, const char *digest,
-                                bool as_disk);
+must_use int image_quota_restore(struct image_store *s, const char *tenant, const char *digest,
+                                 bool as_disk);
 /* Appends the least recently used idle images that the tenant added beyond its quota. */
-must_use int image_share_excess(struct image_store *s, const struct image_share *share,
+must_use int image_quota_excess(struct image_store *s, const struct image_quota *share,
                                 struct strv *ret);
 /* Stops charging the tenant for EXCESS and for other tenants' images, unless IN_USE or taken since TAKES. Appends to
  * RET the images to prune: charged to no tenant and not in STARTED. -ENOMEM. */
-must_use int image_share_give_up(struct image_store *s, const struct image_share *share,
+must_use int image_quota_release(struct image_store *s, const struct image_quota *share,
                                  uint64_t takes, const struct strv *excess,
                                  const struct strv *started, struct strv *ret);
 
@@ -106,7 +106,7 @@ struct image_arrival {
     bool (*whole)(void *ctx);
     void (*staged)(void *ctx, int stage);
     void *ctx;
-    struct image_share share;
+    struct image_quota share;
 };
 must_use int image_import_digest(struct image_store *s, int fd, const char *digest,
                                  const struct image_arrival *a, struct image_info *ret,
@@ -135,7 +135,7 @@ enum image_layer_state {
     IMAGE_LAYER_DONE,
     IMAGE_LAYER_WAS_HERE,
 };
-struct image_pull_news {           /* a progress event; one field is set */
+struct image_pull_event {          /* a progress event; one field is set */
     char digest[IMAGE_DIGEST_MAX]; /* the resolved digest */
     char waiting[ERR_TEXT_MAX];    /* reason for a stall; " " when resumed */
     struct {
@@ -151,9 +151,9 @@ struct image_pull_request {
     const char *user, *password, *identity_token; /* optional; never in a log or error */
     bool all_platforms;       /* also store other platforms, for push and save */
     bool unnamed;             /* do not tag the image with the name */
-    struct image_share share; /* whose pull it is; fetch_protocol.h: foreign */
+    struct image_quota share; /* whose pull it is; fetch_protocol.h: foreign */
     /* Progress and cancellation callbacks, run on the calling thread. A true `stopped` gives -ECANCELED. */
-    void (*say)(void *ctx, const struct image_pull_news *n);
+    void (*say)(void *ctx, const struct image_pull_event *n);
     bool (*stopped)(void *ctx);
     void *ctx;
 };
@@ -163,8 +163,8 @@ struct image_pull_request {
 must_use int image_pull(struct image_store *s, const struct image_pull_request *q,
                         struct image_info *ret, struct err *err);
 /* Resolves Q's name to a manifest digest at the registry, without pulling. */
-must_use int image_ask(struct image_store *s, const struct image_pull_request *q,
-                       char ret[static IMAGE_DIGEST_MAX], struct err *err);
+must_use int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
+                                  char ret[static IMAGE_DIGEST_MAX], struct err *err);
 must_use int image_push(struct image_store *s, const struct image_pull_request *q,
                         struct image_info *ret, struct err *err);
 /* Checks Q's credentials at its registry. */
@@ -190,7 +190,7 @@ must_use int image_layers(struct image_store *s, const char *digest, struct strv
  * it fails verification after the store is opened. It is in use while the descriptor is open. With SHARE (optional;
  * IN_USE is ignored), evicts the tenant's unused disks, or returns -EDQUOT. */
 must_use int image_disk(struct image_store *s, const char *digest, int root,
-                        const struct image_share *share, struct err *err);
+                        const struct image_quota *share, struct err *err);
 /* The manifest of the image DIGEST, as it was hashed. *RET is the caller's. */
 must_use int image_read_manifest(struct image_store *s, const char *digest, char **ret,
                                  size_t *ret_n, struct err *err);

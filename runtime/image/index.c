@@ -247,7 +247,7 @@ int image__index_save(int dirfd, const struct image_index *x, struct err *err) {
     auto_json json_t *doc =
         json_pack("{s:i, s:s, s:O, s:{s:s}}", "schemaVersion", 2, "mediaType", IMAGE_TYPE_INDEX,
                   "manifests", list, "annotations", "dev.orlop.check", check);
-    auto_free char *text = doc ? image__doc_text(doc) : NULL;
+    auto_free char *text = doc ? image__json_text(doc) : NULL;
     if (!text) return err_set(err, -ENOMEM, "write the image store's %s", file_name);
     size_t n = strlen(text);
     char *at = find_check(text);

@@ -36,13 +36,13 @@ static struct shape shape_of(const char *s, size_t n) {
     return most;
 }
 
-int image__doc_admit(const char *data, size_t n, const char *what, struct err *err) {
+int image__json_admit(const char *data, size_t n, const char *what, struct err *err) {
     if (n <= IMAGE_TENANT_JSON_MAX && shape_of(data, n).values <= IMAGE_TENANT_VALUES_MAX) return 0;
     return err_say(err, -EFBIG, "the %s of a tenant's image is limited to %d KiB and %d values",
                    what, IMAGE_TENANT_JSON_MAX >> 10, IMAGE_TENANT_VALUES_MAX);
 }
 
-int image__doc_load(const char *data, size_t n, const char *what, json_t **ret, struct err *err) {
+int image__json_load(const char *data, size_t n, const char *what, json_t **ret, struct err *err) {
     if (n > IMAGE_JSON_MAX)
         return err_say(err, -EFBIG, "%s: larger than %d MiB", what, IMAGE_JSON_MAX >> 20);
     if (shape_of(data, n).depth > IMAGE_JSON_DEPTH_MAX)
@@ -63,14 +63,14 @@ static json_t *member(const json_t *obj, const char *key) {
     return json_is_null(v) ? NULL : v;
 }
 
-int image__doc_string(const json_t *obj, const char *key, const char **ret, struct err *err) {
+int image__json_string(const json_t *obj, const char *key, const char **ret, struct err *err) {
     json_t *v = member(obj, key);
     if (v && !json_is_string(v)) return err_set(err, -EINVAL, "\"%s\" must be a string", key);
     *ret = json_string_value(v);
     return 0;
 }
 
-int image__doc_u64(const json_t *obj, const char *key, uint64_t *ret, struct err *err) {
+int image__json_u64(const json_t *obj, const char *key, uint64_t *ret, struct err *err) {
     json_t *v = member(obj, key);
     if (v && (!json_is_integer(v) || json_integer_value(v) < 0))
         return err_set(err, -EINVAL, "\"%s\" must be a whole number of 0 or more", key);
@@ -78,23 +78,23 @@ int image__doc_u64(const json_t *obj, const char *key, uint64_t *ret, struct err
     return 0;
 }
 
-int image__doc_object(const json_t *obj, const char *key, json_t **ret, struct err *err) {
+int image__json_object(const json_t *obj, const char *key, json_t **ret, struct err *err) {
     json_t *v = member(obj, key);
     if (v && !json_is_object(v)) return err_set(err, -EINVAL, "\"%s\" must be an object", key);
     *ret = v;
     return 0;
 }
 
-int image__doc_array(const json_t *obj, const char *key, json_t **ret, struct err *err) {
+int image__json_array(const json_t *obj, const char *key, json_t **ret, struct err *err) {
     json_t *v = member(obj, key);
     if (v && !json_is_array(v)) return err_set(err, -EINVAL, "\"%s\" must be a list", key);
     *ret = v;
     return 0;
 }
 
-int image__doc_strv(const json_t *obj, const char *key, struct strv *ret, struct err *err) {
+int image__json_strv(const json_t *obj, const char *key, struct strv *ret, struct err *err) {
     json_t *a = NULL;
-    int r = image__doc_array(obj, key, &a, err);
+    int r = image__json_array(obj, key, &a, err);
     if (r < 0) return r;
     for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
@@ -105,9 +105,9 @@ int image__doc_strv(const json_t *obj, const char *key, struct strv *ret, struct
     return 0;
 }
 
-int image__doc_keys(const json_t *obj, const char *key, struct strv *ret, struct err *err) {
+int image__json_keys(const json_t *obj, const char *key, struct strv *ret, struct err *err) {
     json_t *o = NULL;
-    int r = image__doc_object(obj, key, &o, err);
+    int r = image__json_object(obj, key, &o, err);
     if (r < 0) return r;
     for (void *i = json_object_iter(o); i; i = json_object_iter_next(o, i)) {
         r = strv_add(ret, json_object_iter_key(i));
@@ -116,7 +116,7 @@ int image__doc_keys(const json_t *obj, const char *key, struct strv *ret, struct
     return 0;
 }
 
-char *image__doc_text(const json_t *j) {
+char *image__json_text(const json_t *j) {
     size_t n = json_dumpb(j, NULL, 0, JSON_COMPACT);
     if (n == 0) return NULL;
     auto_free char *text = mem_alloc(n + 1);

@@ -17,22 +17,24 @@ static inline void image__auto_json(json_t **j) {
 
 /* Applies the stricter tenant limits (-EFBIG), because the agent parses the document repeatedly while other
  * operations wait. */
-must_use int image__doc_admit(const char *data, size_t n, const char *what, struct err *err);
+must_use int image__json_admit(const char *data, size_t n, const char *what, struct err *err);
 
 /* DATA needs no NUL. WHAT names the document in messages. -EINVAL, -EFBIG, -ENOMEM. */
-must_use int image__doc_load(const char *data, size_t n, const char *what, json_t **ret,
-                             struct err *err);
+must_use int image__json_load(const char *data, size_t n, const char *what, json_t **ret,
+                              struct err *err);
 
 /* Members of OBJ. An absent or null one gives NULL (0, nothing added) and success. -EINVAL. */
-must_use int image__doc_string(const json_t *obj, const char *key, const char **ret,
-                               struct err *err);
-must_use int image__doc_u64(const json_t *obj, const char *key, uint64_t *ret, struct err *err);
-must_use int image__doc_object(const json_t *obj, const char *key, json_t **ret, struct err *err);
-must_use int image__doc_array(const json_t *obj, const char *key, json_t **ret, struct err *err);
-must_use int image__doc_strv(const json_t *obj, const char *key, struct strv *ret, struct err *err);
-must_use int image__doc_keys(const json_t *obj, const char *key, struct strv *ret, struct err *err);
+must_use int image__json_string(const json_t *obj, const char *key, const char **ret,
+                                struct err *err);
+must_use int image__json_u64(const json_t *obj, const char *key, uint64_t *ret, struct err *err);
+must_use int image__json_object(const json_t *obj, const char *key, json_t **ret, struct err *err);
+must_use int image__json_array(const json_t *obj, const char *key, json_t **ret, struct err *err);
+must_use int image__json_strv(const json_t *obj, const char *key, struct strv *ret,
+                              struct err *err);
+must_use int image__json_keys(const json_t *obj, const char *key, struct strv *ret,
+                              struct err *err);
 
 /* Compact text, members in the order they were set. NULL when out of memory; mem_free. */
-must_use char *image__doc_text(const json_t *j);
+must_use char *image__json_text(const json_t *j);
 
 #endif

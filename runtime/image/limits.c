@@ -34,7 +34,7 @@ void image__budget_init(struct image_budget *b, const struct image_limits *l, in
 }
 
 /* File systems without a fixed number of inodes say 0 for all of them. */
-int image__limits_look(const struct image_limits *l, unsigned part, int fs, struct err *err) {
+int image__check_space(const struct image_limits *l, unsigned part, int fs, struct err *err) {
     struct statvfs v;
     if (fstatvfs(fs, &v) < 0) return err_set(err, -errno, "check the image store's free space");
     uint64_t available = (uint64_t) v.f_bavail * v.f_frsize;
@@ -52,7 +52,7 @@ static int look(struct image_budget *b, uint64_t n, struct err *err) {
     b->since_look += n;
     if (b->since_look < LOOK_BYTES) return 0;
     b->since_look = 0;
-    return image__limits_look(&b->left, 1, b->fs, err);
+    return image__check_space(&b->left, 1, b->fs, err);
 }
 
 int image__budget_bytes(struct image_budget *b, uint64_t n, struct err *err) {

@@ -51,7 +51,7 @@ struct image_budget {
 };
 
 /* Fails if FS has less than 1/PART of the reserve free. */
-must_use int image__limits_look(const struct image_limits *l, unsigned part, int fs,
+must_use int image__check_space(const struct image_limits *l, unsigned part, int fs,
                                 struct err *err);
 
 void image__budget_init(struct image_budget *b, const struct image_limits *l, int fs);

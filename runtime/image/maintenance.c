@@ -44,7 +44,7 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
     if (r == 0) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);
-    if (r == 0) image__share_adopt(s, e.hex);
+    if (r == 0) image__quota_adopt(s, e.hex);
     return r;
 }
 
@@ -125,7 +125,7 @@ static int choose_oldest(struct image_store *s, const struct prune *p, struct im
                                       .pulled = image__index_is_pulled(x, hex)};
         if (!v[i].used && v[i].pulled) v[i].idle_ms = unused_ms(s, hex);
     }
-    size_t i = image__garbage_next(v, x->n);
+    size_t i = image__evict_next(v, x->n);
     if (i == x->n) return 0;
     char hex[IMAGE_HEX_MAX];
     memcpy(hex, x->v[i].hex, sizeof hex);
@@ -185,8 +185,8 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
 uint64_t image_disk_excess(const struct image_store *s) {
     struct statvfs v;
     if (fstatvfs(s->dir, &v) < 0) return 0;
-    return image__garbage_excess((uint64_t) v.f_blocks * v.f_frsize,
-                                 (uint64_t) v.f_bavail * v.f_frsize);
+    return image__evict_excess((uint64_t) v.f_blocks * v.f_frsize,
+                               (uint64_t) v.f_bavail * v.f_frsize);
 }
 
 /* ---- usage ---- */
@@ -242,11 +242,11 @@ static int one_thing(struct image_store *s, const struct image_usage *u, struct 
 static int each_piece(struct image_store *s, const struct image_usage *u, struct map *things,
                       struct image_usage *add_to, const char *root) {
     struct image_pieces p = {0};
-    int r = image__pieces_list(s, root, &p, NULL);
+    int r = image__blobs_list(s, root, &p, NULL);
     if (r < 0) return r == -ENOMEM ? r : 0; /* a damaged one takes nothing that is known */
     for (size_t i = 0; r == 0 && i < p.n; i++)
         r = one_thing(s, u, things, add_to, false, p.v[i].hex);
-    image__pieces_fini(&p);
+    image__blobs_fini(&p);
     return r;
 }
 

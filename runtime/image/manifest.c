@@ -68,11 +68,11 @@ static int parse_platform(const json_t *obj, struct image_descriptor *d, struct 
     json_t *p = NULL;
     const char *os = NULL, *arch = NULL, *variant = NULL;
     d->fits = true;
-    int r = image__doc_object(obj, "platform", &p, err);
+    int r = image__json_object(obj, "platform", &p, err);
     if (r < 0 || !p) return r;
-    r = image__doc_string(p, "os", &os, err);
-    if (r == 0) r = image__doc_string(p, "architecture", &arch, err);
-    if (r == 0) r = image__doc_string(p, "variant", &variant, err);
+    r = image__json_string(p, "os", &os, err);
+    if (r == 0) r = image__json_string(p, "architecture", &arch, err);
+    if (r == 0) r = image__json_string(p, "variant", &variant, err);
     if (r < 0) return r;
     d->has_platform = true;
     copy_name(os, d->os);
@@ -88,14 +88,14 @@ static int parse_annotations(const json_t *obj, struct image_descriptor *d, stru
     json_t *a = NULL;
     const char *name = NULL, *full = NULL, *removed = NULL, *pulled = NULL, *platforms = NULL;
     const char *index = NULL;
-    int r = image__doc_object(obj, "annotations", &a, err);
+    int r = image__json_object(obj, "annotations", &a, err);
     if (r < 0 || !a) return r;
-    r = image__doc_string(a, "org.opencontainers.image.ref.name", &name, err);
-    if (r == 0) r = image__doc_string(a, "io.containerd.image.name", &full, err);
-    if (r == 0) r = image__doc_string(a, "dev.orlop.removed", &removed, err);
-    if (r == 0) r = image__doc_string(a, "dev.orlop.pulled", &pulled, err);
-    if (r == 0) r = image__doc_string(a, "dev.orlop.platforms", &platforms, err);
-    if (r == 0) r = image__doc_string(a, "dev.orlop.index", &index, err);
+    r = image__json_string(a, "org.opencontainers.image.ref.name", &name, err);
+    if (r == 0) r = image__json_string(a, "io.containerd.image.name", &full, err);
+    if (r == 0) r = image__json_string(a, "dev.orlop.removed", &removed, err);
+    if (r == 0) r = image__json_string(a, "dev.orlop.pulled", &pulled, err);
+    if (r == 0) r = image__json_string(a, "dev.orlop.platforms", &platforms, err);
+    if (r == 0) r = image__json_string(a, "dev.orlop.index", &index, err);
     if (r < 0) return r;
     if (index && strlen(index) == IMAGE_HEX_LEN && image_is_hex(index, IMAGE_HEX_LEN))
         memcpy(d->index, index, sizeof d->index);
@@ -112,9 +112,9 @@ static int parse_descriptor(const json_t *obj, struct image_descriptor *d, struc
     const char *type = NULL, *digest = NULL;
     json_t *size = json_object_get(obj, "size");
     if (!json_is_object(obj)) return err_set(err, -EINVAL, "a descriptor must be an object");
-    int r = image__doc_string(obj, "mediaType", &type, err);
-    if (r == 0) r = image__doc_string(obj, "digest", &digest, err);
-    if (r == 0) r = image__doc_u64(obj, "size", &d->size, err);
+    int r = image__json_string(obj, "mediaType", &type, err);
+    if (r == 0) r = image__json_string(obj, "digest", &digest, err);
+    if (r == 0) r = image__json_u64(obj, "size", &d->size, err);
     if (r < 0) return r;
     if (!digest || !size) return err_set(err, -EINVAL, "a descriptor needs digest and size");
     if (!type) type = "";
@@ -129,7 +129,7 @@ static int parse_descriptor(const json_t *obj, struct image_descriptor *d, struc
 static int parse_descriptors(const json_t *doc, const char *key, size_t max,
                              struct image_descriptor **ret, size_t *ret_n, struct err *err) {
     json_t *list = NULL;
-    int r = image__doc_array(doc, key, &list, err);
+    int r = image__json_array(doc, key, &list, err);
     if (r < 0) return r;
     if (!list) return err_set(err, -EINVAL, "\"%s\" is missing", key);
     size_t n = json_array_size(list);
@@ -154,8 +154,8 @@ static int check_kind(const json_t *doc, enum image_media want, const char **ret
     bool manifests = json_object_get(doc, "manifests") != NULL;
     if (layers && manifests)
         return err_set(err, -EINVAL, "has both \"manifests\" and \"layers\": it is ambiguous");
-    int r = image__doc_u64(doc, "schemaVersion", &version, err);
-    if (r == 0) r = image__doc_string(doc, "mediaType", ret_type, err);
+    int r = image__json_u64(doc, "schemaVersion", &version, err);
+    if (r == 0) r = image__json_string(doc, "mediaType", ret_type, err);
     if (r < 0) return r;
     if (version != 2) return err_set(err, -EINVAL, "schemaVersion must be 2");
     if (*ret_type && media_of(*ret_type) != want)
@@ -167,7 +167,7 @@ static int kind_of(const json_t *doc, enum image_media *ret, struct err *err) {
     const char *type = NULL;
     uint64_t version = 0;
     if (!json_is_object(doc)) return err_set(err, -EINVAL, "must be an object");
-    int r = image__doc_u64(doc, "schemaVersion", &version, err);
+    int r = image__json_u64(doc, "schemaVersion", &version, err);
     if (r < 0) return r;
     if (version == 1)
         return err_set(err, -EINVAL,
@@ -182,7 +182,7 @@ static int kind_of(const json_t *doc, enum image_media *ret, struct err *err) {
 int image__document_kind(const char *data, size_t n, const char *what, enum image_media *ret,
                          struct err *err) {
     auto_json json_t *doc = NULL;
-    int r = image__doc_load(data, n, what, &doc, err);
+    int r = image__json_load(data, n, what, &doc, err);
     if (r < 0) return r;
     r = kind_of(doc, ret, err);
     return r < 0 ? err_wrap(err, r, "%s", what) : 0;
@@ -219,7 +219,7 @@ int image__manifest_parse(const char *data, size_t n, const char *what, struct i
                           struct err *err) {
     auto_json json_t *doc = NULL;
     struct image_manifest m = {0};
-    int r = image__doc_load(data, n, what, &doc, err);
+    int r = image__json_load(data, n, what, &doc, err);
     if (r < 0) return r;
     r = manifest_from(doc, &m, err);
     if (r < 0) {
@@ -253,7 +253,7 @@ int image__index_parse(const char *data, size_t n, const char *what, struct imag
                        struct err *err) {
     auto_json json_t *doc = NULL;
     struct image_index_doc d = {0};
-    int r = image__doc_load(data, n, what, &doc, err);
+    int r = image__json_load(data, n, what, &doc, err);
     if (r < 0) return r;
     r = index_from(doc, &d, err);
     if (r < 0) {
@@ -274,7 +274,7 @@ static int document_from(const json_t *doc, struct image_document *d, struct err
     enum image_media media;
     const char *type = NULL;
     int r = kind_of(doc, &media, err);
-    if (r == 0) r = image__doc_string(doc, "mediaType", &type, err);
+    if (r == 0) r = image__json_string(doc, "mediaType", &type, err);
     if (r < 0) return r;
     d->is_index = media == IMAGE_MEDIA_INDEX;
     if (!type) type = d->is_index ? IMAGE_TYPE_INDEX : IMAGE_TYPE_MANIFEST;
@@ -302,7 +302,7 @@ int image__document_parse(const char *data, size_t n, const char *what, struct i
                           struct err *err) {
     auto_json json_t *doc = NULL;
     struct image_document d = {0};
-    int r = image__doc_load(data, n, what, &doc, err);
+    int r = image__json_load(data, n, what, &doc, err);
     if (r < 0) return r;
     r = document_from(doc, &d, err);
     if (r < 0) {
@@ -334,7 +334,7 @@ static int make(const char *type, const struct image_descriptor *config,
     auto_json json_t *doc = json_pack("{s:i, s:s, s:o, s:O}", "schemaVersion", 2, "mediaType", type,
                                       "config", descriptor_json(config), "layers", list);
     if (!doc) return -ENOMEM;
-    *ret = image__doc_text(doc);
+    *ret = image__json_text(doc);
     return *ret ? 0 : -ENOMEM;
 }
 

@@ -41,7 +41,7 @@ int image__process_start(struct image_stage *g, const char *verb, const char *wh
     return own_verb && own_what ? spawn(argv, in, ret, err) : err_set(err, -ENOMEM, "import");
 }
 
-int image__process_hear(const struct image_process *p, struct image_worker_message *ret) {
+int image__process_recv(const struct image_process *p, struct image_worker_message *ret) {
     if (recv(p->control, ret, sizeof *ret, 0) != sizeof *ret) return 0;
     ret->err.text[sizeof ret->err.text - 1] = 0;
     return 1;

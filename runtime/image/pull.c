@@ -56,7 +56,7 @@ static bool leads_to(const char *text, size_t n, const char *hex,
 }
 
 /* The documents from the digest that was asked for, if one was, to the manifest: each names the next. */
-static int check_documents(int fd, const struct fetch_answer *a, const struct fetch_image *image,
+static int check_documents(int fd, const struct fetch_reply *a, const struct fetch_image *image,
                            struct found *ret, struct err *err) {
     auto_free char *before = NULL;
     size_t n_before = 0;
@@ -70,7 +70,7 @@ static int check_documents(int fd, const struct fetch_answer *a, const struct fe
         bool asked = i ? leads_to(before, n_before, ret->hex, ret->platforms)
                        : !*image->hex || str_eq(image->hex, ret->hex);
         if (r < 0 || !asked) return err_say(err, -EBADMSG, "received another image's manifest");
-        if (image->foreign && (r = image__doc_admit(text, n, "index or manifest", err)) < 0)
+        if (image->foreign && (r = image__json_admit(text, n, "index or manifest", err)) < 0)
             return r;
         if (i == 1) {
             ret->index = steal_ptr(&before);
@@ -87,7 +87,7 @@ static int check_documents(int fd, const struct fetch_answer *a, const struct fe
 }
 
 static void say_waiting(const struct image_pull_request *q, const char *why) {
-    struct image_pull_news n = {0};
+    struct image_pull_event n = {0};
     if (!q->say) return;
     (void) snprintf(n.waiting, sizeof n.waiting, "%s", *why ? why : " ");
     q->say(q->ctx, &n);
@@ -102,12 +102,12 @@ static int wait_for(const struct image_pull_request *q, struct pollfd *fds, nfds
 }
 
 static int hear_found(const struct image_pull_request *q, const struct image_fetcher *f,
-                      struct fetch_answer *ret, struct err *err) {
+                      struct fetch_reply *ret, struct err *err) {
     struct pollfd p = {.fd = f->control, .events = POLLIN};
     int64_t end = clock_mono_ms() + FETCH_SILENT_MS;
     while (clock_mono_ms() < end) {
         int r = wait_for(q, &p, 1, err);
-        if (r > 0) r = image__fetcher_hear(f, ret, err);
+        if (r > 0) r = image__fetcher_recv(f, ret, err);
         if (r < 0) return r;
         if (!p.revents) continue;
         if (ret->kind == FETCH_FOUND) return 0;
@@ -120,7 +120,7 @@ static int hear_found(const struct image_pull_request *q, const struct image_fet
 /* Starts F. RET's text is NULL when the name means what it did: KNOWN. */
 static int find(const struct image_pull_request *q, const struct fetch_image *i,
                 struct image_fetcher *f, struct found *ret, struct err *err) {
-    struct fetch_answer a = {0};
+    struct fetch_reply a = {0};
     auto_fd int fd = memfd_create("manifest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "make a file");
     int r = image__fetcher_start(i, fd, f, err);
@@ -159,7 +159,7 @@ int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind k
         (struct pull_blob){.kind = kind, .size = d->size, .state = IMAGE_LAYER_WAITING, .part = -1};
     memcpy(b->hex, d->hex, sizeof b->hex);
     if (kind == PULL_DOCUMENT) memcpy(b->type, d->type, sizeof b->type);
-    pull__say(p, b, 0);
+    pull__report(p, b, 0);
     return 0;
 }
 
@@ -173,7 +173,7 @@ static int list_blobs(struct pull *p, const struct found *f, struct err *err) {
 }
 
 /* Before a long download finds out. What is unpacked comes on top, and is watched while it does. */
-int pull__check_room(const struct pull *p, struct err *err) {
+int pull__check_space(const struct pull *p, struct err *err) {
     const struct image_store *s = p->store;
     uint64_t need = 0;
     struct statvfs v;
@@ -198,7 +198,7 @@ int pull__check_room(const struct pull *p, struct err *err) {
 
 int pull__charge(struct pull *p, uint64_t bytes, struct err *err) {
     if (!p->room) return 0;
-    if (bytes >= p->stage.room) return image__share_exceeded(&p->request->share, p->room, err);
+    if (bytes >= p->stage.room) return image__quota_exceeded(&p->request->share, p->room, err);
     p->stage.room -= bytes;
     return 0;
 }
@@ -214,9 +214,9 @@ static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
 /* All blobs are charged now, layers one after the other, as they are unpacked. What the tenant's other pulls have left
  * behind counts for nothing, so it goes. */
 static int begin_share(struct pull *p, struct err *err) {
-    const struct image_share *share = &p->request->share;
+    const struct image_quota *share = &p->request->share;
     p->stage.foreign = share->tenant != NULL;
-    int r = image__share_room(p->store, share, &p->room, err);
+    int r = image__quota_left(p->store, share, &p->room, err);
     if (r < 0 || !p->room) return r;
     p->stage.room = p->room;
     p->processes_max = 1;
@@ -235,14 +235,14 @@ static struct pull_blob *loading(struct pull *p, const char *hex) {
 }
 
 static int hear_fetcher(struct pull *p, struct err *err) {
-    struct fetch_answer a;
-    int r = image__fetcher_hear(&p->fetcher, &a, err);
+    struct fetch_reply a;
+    int r = image__fetcher_recv(&p->fetcher, &a, err);
     struct pull_blob *b = loading(p, a.hex);
     p->heard_ms = clock_mono_ms();
     if (r < 0 && b) pull__stop(p, b, false); /* it is not what it should be */
     if (r < 0) return r;
     if (a.kind == FETCH_WAITING) say_waiting(p->request, a.err.text);
-    if (a.kind == FETCH_BYTES && b) pull__say(p, b, a.bytes);
+    if (a.kind == FETCH_BYTES && b) pull__report(p, b, a.bytes);
     return a.kind == FETCH_LOADED && b ? pull__loaded(p, b, err) : 0;
 }
 
@@ -259,7 +259,7 @@ static int watch(const struct pull *p, struct err *err) {
     }
     if (waits && clock_mono_ms() - p->heard_ms > FETCH_SILENT_MS)
         return err_say(err, -ETIMEDOUT, "orlop-fetch stopped responding");
-    return image__limits_look(&p->store->limits, 2, p->store->tmp, err);
+    return image__check_space(&p->store->limits, 2, p->store->tmp, err);
 }
 
 static int wait_for_news(struct pull *p, struct err *err) {
@@ -367,7 +367,7 @@ static int bring_and_commit(struct pull *p, const struct image_index *x, struct 
         if (r < 0) return r;
         pthread_mutex_lock(&p->store->ingest);
         bool all = has_all(p);
-        if (all) r = image__share_commit(&p->stage, &p->request->share, x, ret, err);
+        if (all) r = image__quota_commit(&p->stage, &p->request->share, x, ret, err);
         pthread_mutex_unlock(&p->store->ingest);
         if (all) return r;
     }
@@ -390,9 +390,9 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     char hex[IMAGE_HEX_MAX];
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
-    const struct image_share *share = &p->request->share;
-    int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
-    r = r < 0 ? err_set(err, r, "list the tenant's layers") : pull__check_room(p, err);
+    const struct image_quota *share = &p->request->share;
+    int r = share->tenant ? image__quota_layers(p->store, share, &p->own_layers) : 0;
+    r = r < 0 ? err_set(err, r, "list the tenant's layers") : pull__check_space(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
     if (r == 0) r = begin_share(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
@@ -412,7 +412,7 @@ static bool has_image(struct image_store *s, const char *hex) {
 }
 
 static void say_found(const struct pull *p, const char *hex) {
-    struct image_pull_news n = {0};
+    struct image_pull_event n = {0};
     (void) snprintf(n.digest, sizeof n.digest, "sha256:%s", hex);
     if (p->request->say) p->request->say(p->request->ctx, &n);
 }
@@ -428,9 +428,9 @@ static int take_known(const struct pull *p, const char *hex, const struct image_
     image_info_fini(&known);
     if (r == 0) r = image__import_names(s, x, err);
     if (r == 0) r = image__info(s, hex, false, ret, err);
-    if (r == 0 && p->request->share.tenant) image__share_keep(s, &p->request->share, ret->digest);
+    if (r == 0 && p->request->share.tenant) image__quota_keep(s, &p->request->share, ret->digest);
     if (r < 0 || p->request->share.tenant) return r;
-    image__share_adopt(s, hex);
+    image__quota_adopt(s, hex);
     (void) utimensat(s->blobs, hex, NULL, 0); /* image_age_ms: better older than not */
     return 0;
 }
@@ -510,8 +510,8 @@ static int move_name(struct image_store *s, const struct image_pull_request *q,
     return r == -ENOENT ? 0 : r; /* removed just now */
 }
 
-int image_ask(struct image_store *s, const struct image_pull_request *q,
-              char ret[static IMAGE_DIGEST_MAX], struct err *err) {
+int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
+                         char ret[static IMAGE_DIGEST_MAX], struct err *err) {
     struct image_fetcher fetcher = {.control = -1};
     struct found f = {0};
     char here[IMAGE_HEX_MAX] = "";

@@ -38,7 +38,7 @@ struct pull {
     struct image_manifest manifest;
     struct image_platform platform;
     unsigned processes_max;
-    struct strv own_layers; /* image__share_layers */
+    struct strv own_layers; /* image__quota_layers */
     uint64_t room;          /* that the tenant's share leaves to this image; 0: there is no limit */
     int64_t heard_ms;       /* time of the fetcher's last message */
 };
@@ -49,7 +49,7 @@ must_use int pull__add(struct pull *p, const struct image_descriptor *d, enum pu
 /* True if the pull may reuse the store's layer DIFF, or blob B if DIFF is "". */
 bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff);
 /* Checks that the remaining blobs fit on the disk. */
-must_use int pull__check_room(const struct pull *p, struct err *err);
+must_use int pull__check_space(const struct pull *p, struct err *err);
 
 /* The image takes BYTES more of the tenant's share. -EDQUOT. */
 must_use int pull__charge(struct pull *p, uint64_t bytes, struct err *err);
@@ -63,6 +63,6 @@ must_use int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err);
 /* Cancels B. KEEP preserves its partial download. */
 void pull__stop(struct pull *p, struct pull_blob *b, bool keep);
 struct image_part pull__part(const struct pull *p, const struct pull_blob *b);
-void pull__say(const struct pull *p, const struct pull_blob *b, uint64_t bytes);
+void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t bytes);
 
 #endif

@@ -20,8 +20,8 @@
 #include "runtime/image/platform.h"
 #include "runtime/image/pull.h"
 
-void pull__say(const struct pull *p, const struct pull_blob *b, uint64_t bytes) {
-    struct image_pull_news n = {.layer = {.state = b->state, .bytes = bytes, .total = b->size}};
+void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t bytes) {
+    struct image_pull_event n = {.layer = {.state = b->state, .bytes = bytes, .total = b->size}};
     bool shown =
         b->kind == PULL_LAYER || b->kind == PULL_KEPT; /* the others are nothing to people */
     if (!shown || !p->request->say) return;
@@ -35,7 +35,7 @@ struct image_part pull__part(const struct pull *p, const struct pull_blob *b) {
 
 static void become(struct pull *p, struct pull_blob *b, enum image_layer_state state) {
     b->state = state;
-    pull__say(p, b, state == IMAGE_LAYER_LOADING ? 0 : b->size);
+    pull__report(p, b, state == IMAGE_LAYER_LOADING ? 0 : b->size);
 }
 
 static unsigned count(const struct pull *p, enum image_layer_state state) {
@@ -165,7 +165,7 @@ static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
     struct image_config_doc c = {0};
     int r = read_text(p, b, "image's config", &text, err);
     if (r < 0) return r;
-    if (p->request->share.tenant) r = image__doc_admit(text, b->size, "config", err);
+    if (p->request->share.tenant) r = image__json_admit(text, b->size, "config", err);
     if (r == 0) r = image__config_parse(text, b->size, "image config", &c, err);
     if (r == 0) r = check_config(p, &c, err);
     if (r == 0) r = set_diffs(p, &c, err);
@@ -187,7 +187,7 @@ static int read_document(struct pull *p, struct pull_blob *b, struct err *err) {
     enum pull_kind kind = d.is_index ? PULL_DOCUMENT : PULL_KEPT;
     for (size_t i = 0; r == 0 && i < d.n; i++) r = pull__add(p, &d.v[i], kind, err);
     image__document_fini(&d);
-    return r < 0 ? r : pull__check_room(p, err);
+    return r < 0 ? r : pull__check_space(p, err);
 }
 
 /* Nobody unpacks it, so its digest is seen here. */
@@ -233,7 +233,7 @@ static uint64_t layer_bytes(struct pull *p, const char *diff) {
 
 int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err) {
     struct image_worker_message m;
-    bool done = image__process_hear(&b->process, &m) > 0;
+    bool done = image__process_recv(&b->process, &m) > 0;
     int r = done && m.err.code < 0 ? err_say(err, m.err.code, "%s", m.err.text) : 0;
     b->state = IMAGE_LAYER_LOADED; /* there is no process to stop any more */
     r = image__process_end(&b->process, r, done, err);

@@ -25,7 +25,7 @@ struct push {
 
 static void say(const struct push *p, const char *hex, enum image_layer_state state,
                 uint64_t bytes) {
-    struct image_pull_news n = {.layer = {.state = state, .bytes = bytes}};
+    struct image_pull_event n = {.layer = {.state = state, .bytes = bytes}};
     for (size_t i = 0; p->request->say && i < p->pieces.n; i++) {
         if (!str_eq(p->pieces.v[i].hex, hex)) continue;
         (void) snprintf(n.layer.id, sizeof n.layer.id, "%.12s", hex);
@@ -35,7 +35,7 @@ static void say(const struct push *p, const char *hex, enum image_layer_state st
     }
 }
 
-static int hear(struct push *p, struct fetch_answer *ret, struct err *err) {
+static int hear(struct push *p, struct fetch_reply *ret, struct err *err) {
     struct pollfd f = {.fd = p->fetcher.control, .events = POLLIN};
     const struct image_pull_request *q = p->request;
     for (;;) {
@@ -44,9 +44,9 @@ static int hear(struct push *p, struct fetch_answer *ret, struct err *err) {
         int r = poll(&f, 1, TICK_MS);
         if (r < 0 && errno != EINTR) return err_set(err, -errno, "poll");
         if (r <= 0) continue;
-        r = image__fetcher_hear(&p->fetcher, ret, err);
+        r = image__fetcher_recv(&p->fetcher, ret, err);
         if (r < 0 || ret->kind != FETCH_WAITING) return r;
-        struct image_pull_news n = {0};
+        struct image_pull_event n = {0};
         (void) snprintf(n.waiting, sizeof n.waiting, "%s", *ret->err.text ? ret->err.text : " ");
         if (q->say) q->say(q->ctx, &n);
     }
@@ -103,7 +103,7 @@ static void find_source(const struct push *p, struct fetch_image *i) {
 
 /* Until the registry has let us in. */
 static int greet(struct push *p, struct fetch_image *i, enum fetch_mode mode, struct err *err) {
-    struct fetch_answer a = {0};
+    struct fetch_reply a = {0};
     auto_fd int none = memfd_create("manifest", MFD_CLOEXEC);
     i->mode = mode;
     int r = none < 0 ? err_set(err, -errno, "make a file")
@@ -123,7 +123,7 @@ static int order(struct push *p, const struct image_piece *piece, struct err *er
 }
 
 /* Until one is there. */
-static int wait_for_one(struct push *p, struct fetch_answer *ret, struct err *err) {
+static int wait_for_one(struct push *p, struct fetch_reply *ret, struct err *err) {
     for (;;) {
         int r = hear(p, ret, err);
         if (r < 0) return r;
@@ -133,7 +133,7 @@ static int wait_for_one(struct push *p, struct fetch_answer *ret, struct err *er
 }
 
 static int push_blobs(struct push *p, struct err *err) {
-    struct fetch_answer a = {0};
+    struct fetch_reply a = {0};
     size_t next = 0, under_way = 0;
     for (int r = 0;;) {
         for (; r == 0 && next < p->pieces.n && under_way < FETCH_AT_ONCE; next++) {
@@ -153,7 +153,7 @@ static int push_blobs(struct push *p, struct err *err) {
 static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < p->pieces.n; i++) {
-        struct fetch_answer a = {0};
+        struct fetch_reply a = {0};
         if (!p->pieces.v[i].document) continue;
         r = order(p, &p->pieces.v[i], err);
         if (r == 0) r = wait_for_one(p, &a, err);
@@ -164,7 +164,7 @@ static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct
 
 static int push_held(struct push *p, const struct image_entry *e, struct fetch_image *i,
                      char ret[static IMAGE_HEX_MAX], struct err *err) {
-    int r = image__pieces_list(p->store, image__root_of(e), &p->pieces, err);
+    int r = image__blobs_list(p->store, image__root_of(e), &p->pieces, err);
     if (r == 0) find_source(p, i);
     if (r == 0) r = greet(p, i, FETCH_PUSH, err);
     if (r == 0) r = push_blobs(p, err);
@@ -194,7 +194,7 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
     }
     explicit_bzero(&i->login, sizeof i->login);
     image__fetcher_end(&p.fetcher);
-    image__pieces_fini(&p.pieces);
+    image__blobs_fini(&p.pieces);
     return r;
 }
 

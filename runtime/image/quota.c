@@ -23,7 +23,7 @@ enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = IMAGE_TENANT_XATTR_MAX };
 static const char mark[] = IMAGE_TENANT_XATTR;
 static const char given_up[] = "@"; /* as a mark: who brought it has shed it */
 
-static bool is_limited(const struct image_share *share) {
+static bool is_limited(const struct image_quota *share) {
     return share->tenant && share->bytes && share->bytes != UINT64_MAX;
 }
 
@@ -143,7 +143,7 @@ static int add_layers(struct image_store *s, const struct own *o, struct strv *r
     return r;
 }
 
-int image__share_layers(struct image_store *s, const struct image_share *share, struct strv *ret) {
+int image__quota_layers(struct image_store *s, const struct image_quota *share, struct strv *ret) {
     auto_free struct own *v = NULL;
     size_t n = 0;
     int r = list_own(s, share->tenant, NULL, &v, &n);
@@ -279,7 +279,7 @@ uint64_t image_taken_changes(const struct image_store *s) {
 
 /* --- room ------------------------------------------------------------------------------------ */
 
-int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err) {
+int image__quota_exceeded(const struct image_quota *share, uint64_t room, struct err *err) {
     return err_say(err, -EDQUOT,
                    "the image would exceed the disk quota of tenant %.*s: its images may take %llu "
                    "MiB on a node, compressed plus unpacked; %llu MiB are taken by those in use",
@@ -292,7 +292,7 @@ static int say_not_yet(struct err *err) {
     return err_say(err, -EAGAIN, "the tenant's unused images must be evicted first: try again");
 }
 
-static int say_too_many(const struct image_store *s, const struct image_share *share,
+static int say_too_many(const struct image_store *s, const struct image_quota *share,
                         struct err *err) {
     return err_say(err, -EDQUOT, "tenant %.*s may use no more than %zu images on this node",
                    (int) strcspn(share->tenant, "@"), share->tenant, s->limits.tenant_images);
@@ -307,14 +307,14 @@ static int check_index(struct image_store *s, struct err *err) {
 }
 
 /* V: those in use first. */
-static int check_number(const struct image_store *s, const struct image_share *share,
+static int check_number(const struct image_store *s, const struct image_quota *share,
                         const struct own *v, size_t n, struct err *err) {
     const size_t most = s->limits.tenant_images;
     if (n < most) return 0;
     return v[most - 1].in_use ? say_too_many(s, share, err) : say_not_yet(err);
 }
 
-int image__share_room(struct image_store *s, const struct image_share *share, uint64_t *ret,
+int image__quota_left(struct image_store *s, const struct image_quota *share, uint64_t *ret,
                       struct err *err) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
@@ -333,14 +333,14 @@ int image__share_room(struct image_store *s, const struct image_share *share, ui
     }
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "measure the tenant's images");
-    if (used >= share->bytes) return image__share_exceeded(share, 0, err);
+    if (used >= share->bytes) return image__quota_exceeded(share, 0, err);
     /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
     if (w.bytes / 2 > share->bytes) return say_not_yet(err);
     *ret = share->bytes - used;
     return 0;
 }
 
-int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret) {
+int image__quota_disk_limit(struct image_store *s, const char *hex, uint64_t *ret) {
     enum { SLACK_BYTES = 64 << 20 }; /* for the file system's own records */
     struct own o = {0};
     struct scale w = {0};
@@ -363,8 +363,8 @@ static bool disk_is_used(struct image_store *s, const struct own *o, int fd) {
     return false;
 }
 
-int image__share_shed_disks(struct image_store *s, const struct image_share *share, const char *hex,
-                            struct err *err) {
+int image__quota_evict_disks(struct image_store *s, const struct image_quota *share,
+                             const char *hex, struct err *err) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
     uint64_t used = 0;
@@ -388,10 +388,10 @@ int image__share_shed_disks(struct image_store *s, const struct image_share *sha
             s->changes++;
         }
     }
-    return used < share->bytes ? 0 : image__share_exceeded(share, 0, err);
+    return used < share->bytes ? 0 : image__quota_exceeded(share, 0, err);
 }
 
-bool image__share_has_disk(struct image_store *s, const struct image_share *share,
+bool image__quota_has_disk(struct image_store *s, const struct image_quota *share,
                            const char *hex) {
     return own_of(s, hex, share->tenant).as_disk;
 }
@@ -399,7 +399,7 @@ bool image__share_has_disk(struct image_store *s, const struct image_share *shar
 /* --- taking and giving up -------------------------------------------------------------------- */
 
 /* What the tenant has taken, and DIGESTS: do they fit? */
-static int check_take(struct image_store *s, const struct image_share *share,
+static int check_take(struct image_store *s, const struct image_quota *share,
                       const struct strv *digests, struct err *err) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
@@ -421,7 +421,7 @@ static int check_take(struct image_store *s, const struct image_share *share,
     }
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "measure the tenant's images");
-    if (w.bytes > share->bytes) return image__share_exceeded(share, room, err);
+    if (w.bytes > share->bytes) return image__quota_exceeded(share, room, err);
     return taken > s->limits.tenant_images ? say_too_many(s, share, err) : 0;
 }
 
@@ -432,8 +432,8 @@ static int add_user(struct image_store *s, const char *tenant, const char *diges
     return r;
 }
 
-int image_share_take(struct image_store *s, const struct image_share *share,
-                     const struct strv *digests, bool force, struct err *err) {
+int image_quota_charge(struct image_store *s, const struct image_quota *share,
+                       const struct strv *digests, bool force, struct err *err) {
     bool of_others = false;
     for (size_t i = 0; !force && !of_others && i < digests->n; i++) {
         const char *hex = digests->v[i] + PREFIX_LEN;
@@ -451,17 +451,17 @@ int image_share_take(struct image_store *s, const struct image_share *share,
     return r;
 }
 
-void image__share_keep(struct image_store *s, const struct image_share *share, char *digest) {
-    (void) !image_share_take(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
+void image__quota_keep(struct image_store *s, const struct image_quota *share, char *digest) {
+    (void) !image_quota_charge(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
 }
 
-int image_share_recall(struct image_store *s, const char *tenant, const char *digest,
-                       bool as_disk) {
+int image_quota_restore(struct image_store *s, const char *tenant, const char *digest,
+                        bool as_disk) {
     int r = str_starts(digest, "sha256:") ? add_user(s, tenant, digest, as_disk) : 0;
     return r == -ENOENT ? 0 : r;
 }
 
-int image_share_excess(struct image_store *s, const struct image_share *share, struct strv *ret) {
+int image_quota_excess(struct image_store *s, const struct image_quota *share, struct strv *ret) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
     size_t n = 0;
@@ -504,7 +504,7 @@ static bool counts_for_none(struct image_store *s, const char *hex) {
     return !has_users && is_marked(s, hex, given_up) && is_of_tenants(s, hex);
 }
 
-int image_share_give_up(struct image_store *s, const struct image_share *share, uint64_t takes,
+int image_quota_release(struct image_store *s, const struct image_quota *share, uint64_t takes,
                         const struct strv *excess, const struct strv *started, struct strv *ret) {
     struct image_index x = {0};
     struct map used = {0}, beyond = {0}, kept = {0};
@@ -540,7 +540,7 @@ static void drop_mark(int dir, const char *hex, const char *name) {
     if (fd >= 0) (void) fremovexattr(fd, name); /* most have none */
 }
 
-void image__share_adopt(struct image_store *s, const char *hex) {
+void image__quota_adopt(struct image_store *s, const char *hex) {
     struct image_manifest m = {0};
     struct image_config_doc c = {0};
     drop_mark(s->blobs, hex, mark);
@@ -556,7 +556,7 @@ void image__share_adopt(struct image_store *s, const char *hex) {
     image__config_doc_fini(&c);
 }
 
-int image__share_commit(struct image_stage *g, const struct image_share *share,
+int image__quota_commit(struct image_stage *g, const struct image_quota *share,
                         const struct image_index *found, struct image_info *ret, struct err *err) {
     struct image_store *s = g->store;
     pthread_mutex_lock(&s->mutex);
@@ -566,8 +566,8 @@ int image__share_commit(struct image_stage *g, const struct image_share *share,
     bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
     int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;
     if (r == 0) r = image__import_commit(g, found, ret, err);
-    if (r == 0 && marks) image__share_keep(s, share, ret->digest);
+    if (r == 0 && marks) image__quota_keep(s, share, ret->digest);
     for (size_t i = 0; r == 0 && !share->tenant && i < found->n; i++)
-        image__share_adopt(s, found->v[i].hex);
+        image__quota_adopt(s, found->v[i].hex);
     return r;
 }

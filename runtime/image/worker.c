@@ -21,7 +21,7 @@ static int await(struct image_store *s, int control, int minutes, struct err *er
     struct pollfd p = {.fd = control, .events = POLLIN};
     for (int64_t end = clock_mono_ms() + minutes * INT64_C(60000); clock_mono_ms() < end;) {
         if (poll(&p, 1, TICK_MS) > 0) return 0;
-        int r = image__limits_look(&s->limits, 2, s->tmp, err);
+        int r = image__check_space(&s->limits, 2, s->tmp, err);
         if (r < 0) return r;
     }
     return err_say(err, -ETIMEDOUT, "orlop-import timed out after %d minutes", minutes);
@@ -31,7 +31,7 @@ static int await(struct image_store *s, int control, int minutes, struct err *er
 static int receive(struct image_store *s, const struct image_process *p, int minutes,
                    struct image_worker_message *m, struct err *err) {
     int r = await(s, p->control, minutes, err);
-    return r < 0 ? r : image__process_hear(p, m);
+    return r < 0 ? r : image__process_recv(p, m);
 }
 
 static int converse(struct image_store *s, const struct image_process *p,

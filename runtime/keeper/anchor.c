@@ -44,8 +44,8 @@ static void stop(struct anchor *a, bool keeper_too) {
     a->stop_keeper = keeper_too;
     a->deadline_ms = a->now_ms + ANCHOR_STOP_MS;
     process_notify("STOPPING=1");
-    anchor__roles_adopt(a);   /* who is not known yet ends as well */
-    anchor__held_farewell(a); /* in both cases: it must not start another anchor */
+    anchor__roles_adopt(a);      /* who is not known yet ends as well */
+    anchor__fdstore_farewell(a); /* in both cases: it must not start another anchor */
     anchor__role_signal(a, ROLE_HTTP, SIGTERM);
     anchor__role_signal(a, ROLE_AGENT, SIGTERM);
     anchor__role_signal(a, ROLE_SCHEDULER, SIGTERM);
@@ -76,7 +76,7 @@ static void give_up_draining(struct anchor *a) {
 }
 
 void anchor__on_role_end(struct anchor *a, enum role_id id, int wait_status) {
-    if (id == ROLE_KEEPER) anchor__held_rest(a);
+    if (id == ROLE_KEEPER) anchor__fdstore_rest(a);
     if (a->phase == ANCHOR_DRAINING && id == ROLE_AGENT) {
         if (wait_status == 0)
             stop(a, true);
@@ -206,7 +206,7 @@ static int timeout_ms(const struct anchor *a) {
 static void turn(struct anchor *a) {
     if (a->reap_ms <= a->now_ms) reap(a);
     anchor__roles_turn(a);
-    anchor__held_turn(a);
+    anchor__fdstore_turn(a);
     anchor__lease_turn(a);
     deadline(a);
     if (!a->ready && a->keeper.ready) {

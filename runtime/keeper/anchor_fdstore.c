@@ -38,9 +38,9 @@ static void drop(struct anchor *a, const char *name) {
     struct held *h = map_del(&a->held, name);
     if (!h) return;
     (void) loop_release(&a->loop, &h->process);
-    watchdog_enter(&a->paths, ""); /* the last close of a FIFO takes its lock */
+    fifo_watchdog_enter(&a->paths, ""); /* the last close of a FIFO takes its lock */
     fd_close(&h->fd);
-    watchdog_leave();
+    fifo_watchdog_leave();
     loop_free_later(&a->loop, &h->garbage, h);
 }
 
@@ -49,7 +49,7 @@ static void drop(struct anchor *a, const char *name) {
 static void record(struct anchor *a, struct held *h) {
     struct record_exit rec = {
         .start_ticks = h->start_ticks, .time_unix_ns = clock_unix_ns(), .pid = h->pid, .known = 1};
-    if (!reap_ask(h->fd, &rec.wait_status)) return;
+    if (!reap_status(h->fd, &rec.wait_status)) return;
     int r = records_add_exit(&a->records, &rec); /* twice is as good as once */
     if (r < 0) log_error("exit.record", "pid=%d err=\"%s\"", (int) h->pid, err_text(r));
     h->reaped = r < 0;
@@ -63,7 +63,7 @@ static void on_reaped(struct loop_source *s, uint32_t events) {
     if (!h->anchor->keeper.ready || !h->named) record(h->anchor, h); /* else the keeper sees it */
 }
 
-static void watch(struct anchor *a, struct held *h, const struct hold_record *r) {
+static void watch(struct anchor *a, struct held *h, const struct fdstore_record *r) {
     h->pid = r->pid;
     h->start_ticks = r->start_ticks;
     if (loop_add(&a->loop, &h->process, h->fd, 0, on_reaped) < 0) /* POLLHUP comes always */
@@ -73,13 +73,13 @@ static void watch(struct anchor *a, struct held *h, const struct hold_record *r)
 /* ---- records ---- */
 
 /* TAKES FD. */
-static void hold(struct anchor *a, const struct hold_record *r, int fd) {
+static void hold(struct anchor *a, const struct fdstore_record *r, int fd) {
     const char *name = r->name;
     drop(a, name);
     struct held *h = mem_alloc(sizeof *h);
     if (h) *h = (struct held){.anchor = a, .fd = fd, .named = true};
     if (h && map_set(&a->held, name, h) == 0) {
-        if (str_ends(name, HOLD_PROCESS)) watch(a, h, r);
+        if (str_ends(name, FDSTORE_PROCESS)) watch(a, h, r);
         return;
     }
     log_error("held.lost", "name=\"%s\" err=\"out of memory\"", name);
@@ -106,8 +106,8 @@ static void drop_unnamed(struct anchor *a) {
     }
 }
 
-static void tell(struct anchor *a, enum hold_op op, const char *name, int fd) {
-    struct hold_record r = {.magic = HOLD_MAGIC, .op = op};
+static void tell(struct anchor *a, enum fdstore_op op, const char *name, int fd) {
+    struct fdstore_record r = {.magic = FDSTORE_MAGIC, .op = op};
     strncpy(r.name, name, sizeof r.name - 1);
     int e = a->keeper.ready ? outq_send(&a->to_keeper, a->keeper.fd, &r, sizeof r, fd) : 0;
     if (e < 0 && e != -EPIPE) log_warn("held.tell", "op=%d err=\"%s\"", op, err_text(e));
@@ -119,7 +119,7 @@ static void give(struct anchor *a, const char *name) {
     struct held *h = map_get(&a->held, name);
     if (!h) return;
     h->named = true;
-    tell(a, HOLD_GIVE, name, h->fd);
+    tell(a, FDSTORE_GIVE, name, h->fd);
 }
 
 /* ---- the lease ---- */
@@ -167,7 +167,7 @@ static void upgrade_keeper(struct anchor *a) {
     auto_fd int ours = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int same = its < 0 || ours < 0 ? -ENOENT : process_same_file(its, ours);
     if (same == 1) return;
-    if (same == 0) tell(a, HOLD_UPGRADE, "", ours);
+    if (same == 0) tell(a, FDSTORE_UPGRADE, "", ours);
     log_info("keeper.upgrade", "pid=%d asked=\"%s\"", (int) a->roles[ROLE_KEEPER].pid,
              same == 0 ? "yes" : err_text(same));
 }
@@ -178,24 +178,24 @@ static void keeper_gone(struct anchor *a) {
     a->next_connect_ms = a->now_ms;
 }
 
-static void on_record(struct anchor *a, struct hold_record *r, int *fd) {
+static void on_record(struct anchor *a, struct fdstore_record *r, int *fd) {
     r->name[sizeof r->name - 1] = 0;
     switch (r->op) {
-    case HOLD_HOLD:
+    case FDSTORE_HOLD:
         if (*fd >= 0) hold(a, r, steal_fd(fd));
         break;
-    case HOLD_DROP:
+    case FDSTORE_DROP:
         drop(a, r->name);
         break;
-    case HOLD_LEASE:
+    case FDSTORE_LEASE:
         lease(a, r->name);
         break;
-    case HOLD_ASK:
+    case FDSTORE_ASK:
         give(a, r->name);
         break;
-    case HOLD_SYNC:
+    case FDSTORE_SYNC:
         drop_unnamed(a);
-        tell(a, HOLD_SYNCED, "", -1);
+        tell(a, FDSTORE_SYNCED, "", -1);
         upgrade_keeper(a);
         break;
     default:
@@ -205,12 +205,12 @@ static void on_record(struct anchor *a, struct hold_record *r, int *fd) {
 
 /* One record. False: there is no more for now, or for ever. */
 static bool take(struct anchor *a) {
-    struct hold_record r;
+    struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
     int n = packet_receive(a->keeper.fd, &r, sizeof r, fds, &n_fds);
     if (n == -EAGAIN) return false;
-    if (n == sizeof r && r.magic == HOLD_MAGIC && n_fds <= 1) {
+    if (n == sizeof r && r.magic == FDSTORE_MAGIC && n_fds <= 1) {
         int fd = n_fds ? fds[0] : -1;
         on_record(a, &r, &fd);
         fd_close(&fd);
@@ -235,7 +235,7 @@ static void on_keeper(struct loop_source *s, uint32_t events) {
 
 /* Its last words name the FIFOs of what it has just started; a child of it that is about to end may
  * still hold the socket open, so the end of the file is not waited for. */
-void anchor__held_rest(struct anchor *a) {
+void anchor__fdstore_rest(struct anchor *a) {
     while (a->keeper.ready && take(a)) continue;
     keeper_gone(a);
     const char *name;
@@ -244,7 +244,7 @@ void anchor__held_rest(struct anchor *a) {
         if (((struct held *) value)->reaped) record(a, value);
 }
 
-void anchor__held_turn(struct anchor *a) {
+void anchor__fdstore_turn(struct anchor *a) {
     if (a->keeper.ready || !a->roles[ROLE_KEEPER].pid || a->now_ms < a->next_connect_ms) return;
     a->next_connect_ms = a->now_ms + HELD_RETRY_MS;
     char path[PATHS_FULL_MAX];
@@ -255,6 +255,6 @@ void anchor__held_turn(struct anchor *a) {
     if (loop_add(&a->loop, &a->keeper, fd, EPOLLIN, on_keeper) == 0) fd = -1; /* the loop's */
 }
 
-void anchor__held_farewell(struct anchor *a) {
-    tell(a, HOLD_FAREWELL, "", -1);
+void anchor__fdstore_farewell(struct anchor *a) {
+    tell(a, FDSTORE_FAREWELL, "", -1);
 }

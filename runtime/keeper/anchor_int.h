@@ -81,9 +81,9 @@ struct role *anchor__role_of_child(struct anchor *a, pid_t pid);
 void anchor__on_role_end(struct anchor *a, enum role_id id, int wait_status); /* anchor.c */
 
 /* anchor_fdstore.c */
-void anchor__held_turn(struct anchor *a); /* connect to the keeper when it is time */
-void anchor__held_rest(struct anchor *a); /* drains a dead keeper's messages */
-void anchor__held_farewell(struct anchor *a);
+void anchor__fdstore_turn(struct anchor *a); /* connect to the keeper when it is time */
+void anchor__fdstore_rest(struct anchor *a); /* drains a dead keeper's messages */
+void anchor__fdstore_farewell(struct anchor *a);
 void anchor__lease_turn(struct anchor *a); /* kills leased containers on expiry */
 int64_t anchor__lease_deadline_ms(const struct anchor *a);
 

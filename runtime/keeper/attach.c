@@ -100,7 +100,7 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
         keeper__send_failed(p, req->id, r, "keeper", err.text);
         return;
     }
-    watchdog_enter(&k->paths, a->start.cgroup);
+    fifo_watchdog_enter(&k->paths, a->start.cgroup);
     int input = open_input(k, a); /* most have none */
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperExecStarted s = ORLOP__KEEPER_EXEC_STARTED__INIT;
@@ -111,5 +111,5 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
     m.exec_started = &s;
     keeper__send(p, &m, input);
     fd_close(&input);
-    watchdog_leave();
+    fifo_watchdog_leave();
 }

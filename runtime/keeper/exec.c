@@ -30,7 +30,7 @@ static void exec_drop(struct exec *e) {
     struct keeper *k = e->keeper;
     exec_leave(e);
     fd_close(&e->relay_over);
-    share_give(&e->place);
+    fair_share_release(&e->place);
     k->n_execs--;
     loop_free_later(&k->loop, &e->garbage, e);
 }
@@ -124,7 +124,7 @@ static void on_relay_end(struct loop_source *s, uint32_t events) {
     (void) events;
     struct exec *e = container_of(s, struct exec, relay);
     struct reaped dead;
-    if (reap_look(P_PIDFD, (id_t) s->fd, &dead) == 1) reap_plain(dead.pid);
+    if (reap_peek(P_PIDFD, (id_t) s->fd, &dead) == 1) reap_plain(dead.pid);
     loop_remove(&e->keeper->loop, s);
     settle(e);
 }
@@ -133,8 +133,8 @@ static void on_exec_end(struct loop_source *s, uint32_t events) {
     (void) events;
     struct exec *e = container_of(s, struct exec, pidfd);
     struct reaped dead = {0};
-    if (reap_look(P_PIDFD, (id_t) s->fd, &dead) == 0) { /* traced: see watch_process */
-        struct process_seen seen = process_see(e->process.pid);
+    if (reap_peek(P_PIDFD, (id_t) s->fd, &dead) == 0) { /* traced: see watch_process */
+        struct process_seen seen = process_read_stat(e->process.pid);
         if (seen.ended) end_with(e, seen.wait_status);
         return;
     }
@@ -210,7 +210,7 @@ static bool has_place(const struct list *execs, pid_t sandbox, const char *app) 
     size_t n = 0;
     list_each (it, execs) n += list_entry(it, struct exec, place.node)->sandbox == sandbox;
     return n < KEEPER_EXECS_OF_ONE_MAX &&
-           share_is_free(execs, app, KEEPER_EXECS_MAX, KEEPER_EXECS_OF_ONE_MAX);
+           fair_share_is_free(execs, app, KEEPER_EXECS_MAX, KEEPER_EXECS_OF_ONE_MAX);
 }
 
 /* TAKES the descriptors of PROC, and MASTER. */
@@ -235,7 +235,7 @@ static int exec_add(struct peer *p, const Orlop__KeeperRequest *req, pid_t sandb
         return r;
     }
     list_add_tail(&p->execs, &e->in_peer);
-    share_take(&k->execs[req->exec->upkeep], &e->place, req->exec->app);
+    fair_share_take(&k->execs[req->exec->upkeep], &e->place, req->exec->app);
     k->n_execs++;
     r = start_relay(e, relay);
     if (r == 0)

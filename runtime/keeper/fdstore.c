@@ -28,7 +28,7 @@ enum {
     NAMES_LEFT_S = 30 /* who asks waits no longer in vain, and others may have the ports */
 };
 
-_Static_assert((int) HOLD_NAME_MAX >= (int) FIFO_NAME_MAX, "a FIFO's name fits a record");
+_Static_assert((int) FDSTORE_NAME_MAX >= (int) FIFO_NAME_MAX, "a FIFO's name fits a record");
 
 /* From now on either may die alone. */
 static void synced(struct keeper *k) {
@@ -45,32 +45,32 @@ static void names_keep(struct keeper *k, int fd);
 
 /* One record of the anchor's. False: there is none, or it is gone. */
 static bool hear(struct keeper *k, bool *ret_gone) {
-    struct hold_record r;
+    struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
     int n = packet_receive(k->hold.anchor.fd, &r, sizeof r, fds, &n_fds);
     *ret_gone = n != -EAGAIN;
     if (n < 0) return false;
-    bool ours = n == sizeof r && r.magic == HOLD_MAGIC;
+    bool ours = n == sizeof r && r.magic == FDSTORE_MAGIC;
     r.name[sizeof r.name - 1] = 0;
-    if (ours && r.op == HOLD_UPGRADE && n_fds == 1) {
+    if (ours && r.op == FDSTORE_UPGRADE && n_fds == 1) {
         fd_close(&k->upgrade);
         k->upgrade = steal_fd(&fds[0]);
         return true;
     }
-    if (ours && r.op == HOLD_GIVE && n_fds == 1 && strcmp(r.name, HOLD_NAMES) == 0) {
+    if (ours && r.op == FDSTORE_GIVE && n_fds == 1 && strcmp(r.name, FDSTORE_NAMES) == 0) {
         if (!k->hold.names.ready) names_keep(k, steal_fd(&fds[0]));
         fd_close(&fds[0]);
         return true;
     }
-    if (ours && r.op == HOLD_GIVE && n_fds == 1) {
+    if (ours && r.op == FDSTORE_GIVE && n_fds == 1) {
         keeper__terminal_given(k, r.name, fds[0]);
         return true;
     }
     for (size_t i = 0; i < n_fds; i++) fd_close(&fds[i]);
-    if (!ours || (r.op != HOLD_FAREWELL && r.op != HOLD_SYNCED)) return false;
-    k->hold.farewell |= r.op == HOLD_FAREWELL;
-    if (r.op == HOLD_SYNCED) synced(k);
+    if (!ours || (r.op != FDSTORE_FAREWELL && r.op != FDSTORE_SYNCED)) return false;
+    k->hold.farewell |= r.op == FDSTORE_FAREWELL;
+    if (r.op == FDSTORE_SYNCED) synced(k);
     return true;
 }
 
@@ -84,7 +84,7 @@ static void anchor_gone(struct keeper *k) {
     log_warn("anchor.gone", "farewell=%d", k->hold.farewell);
 }
 
-static void send_record(struct keeper *k, const struct hold_record *r, int fd) {
+static void send_record(struct keeper *k, const struct fdstore_record *r, int fd) {
     struct hold *h = &k->hold;
     if (!h->anchor.ready) return; /* it is told everything when it connects */
     if (outq_send(&h->out, h->anchor.fd, r, sizeof *r, fd) < 0) {
@@ -94,61 +94,61 @@ static void send_record(struct keeper *k, const struct hold_record *r, int fd) {
     if (!outq_empty(&h->out)) loop_events(&k->loop, &h->anchor, EPOLLIN | EPOLLOUT);
 }
 
-static void tell(struct keeper *k, enum hold_op op, const char *name, int fd) {
-    struct hold_record r = {.magic = HOLD_MAGIC, .op = op};
+static void tell(struct keeper *k, enum fdstore_op op, const char *name, int fd) {
+    struct fdstore_record r = {.magic = FDSTORE_MAGIC, .op = op};
     strncpy(r.name, name, sizeof r.name - 1);
     send_record(k, &r, fd);
 }
 
 void keeper__hold_stream(struct keeper *k, struct stream *s) {
     char name[FIFO_NAME_MAX];
-    if (s->source.ready) tell(k, HOLD_HOLD, keeper__fifo_name(s, name), s->source.fd);
+    if (s->source.ready) tell(k, FDSTORE_HOLD, keeper__fifo_name(s, name), s->source.fd);
 }
 
 void keeper__hold_drop(struct keeper *k, struct stream *s) {
     char name[FIFO_NAME_MAX];
-    tell(k, HOLD_DROP, keeper__fifo_name(s, name), -1);
+    tell(k, FDSTORE_DROP, keeper__fifo_name(s, name), -1);
 }
 
 static const char *process_name(const struct attempt *a, char buf[static FIFO_NAME_MAX]) {
     char attempt[ATTEMPT_NAME_MAX];
-    snprintf(buf, FIFO_NAME_MAX, "%s" HOLD_PROCESS, keeper__attempt_name(a, attempt));
+    snprintf(buf, FIFO_NAME_MAX, "%s" FDSTORE_PROCESS, keeper__attempt_name(a, attempt));
     return buf;
 }
 
 const char *keeper__terminal_name(const struct attempt *a, char buf[static FIFO_NAME_MAX]) {
     char attempt[ATTEMPT_NAME_MAX];
-    snprintf(buf, FIFO_NAME_MAX, "%s" HOLD_TERMINAL, keeper__attempt_name(a, attempt));
+    snprintf(buf, FIFO_NAME_MAX, "%s" FDSTORE_TERMINAL, keeper__attempt_name(a, attempt));
     return buf;
 }
 
 void keeper__hold_terminal(struct keeper *k, struct attempt *a) {
     char name[FIFO_NAME_MAX];
     if (a->terminal.master.ready)
-        tell(k, HOLD_HOLD, keeper__terminal_name(a, name), a->terminal.master.fd);
+        tell(k, FDSTORE_HOLD, keeper__terminal_name(a, name), a->terminal.master.fd);
     else if (a->terminal.asked)
-        tell(k, HOLD_ASK, keeper__terminal_name(a, name), -1);
+        tell(k, FDSTORE_ASK, keeper__terminal_name(a, name), -1);
 }
 
 void keeper__hold_drop_terminal(struct keeper *k, struct attempt *a) {
     char name[FIFO_NAME_MAX];
-    tell(k, HOLD_DROP, keeper__terminal_name(a, name), -1);
+    tell(k, FDSTORE_DROP, keeper__terminal_name(a, name), -1);
 }
 
 void keeper__hold_process(struct keeper *k, struct attempt *a, int pidfd) {
-    struct hold_record r = {.magic = HOLD_MAGIC,
-                            .op = HOLD_HOLD,
-                            .pid = a->start.pid,
-                            .start_ticks = a->start.start_ticks};
+    struct fdstore_record r = {.magic = FDSTORE_MAGIC,
+                               .op = FDSTORE_HOLD,
+                               .pid = a->start.pid,
+                               .start_ticks = a->start.start_ticks};
     char name[FIFO_NAME_MAX];
     strncpy(r.name, process_name(a, name), sizeof r.name - 1);
     if (pidfd >= 0) send_record(k, &r, pidfd);
-    if (pidfd >= 0 && a->start.flags & RECORD_START_LEASE) tell(k, HOLD_LEASE, name, -1);
+    if (pidfd >= 0 && a->start.flags & RECORD_START_LEASE) tell(k, FDSTORE_LEASE, name, -1);
 }
 
 void keeper__hold_drop_process(struct keeper *k, struct attempt *a) {
     char name[FIFO_NAME_MAX];
-    tell(k, HOLD_DROP, process_name(a, name), -1);
+    tell(k, FDSTORE_DROP, process_name(a, name), -1);
 }
 
 static void tell_all(struct keeper *k) {
@@ -165,8 +165,8 @@ static void tell_all(struct keeper *k) {
         }
     }
     bool has = k->hold.names.ready;
-    tell(k, has ? HOLD_HOLD : HOLD_ASK, HOLD_NAMES, has ? k->hold.names.fd : -1);
-    tell(k, HOLD_SYNC, "", -1);
+    tell(k, has ? FDSTORE_HOLD : FDSTORE_ASK, FDSTORE_NAMES, has ? k->hold.names.fd : -1);
+    tell(k, FDSTORE_SYNC, "", -1);
 }
 
 static void on_anchor(struct loop_source *s, uint32_t events) {
@@ -256,7 +256,7 @@ static void on_names_late(struct loop_source *s, uint32_t events) {
     struct keeper *k = container_of(s, struct keeper, hold.names_late);
     log_warn("names.drop", "why=\"no agent has connected for %d s\"", NAMES_LEFT_S);
     names_drop(k);
-    tell(k, HOLD_DROP, HOLD_NAMES, -1);
+    tell(k, FDSTORE_DROP, FDSTORE_NAMES, -1);
 }
 
 static void on_names_left(struct loop_source *s, uint32_t events) {
@@ -282,18 +282,19 @@ static void names_keep(struct keeper *k, int fd) {
 static void on_names_record(struct loop_source *s, uint32_t events) {
     (void) events;
     struct keeper *k = container_of(s, struct keeper, hold.names_comes);
-    struct hold_record r, give = {.magic = HOLD_MAGIC, .op = HOLD_GIVE};
+    struct fdstore_record r, give = {.magic = FDSTORE_MAGIC, .op = FDSTORE_GIVE};
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
     int n = packet_receive(s->fd, &r, sizeof r, fds, &n_fds);
     if (n == -EAGAIN) return;
     auto_fd int fd = loop_release(&k->loop, s);
     for (size_t i = 0; i < n_fds; i++) fd_close(&fds[i]);
-    if (n != sizeof r || r.magic != HOLD_MAGIC) return;
+    if (n != sizeof r || r.magic != FDSTORE_MAGIC) return;
     bool has = k->hold.names.ready;
-    if (r.op == HOLD_ASK && packet_send(fd, &give, sizeof give, &k->hold.names.fd, has) < 0) return;
+    if (r.op == FDSTORE_ASK && packet_send(fd, &give, sizeof give, &k->hold.names.fd, has) < 0)
+        return;
     names_keep(k, steal_fd(&fd));
-    tell(k, k->hold.names.ready ? HOLD_HOLD : HOLD_DROP, HOLD_NAMES, k->hold.names.fd);
+    tell(k, k->hold.names.ready ? FDSTORE_HOLD : FDSTORE_DROP, FDSTORE_NAMES, k->hold.names.fd);
 }
 
 static void on_names_connect(struct loop_source *s, uint32_t events) {

@@ -20,31 +20,31 @@
 
 #include <stdint.h>
 
-enum hold_op {
-    HOLD_UNSET,
-    HOLD_HOLD,
-    HOLD_DROP,
-    HOLD_SYNC,
-    HOLD_FAREWELL,
-    HOLD_UPGRADE,
-    HOLD_SYNCED,
-    HOLD_ASK,
-    HOLD_GIVE,
-    HOLD_LEASE
+enum fdstore_op {
+    FDSTORE_UNSET,
+    FDSTORE_HOLD,
+    FDSTORE_DROP,
+    FDSTORE_SYNC,
+    FDSTORE_FAREWELL,
+    FDSTORE_UPGRADE,
+    FDSTORE_SYNCED,
+    FDSTORE_ASK,
+    FDSTORE_GIVE,
+    FDSTORE_LEASE
 };
-enum { HOLD_NAME_MAX = 124, HOLD_MAGIC = 0x3248524f /* "ORH2" */ };
+enum { FDSTORE_NAME_MAX = 124, FDSTORE_MAGIC = 0x3248524f /* "ORH2" */ };
 
-#define HOLD_PROCESS                                                                               \
+#define FDSTORE_PROCESS                                                                            \
     ".pid" /* how the name of a pidfd ends; FIFOs are ATTEMPT.out and ATTEMPT.err */
-#define HOLD_TERMINAL ".tty"
-#define HOLD_NAMES "names" /* the connection of the agent's nameserver */
+#define FDSTORE_TERMINAL ".tty"
+#define FDSTORE_NAMES "names" /* the connection of the agent's nameserver */
 
-struct hold_record {
+struct fdstore_record {
     uint32_t magic;
     uint32_t op;
     uint64_t start_ticks; /* identifies a pidfd's process, which may already be reaped */
     int32_t pid;
-    char name[HOLD_NAME_MAX];
+    char name[FDSTORE_NAME_MAX];
 };
 
 #endif

@@ -108,7 +108,7 @@ static bool start_thread(void) {
     return r == 0;
 }
 
-void watchdog_enter(const struct paths *paths, const char *cgroup) {
+void fifo_watchdog_enter(const struct paths *paths, const char *cgroup) {
     if (!guard.started) guard.started = start_thread();
     (void) pthread_mutex_lock(&guard.lock);
     if (guard.depth++ == 0) {
@@ -120,7 +120,7 @@ void watchdog_enter(const struct paths *paths, const char *cgroup) {
     (void) pthread_cond_signal(&guard.entered);
 }
 
-void watchdog_leave(void) {
+void fifo_watchdog_leave(void) {
     (void) pthread_mutex_lock(&guard.lock);
     guard.depth--;
     (void) pthread_mutex_unlock(&guard.lock);

@@ -15,7 +15,7 @@
 
 /* CGROUP: of the container whose FIFOs the section uses; "": unknown. Both are borrowed until the section is left. A nested
  * section counts as part of the outer one. */
-void watchdog_enter(const struct paths *paths, const char *cgroup);
-void watchdog_leave(void);
+void fifo_watchdog_enter(const struct paths *paths, const char *cgroup);
+void fifo_watchdog_leave(void);
 
 #endif

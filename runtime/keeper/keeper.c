@@ -26,7 +26,7 @@ static void on_signal(struct loop_source *s, uint32_t events) {
     struct keeper *k = container_of(s, struct keeper, signals);
     struct signalfd_siginfo info;
     if (read(s->fd, &info, sizeof info) != sizeof info) return;
-    bool end = keeper__nothing_lives(k);
+    bool end = keeper__all_exited(k);
     log_info("keeper.signal", "signal=%u next=\"%s\"", info.ssi_signo,
              end ? "end" : "ignored: containers are running");
     if (end) k->stop = true;
@@ -82,7 +82,7 @@ static int set_up(struct keeper *k, struct err *err) {
     if (r == 0) r = keeper__pump_init(k);
     if (r < 0) return err_set(err, r, "set up");
     r = watch_signals(k, err);
-    if (r == 0 && (r = keeper__strays_init(k)) < 0) (void) err_set(err, r, "watch children");
+    if (r == 0 && (r = keeper__orphans_init(k)) < 0) (void) err_set(err, r, "watch children");
     if (r == 0) r = keeper__fifo_mount(&k->paths, err);
     if (r == 0) r = keeper__hold_listen(k, err);
     if (r == 0) r = keeper__recover(k, err);
@@ -109,7 +109,7 @@ static int run(struct keeper *k) {
             return r;
         }
         keeper__await_turn(k);
-        keeper__strays_turn(k);
+        keeper__orphans_turn(k);
         keeper__pump_turn(k);
         keeper__hold_turn(k);
         keeper__lease_turn(k);

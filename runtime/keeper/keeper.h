@@ -112,7 +112,7 @@ struct task {
     bool closed;
     struct waiter closers[KEEPER_CLOSE_WAITERS_MAX];
     struct sink sink;
-    bool sink_open;
+    bool log_writer_open;
     struct loop_garbage garbage;
 };
 
@@ -127,7 +127,7 @@ struct peer {
 
 struct exec {
     struct list in_peer;
-    struct share place; /* in the keeper's execs */
+    struct fair_share place; /* in the keeper's execs */
     pid_t sandbox;
     struct keeper *keeper;
     struct peer *peer; /* NULL: gone, the process was killed */
@@ -166,7 +166,7 @@ struct hold {
 };
 
 /* The lease watchdog (lease_watchdog.c). */
-struct fuse {
+struct lease_watchdog {
     int conn;  /* while it is open, the fuse stays; -1 = none */
     int first; /* pidfd of the first process of the namespace that goes with it */
 };
@@ -195,7 +195,7 @@ struct keeper {
     struct lease *lease; /* opened lazily */
     bool leased;         /* leased containers may be running */
     int64_t leased_look_ms;
-    struct fuse fuse;
+    struct lease_watchdog fuse;
     struct budget budget;
     uint64_t nofile_soft, nofile_hard; /* original limits, for containers */
     int64_t now_ms;                    /* CLOCK_MONOTONIC, once a turn */
@@ -227,7 +227,7 @@ struct attempt *keeper__attempt_of_exit(struct keeper *k, const struct record_ex
 void keeper__attempt_move(struct attempt *a, enum attempt_state to);
 void keeper__attempt_prune(struct keeper *k, struct task *t); /* keeps KEEPER_ENDED_KEPT */
 bool keeper__pid_lives(struct keeper *k, pid_t pid);          /* as that of an attempt */
-bool keeper__nothing_lives(const struct keeper *k);
+bool keeper__all_exited(const struct keeper *k);
 /* "TASK-BOOT.ATTEMPT", the name of cgroup, FIFOs, links. */
 enum { ATTEMPT_NAME_MAX = RECORD_TASK_MAX + 36, FIFO_NAME_MAX = ATTEMPT_NAME_MAX + 8 };
 const char *keeper__attempt_name(const struct attempt *a, char buf[static ATTEMPT_NAME_MAX]);
@@ -339,16 +339,16 @@ void keeper__hold_turn(struct keeper *k); /* no anchor: start one */
 /* recover.c */
 must_use int keeper__recover(struct keeper *k, struct err *err);
 
-/* lease_watchdog.c. keeper__fuse: k->fuse.first is the process with which a sandbox has to end. -EBUSY: the lease is
+/* lease_watchdog.c. keeper__lease_watchdog: k->fuse.first is the process with which a sandbox has to end. -EBUSY: the lease is
  * over. */
-must_use int keeper__fuse(struct keeper *k, struct err *err);
+must_use int keeper__lease_watchdog(struct keeper *k, struct err *err);
 void keeper__lease_recover(struct keeper *k);
 void keeper__lease_turn(struct keeper *k);
 int64_t keeper__lease_deadline_ms(const struct keeper *k); /* INT64_MAX = none */
 
 /* orphans.c */
-must_use int keeper__strays_init(struct keeper *k);
-void keeper__strays_turn(struct keeper *k);
+must_use int keeper__orphans_init(struct keeper *k);
+void keeper__orphans_turn(struct keeper *k);
 
 /* upgrade.c */
 void keeper__upgrade_turn(struct keeper *k);

@@ -20,7 +20,7 @@ static int this_boot(uint64_t *ret) {
     return r;
 }
 
-void lease_bequeath(struct lease *l, bool yes) {
+void lease_set_inherit(struct lease *l, bool yes) {
     ensure(madvise(l, sizeof *l, yes ? MADV_DOFORK : MADV_DONTFORK) == 0); /* a whole mapping */
 }
 
@@ -33,7 +33,7 @@ int lease_open(const char *path, struct lease **ret, struct err *err) {
     void *page = mmap(NULL, sizeof **ret, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (page == MAP_FAILED) return err_set(err, -errno, "map %s", path);
     struct lease *l = page;
-    lease_bequeath(l, false);
+    lease_set_inherit(l, false);
     if (l->boot != boot) {
         atomic_store(&l->until_ms, 0);
         l->boot = boot;

@@ -99,10 +99,10 @@ static int start(struct keeper *k, struct err *err) {
     keeper__hide_memory(k, true);
     /* Not our child but our parent's: who becomes us, or comes after us, need not know it. */
     struct clone_args args = {.flags = CLONE_PARENT};
-    lease_bequeath(k->lease, true);
+    lease_set_inherit(k->lease, true);
     pid_t pid = sys_clone3(&args, sizeof args);
     if (pid == 0) run_fuse(l, pair[1]);
-    lease_bequeath(k->lease, false);
+    lease_set_inherit(k->lease, false);
     fd_close(&pair[1]);
     int r = pid < 0 ? pid : 0;
     struct pollfd answer = {.fd = k->fuse.conn, .events = POLLIN};
@@ -120,7 +120,7 @@ static bool is_whole(const struct keeper *k) {
     return k->fuse.first > 0 && poll(&p, 1, 0) == 0;
 }
 
-int keeper__fuse(struct keeper *k, struct err *err) {
+int keeper__lease_watchdog(struct keeper *k, struct err *err) {
     char path[PATHS_FULL_MAX];
     int r = k->lease ? 0 : lease_open(paths_run(&k->paths, "lease", path), &k->lease, err);
     if (r < 0) return r;

@@ -107,30 +107,31 @@ int keeper__pump_init(struct keeper *k) {
 
 /* Lines of two attempts never mix: what an earlier one left on a full disk comes first. */
 static int finish_earlier(struct keeper *k, struct task *t, struct err *err) {
-    if (!t->sink_open) return 0;
+    if (!t->log_writer_open) return 0;
     list_each (it, &t->attempts) {
         struct attempt *a = list_entry(it, struct attempt, in_task);
         for (int i = 0; i < 2 && a->state == ATTEMPT_ENDED; i++) keeper__tap_close(&a->out[i]);
         if (a->state == ATTEMPT_ENDED) keeper__streams_finish(k, a);
     }
-    if (!t->sink_open) return 0;
+    if (!t->log_writer_open) return 0;
     return err_say(err, -ENOSPC, "the previous run's output has not been written to the log yet");
 }
 
 static int open_sink(struct keeper *k, struct attempt *a, struct err *err) {
     struct task *t = a->task;
-    if (t->sink_open && a->state != ATTEMPT_UNSET) return 0; /* adopted, as the one before it */
+    if (t->log_writer_open && a->state != ATTEMPT_UNSET)
+        return 0; /* adopted, as the one before it */
     int earlier = finish_earlier(k, t, err);
     if (earlier < 0) return earlier;
     char dir[PATHS_FULL_MAX];
     snprintf(dir, sizeof dir, "%s/tasks/%s/log", k->paths.state, t->id);
     bool none = a->start.flags & RECORD_START_LOG_NONE;
-    int r =
-        sink_open(&t->sink, none ? NULL : dir, a->start.log_max_bytes, a->start.log_max_files, err);
+    int r = log_writer_open(&t->sink, none ? NULL : dir, a->start.log_max_bytes,
+                            a->start.log_max_files, err);
     if (r < 0) return r;
-    t->sink_open = true;
+    t->log_writer_open = true;
     if (a->state != ATTEMPT_UNSET) return 0; /* adopted: it has begun already */
-    r = sink_boundary(&t->sink, clock_unix_ns());
+    r = log_writer_boundary(&t->sink, clock_unix_ns());
     return r < 0 ? err_set(err, r, "log index in %s", dir) : 0;
 }
 
@@ -170,10 +171,10 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
 
 int keeper__streams_open(struct keeper *k, struct attempt *a, struct err *err) {
     int r = open_sink(k, a, err);
-    watchdog_enter(&k->paths, a->start.cgroup);
+    fifo_watchdog_enter(&k->paths, a->start.cgroup);
     if (r == 0) r = open_stream(k, &a->out[0], err);
     if (r == 0) r = open_stream(k, &a->out[1], err);
-    watchdog_leave();
+    fifo_watchdog_leave();
     return r;
 }
 
@@ -209,8 +210,8 @@ static void stall(struct keeper *k, struct stream *s, int64_t why) {
 static int64_t move_some(struct stream *s) {
     int64_t most = keeper__tap_show(s);
     if (most == 0) return -EAGAIN;
-    int64_t n =
-        sink_move(&s->owner->task->sink, s->source.fd, s->number, (uint64_t) most, clock_unix_ns());
+    int64_t n = log_writer_move(&s->owner->task->sink, s->source.fd, s->number, (uint64_t) most,
+                                clock_unix_ns());
     if (n > 0) keeper__tap_moved(s, n);
     return n;
 }
@@ -266,9 +267,9 @@ void keeper__pump_turn(struct keeper *k) {
     }
     while (!list_empty(&turn)) {
         struct stream *s = list_entry(turn.next, struct stream, queue);
-        watchdog_enter(&k->paths, s->owner->start.cgroup);
+        fifo_watchdog_enter(&k->paths, s->owner->start.cgroup);
         step(k, s);
-        watchdog_leave();
+        fifo_watchdog_leave();
     }
 }
 
@@ -298,10 +299,10 @@ static void close_stream(struct keeper *k, struct stream *s) {
 }
 
 void keeper__streams_close(struct keeper *k, struct attempt *a) {
-    watchdog_enter(&k->paths, a->start.cgroup);
+    fifo_watchdog_enter(&k->paths, a->start.cgroup);
     close_stream(k, &a->out[0]);
     close_stream(k, &a->out[1]);
-    watchdog_leave();
+    fifo_watchdog_leave();
     char path[PATHS_FULL_MAX];
     (void) unlink(keeper__stdin_path(k, a, path));
     keeper__terminal_close(k, a);
@@ -333,14 +334,15 @@ void keeper__streams_finish(struct keeper *k, struct attempt *a) {
     struct task *t = a->task;
     if (a->terminal.asked) return;       /* the answer wakes the stream */
     bool more = keeper__relay_writes(a); /* before the last look at the FIFOs */
-    watchdog_enter(&k->paths, a->start.cgroup);
-    bool out = !t->sink_open || drain(k, &a->out[0]), err = !t->sink_open || drain(k, &a->out[1]);
-    watchdog_leave();
+    fifo_watchdog_enter(&k->paths, a->start.cgroup);
+    bool out = !t->log_writer_open || drain(k, &a->out[0]),
+         err = !t->log_writer_open || drain(k, &a->out[1]);
+    fifo_watchdog_leave();
     if (more || !out || !err) return; /* step() comes here again, and so does the next keeper */
     keeper__streams_close(k, a);
-    if (!t->sink_open || streams_in_use(t)) return;
-    sink_close(&t->sink);
-    t->sink_open = false;
+    if (!t->log_writer_open || streams_in_use(t)) return;
+    log_writer_close(&t->sink);
+    t->log_writer_open = false;
 }
 
 void keeper__pump_end(struct keeper *k) {

@@ -122,8 +122,8 @@ static int open_dir(struct sink *s, int dir) {
     return r < 0 || oldest_kept(s) == 1 ? r : scan(dir, oldest_kept(s), &highest);
 }
 
-int sink_open(struct sink *s, const char *dir, uint64_t max_bytes, uint32_t max_files,
-              struct err *err) {
+int log_writer_open(struct sink *s, const char *dir, uint64_t max_bytes, uint32_t max_files,
+                    struct err *err) {
     struct sink new = {.data = -1,
                        .index = -1,
                        .max_bytes = max_bytes ? max_bytes : DEFAULT_LOG_BYTES,
@@ -144,14 +144,14 @@ int sink_open(struct sink *s, const char *dir, uint64_t max_bytes, uint32_t max_
     new.dir = mem_strdup(dir);
     r = new.dir ? open_dir(&new, fd) : -ENOMEM;
     if (r < 0) {
-        sink_close(&new);
+        log_writer_close(&new);
         return err_set(err, r, "log files in %s", dir);
     }
     *s = new;
     return 0;
 }
 
-void sink_close(struct sink *s) {
+void log_writer_close(struct sink *s) {
     fd_close(&s->data);
     fd_close(&s->index);
     mem_free(s->dir);
@@ -191,7 +191,7 @@ static int put_record(struct sink *s, unsigned stream, int64_t now) {
     return 0;
 }
 
-int sink_boundary(struct sink *s, int64_t now_unix_ns) {
+int log_writer_boundary(struct sink *s, int64_t now_unix_ns) {
     if (!s->dir || (s->number == 1 && s->size == 0)) return 0;
     return put_record(s, LOG_BOUNDARY, now_unix_ns);
 }
@@ -228,7 +228,8 @@ static bool merges(const struct sink *s, unsigned stream, int64_t now) {
            now >= s->last.time_unix_ns && now - s->last.time_unix_ns < MERGE_NS;
 }
 
-int64_t sink_move(struct sink *s, int fifo, unsigned stream, uint64_t max, int64_t now_unix_ns) {
+int64_t log_writer_move(struct sink *s, int fifo, unsigned stream, uint64_t max,
+                        int64_t now_unix_ns) {
     if (!s->dir) {
         ssize_t n = splice(fifo, NULL, s->data, NULL, max, SPLICE_F_NONBLOCK);
         return n >= 0 ? n : errno == EAGAIN ? 0 : -errno;

@@ -29,16 +29,16 @@ struct sink {
 };
 
 /* Go on in DIR (made when missing), or NULL. 0 for the maxima means the defaults. */
-must_use int sink_open(struct sink *s, const char *dir, uint64_t max_bytes, uint32_t max_files,
-                       struct err *err);
-void sink_close(struct sink *s);
+must_use int log_writer_open(struct sink *s, const char *dir, uint64_t max_bytes,
+                             uint32_t max_files, struct err *err);
+void log_writer_close(struct sink *s);
 
 /* Marks a new attempt, ending any unterminated line. */
-must_use int sink_boundary(struct sink *s, int64_t now_unix_ns);
+must_use int log_writer_boundary(struct sink *s, int64_t now_unix_ns);
 
 /* At most MAX bytes of STREAM (LOG_STDOUT, LOG_STDERR) from FIFO. The count, which may be 0, or a
  * negative errno (-ENOSPC: they stay in the pipe, try again later). */
-must_use int64_t sink_move(struct sink *s, int fifo, unsigned stream, uint64_t max,
-                           int64_t now_unix_ns);
+must_use int64_t log_writer_move(struct sink *s, int fifo, unsigned stream, uint64_t max,
+                                 int64_t now_unix_ns);
 
 #endif

@@ -397,7 +397,7 @@ static size_t shrink(struct assembler *a, const struct log_line *line) {
     return a->cap;
 }
 
-size_t log_reader_rest(struct log_reader *r, struct log_line *line) {
+size_t log_reader_trim(struct log_reader *r, struct log_line *line) {
     size_t held = 0;
     for (unsigned i = 0; i < 2; i++) {
         bool its = line && r->lines[i].text && line->text == r->lines[i].text;

@@ -97,7 +97,7 @@ must_use int log_reader_go_to(struct log_reader *r, const struct log_place *p, s
 bool log_reader_missed(struct log_reader *r);
 /* Frees an idle reader's buffers and returns the bytes still held. LINE (optional) is moved and stays valid until
  * log_reader_next. */
-size_t log_reader_rest(struct log_reader *r, struct log_line *line);
+size_t log_reader_trim(struct log_reader *r, struct log_line *line);
 /* Returns the size of deleted files that the reader keeps open. */
 uint64_t log_reader_removed(const struct log_reader *r);
 /* A message about the first damage that was met so far; NULL = none. */

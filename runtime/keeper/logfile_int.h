@@ -48,7 +48,7 @@ struct log_reader {
     uint64_t block_at;
     size_t block_len;
     struct assembler lines[2];
-    char *kept;      /* the line preserved by log_reader_rest */
+    char *kept;      /* the line preserved by log_reader_trim */
     unsigned ending; /* bit set of streams whose open line ends here */
     int64_t since;
     int64_t skip;          /* lines not handed out: what lies before the tail */

@@ -25,7 +25,7 @@ static void on_child(struct loop_source *s, uint32_t events) {
     look_soon(container_of(s, struct keeper, children));
 }
 
-int keeper__strays_init(struct keeper *k) {
+int keeper__orphans_init(struct keeper *k) {
     sigset_t set;
     sigemptyset(&set);
     sigaddset(&set, SIGCHLD);
@@ -59,7 +59,7 @@ static int reap_stray(void *ctx, const struct reaped *dead) {
     return 0;
 }
 
-void keeper__strays_turn(struct keeper *k) {
+void keeper__orphans_turn(struct keeper *k) {
     if (k->now_ms < k->strays_ms) return;
     if (reap_all(reap_stray, k) < 0) {
         look_soon(k);

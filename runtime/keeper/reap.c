@@ -11,7 +11,7 @@ static int wait_status_of(const siginfo_t *s) {
     return (s->si_status & 0x7f) | (s->si_code == CLD_DUMPED ? 0x80 : 0);
 }
 
-int reap_look(idtype_t type, id_t id, struct reaped *ret) {
+int reap_peek(idtype_t type, id_t id, struct reaped *ret) {
     siginfo_t s = {0};
     while (waitid(type, id, &s, WEXITED | WNOHANG | WNOWAIT) < 0)
         if (errno != EINTR) return -errno;
@@ -29,7 +29,7 @@ int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *ctx) {
     const int64_t until = clock_mono_ms() + ROUND_MS;
     do {
         struct reaped dead = {0};
-        int r = reap_look(P_ALL, 0, &dead);
+        int r = reap_peek(P_ALL, 0, &dead);
         if (r == -EAGAIN) continue;
         if (r != 1) return 0;
         if ((r = take(ctx, &dead)) < 0) return r;
@@ -38,7 +38,7 @@ int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *ctx) {
 }
 
 int reap_record(const struct records *r, const struct reaped *dead, struct record_exit *ret) {
-    struct process_seen seen = process_see(dead->pid);
+    struct process_seen seen = process_read_stat(dead->pid);
     struct record_exit rec = {.start_ticks = seen.start_ticks,
                               .time_unix_ns = clock_unix_ns(),
                               .pid = dead->pid,
@@ -61,7 +61,7 @@ struct pidfd_exit_info { /* struct pidfd_info of kernel 6.15, first published si
 #define PIDFD_EXIT_INFO _IOC(_IOC_READ | _IOC_WRITE, 0xff, 11, sizeof(struct pidfd_exit_info))
 #define PIDFD_EXIT_MASK UINT64_C(8)
 
-bool reap_ask(int pidfd, int *ret_wait_status) {
+bool reap_status(int pidfd, int *ret_wait_status) {
     struct pidfd_exit_info info = {.mask = PIDFD_EXIT_MASK};
     if (ioctl(pidfd, PIDFD_EXIT_INFO, &info) < 0 || !(info.mask & PIDFD_EXIT_MASK)) return false;
     *ret_wait_status = info.exit_code;

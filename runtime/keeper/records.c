@@ -311,7 +311,7 @@ static uint64_t number_at(const char *p) {
     return n;
 }
 
-struct process_seen process_see(pid_t pid) {
+struct process_seen process_read_stat(pid_t pid) {
     /* proc(5); linux/sched.h */
     enum { FLAGS = 9, START_TICKS = 22, EXIT_CODE = 52, FORKNOEXEC = 0x40 };
     struct process_seen seen = {0};

@@ -153,6 +153,6 @@ struct process_seen {
     bool ended;           /* a zombie, also while it is traced and cannot be reaped */
     int wait_status;      /* then */
 };
-struct process_seen process_see(pid_t pid);
+struct process_seen process_read_stat(pid_t pid);
 
 #endif

@@ -97,7 +97,7 @@ static bool has_its_pid(const struct keeper *k, const struct record_start *r) {
         bool within = cgroup_text_is_within(cgroups, k->paths.cgroup, r->cgroup);
         if (within ? r->flags & RECORD_START_RELAYED : is_of_a_tenant(k, cgroups)) return within;
     }
-    return process_see(r->pid).start_ticks == r->start_ticks;
+    return process_read_stat(r->pid).start_ticks == r->start_ticks;
 }
 
 static void find_process(struct recovery *v, struct attempt *a) {

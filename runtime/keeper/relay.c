@@ -24,25 +24,25 @@ enum { FD_PATH_MAX = 32, UNREAD_LOOK_MS = 1000 };
 
 /* ---- the relay ---- */
 
-struct lane {
+struct relay_half {
     int from, to; /* -1: it has ended */
     int left;     /* bytes that are still to be read; -1: until the end */
     size_t at, end;
     char *bytes;
 };
 
-static bool is_empty(const struct lane *l) {
+static bool is_empty(const struct relay_half *l) {
     return l->at == l->end;
 }
 
 /* Of an output, the keeper's side first: to close a pipe takes its lock, too. */
-static void end_lane(struct lane *l) {
+static void end_lane(struct relay_half *l) {
     fd_close(&l->to);
     fd_close(&l->from);
 }
 
 /* False: nothing more will come. */
-static bool fill(struct lane *l) {
+static bool fill(struct relay_half *l) {
     size_t most = l->left >= 0 && l->left < LANE_BYTES ? (size_t) l->left : LANE_BYTES;
     ssize_t n = read(l->from, l->bytes, most);
     if (n <= 0) return n < 0 && errno == EAGAIN && l->left < 0;
@@ -53,25 +53,25 @@ static bool fill(struct lane *l) {
 }
 
 /* False: nobody reads any more. */
-static bool pour(struct lane *l) {
+static bool pour(struct relay_half *l) {
     ssize_t n = write(l->to, l->bytes + l->at, l->end - l->at);
     if (n > 0) l->at += (size_t) n;
     return n >= 0 || errno == EAGAIN;
 }
 
 /* A terminal that nobody has open gives no error when it is full, and poll does not wait for it: the rest is dropped. */
-static void step(struct lane *l, const struct pollfd *seen) {
+static void step(struct relay_half *l, const struct pollfd *seen) {
     if ((is_empty(l) && !fill(l)) || !pour(l)) end_lane(l);
     if (seen->events == POLLOUT && seen->revents & POLLHUP) l->at = l->end;
 }
 
-static struct pollfd awaited(const struct lane *l) {
+static struct pollfd awaited(const struct relay_half *l) {
     if (is_empty(l) && l->left < 0) return (struct pollfd){.fd = l->from, .events = POLLIN};
     return (struct pollfd){.fd = l->to, .events = POLLOUT};
 }
 
 /* Others may have been given the pipes, and write for ever. A terminal tells only a part of what it holds. */
-static void wind_up(struct lane lanes[static LANES], struct relay *r) {
+static void wind_up(struct relay_half lanes[static LANES], struct relay *r) {
     for (int i = 1; i < LANES; i++) {
         fd_close(&r->readers[i - 1]);
         if (ioctl(lanes[i].from, FIONREAD, &lanes[i].left) < 0) lanes[i].left = 0;
@@ -133,7 +133,7 @@ static void pass_gate(struct relay *r, int gate, int over) {
     for (int i = 0; i < LANES; i++) fd_close(&r->far[i]);
 }
 
-static void pass_size(const struct lane *input) {
+static void pass_size(const struct relay_half *input) {
     struct winsize size;
     if (ioctl(input->from, TIOCGWINSZ, &size) == 0 && (size.ws_row || size.ws_col))
         (void) ioctl(input->to, TIOCSWINSZ, &size);
@@ -157,7 +157,7 @@ static int take_terminal(struct relay *r, bool stays) {
     return signals;
 }
 
-static void hear_terminal(int signals, const struct lane *input) {
+static void hear_terminal(int signals, const struct relay_half *input) {
     struct signalfd_siginfo info;
     if (read(signals, &info, sizeof info) != sizeof info || info.ssi_signo == SIGHUP) _exit(0);
     pass_size(input);
@@ -165,17 +165,17 @@ static void hear_terminal(int signals, const struct lane *input) {
 
 _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
     static char bytes[LANES][LANE_BYTES]; /* the keeper never touches it */
-    struct lane lanes[LANES];
+    struct relay_half lanes[LANES];
     (void) prctl(PR_SET_NAME, "orlop-relay");
     (void) setsid();
     pass_gate(&r, gate, over);
     (void) sigaction(RELAY_LEAVE, &(struct sigaction){.sa_handler = leave}, NULL);
     int signals = r.slave < 0 ? -1 : take_terminal(&r, sibling);
     for (int i = 0; i < LANES; i++) {
-        lanes[i] = (struct lane){.from = i ? r.near[i] : r.outer[i],
-                                 .to = i ? r.outer[i] : r.near[i],
-                                 .left = -1,
-                                 .bytes = bytes[i]};
+        lanes[i] = (struct relay_half){.from = i ? r.near[i] : r.outer[i],
+                                       .to = i ? r.outer[i] : r.near[i],
+                                       .left = -1,
+                                       .bytes = bytes[i]};
         (void) fcntl(r.near[i], F_SETFL, O_NONBLOCK);
         (void) fcntl(r.outer[i], F_SETFL, O_NONBLOCK);
     }

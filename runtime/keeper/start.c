@@ -115,7 +115,7 @@ static void resolve_resume(struct keeper *k, struct attempt *a, int r,
         return;
     }
     bool lives = r == 1 && !a->failure && a->pidfd.ready &&
-                 reap_look(P_PIDFD, (id_t) a->pidfd.fd, &dead) == 0;
+                 reap_peek(P_PIDFD, (id_t) a->pidfd.fd, &dead) == 0;
     if (!lives || take_resumed(k, a, f->resumed, &err) < 0)
         set_failure(a, EIO, CRIU_PHASE, err.text);
 }
@@ -275,7 +275,7 @@ static int spawn(struct keeper *k, struct attempt *a, Orlop__SandboxSpec *spec, 
     r = find_joined(k, spec->join_network, &joins.network, err);
     if (r == 0) r = find_joined(k, spec->join_pid, &joins.pid, err);
     if (r == 0) r = find_joined(k, spec->join_ipc, &joins.ipc, err);
-    if (r == 0 && spec->lease) r = keeper__fuse(k, err);
+    if (r == 0 && spec->lease) r = keeper__lease_watchdog(k, err);
     if (r < 0) return r;
     struct relay relay = RELAY_NONE;
     bool own_pids = !spec->host_pid && !*spec->join_pid;

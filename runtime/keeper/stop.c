@@ -135,7 +135,7 @@ static void adopted_ended(struct keeper *k, struct attempt *a) {
     int pidfd = pidfd_of(a);
     bool reaped = sys_pidfd_send_signal(pidfd, 0) == -ESRCH;
     int status = 0;
-    bool told = reaped && reap_ask(pidfd, &status);
+    bool told = reaped && reap_status(pidfd, &status);
     keeper__read_exits(k); /* after the look: whoever reaped had written its record before */
     if (a->state == ATTEMPT_ENDED) return;
     if (told)
@@ -155,7 +155,7 @@ static bool awaits_last_bytes(const struct keeper *k, const struct attempt *a) {
 
 static void try_end(struct keeper *k, struct attempt *a) {
     struct reaped dead;
-    int r = awaits_last_bytes(k, a) ? 0 : reap_look(P_PIDFD, (id_t) pidfd_of(a), &dead);
+    int r = awaits_last_bytes(k, a) ? 0 : reap_peek(P_PIDFD, (id_t) pidfd_of(a), &dead);
     if (r == 1) {
         own_child_ended(k, a, &dead);
     } else if (r == -ECHILD) {
@@ -307,7 +307,7 @@ void keeper__forget(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
 }
 
 void keeper__shutdown(struct keeper *k, struct peer *p, uint64_t id) {
-    if (!keeper__nothing_lives(k)) {
+    if (!keeper__all_exited(k)) {
         keeper__send_failed(p, id, EBUSY, "keeper", "containers are still running");
         return;
     }

@@ -70,7 +70,7 @@ void keeper__attempt_drop(struct keeper *k, struct attempt *a) {
 void keeper__task_drop(struct keeper *k, struct task *t) {
     list_each_safe (it, &t->attempts)
         keeper__attempt_drop(k, list_entry(it, struct attempt, in_task));
-    if (t->sink_open) sink_close(&t->sink);
+    if (t->log_writer_open) log_writer_close(&t->sink);
     (void) map_del(&k->tasks, t->id);
     loop_free_later(&k->loop, &t->garbage, t);
 }
@@ -152,7 +152,7 @@ void keeper__attempt_prune(struct keeper *k, struct task *t) {
     }
 }
 
-bool keeper__nothing_lives(const struct keeper *k) {
+bool keeper__all_exited(const struct keeper *k) {
     const char *id;
     void *t;
     for (size_t i = 0; map_next(&k->tasks, &i, &id, &t);)

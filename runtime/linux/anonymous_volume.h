@@ -9,12 +9,12 @@
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
 
-#define ANONYMOUS_FOLDER "anon" /* in the task directory */
+#define ANONYMOUS_DIR "anon" /* in the task directory */
 
 /* The directory of the volume mounted at TARGET. Its files are in `_data`. */
 static inline void anonymous_volume_dir(const struct paths *p, const char *task, const char *target,
                                         char *ret, size_t size) {
-    snprintf(ret, size, "%s/tasks/%s/" ANONYMOUS_FOLDER "/%016llx", p->state, task,
+    snprintf(ret, size, "%s/tasks/%s/" ANONYMOUS_DIR "/%016llx", p->state, task,
              (unsigned long long) str_hash(target, strlen(target)));
 }
 

@@ -12,12 +12,12 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-static inline int64_t own_cpu_usec(void) {
+static inline int64_t self_cpu_usec(void) {
     return clock__ns(CLOCK_PROCESS_CPUTIME_ID) / 1000;
 }
 
 /* -1: it is not known. */
-static inline int64_t own_resident_bytes(void) {
+static inline int64_t self_resident_bytes(void) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, "/proc/self/statm", 256, &text, NULL) < 0) return -1;
     return strtoll(text + strcspn(text, " "), NULL, 10) * sysconf(_SC_PAGESIZE);

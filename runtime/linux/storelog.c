@@ -215,7 +215,7 @@ static int write_record(const struct storelog *l, struct header *h, const void *
     return r < 0 ? r : write_at(l->fd, data, len, l->end + HEADER_BYTES);
 }
 
-int storelog_make_ahead(struct storelog *l, size_t room) {
+int storelog_preallocate(struct storelog *l, size_t room) {
     if (l->size - l->end >= room) return 0;
     uint64_t size = (l->end + room + GROW - 1) / GROW * GROW;
     if (size > STORELOG_FILE_MAX) size = STORELOG_FILE_MAX; /* a longer one is not opened */

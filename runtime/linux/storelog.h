@@ -42,7 +42,7 @@ must_use int storelog_append(struct storelog *l, const void *data, size_t len, b
 
 /* Preallocates at least ROOM bytes of zeros, so that appends need no disk space and do not wait for the file system
  * journal (3 ms instead of 30 on a busy disk). */
-must_use int storelog_make_ahead(struct storelog *l, size_t room);
+must_use int storelog_preallocate(struct storelog *l, size_t room);
 
 /* On-disk size of a record with a payload of LEN bytes. */
 size_t storelog_size(size_t len);

@@ -92,13 +92,13 @@ static void copy_home(const char *from, char to[static USER_HOME_MAX]) {
 /* The passwd entry of WHO (a name, or an id): 1 = found, its name in NAME. */
 static int find_user(struct lines *l, const char *who, struct user_identity *id,
                      char name[static USER_NAME_MAX]) {
-    bool numeric = words_is_number(who);
+    bool numeric = os_is_number(who);
     for (char *line; (line = next_line(l));) {
         char *f[7];
         uint32_t uid, gid;
-        if (!fields(line, f, 7) || !words_is_user_name(f[0]) || strlen(f[0]) >= USER_NAME_MAX)
+        if (!fields(line, f, 7) || !os_is_user_name(f[0]) || strlen(f[0]) >= USER_NAME_MAX)
             continue;
-        if (words_uid(f[2], &uid) < 0 || words_uid(f[3], &gid) < 0) continue;
+        if (os_uid(f[2], &uid) < 0 || os_uid(f[3], &gid) < 0) continue;
         if (numeric ? uid != id->uid : !str_eq(f[0], who)) continue;
         id->uid = uid;
         id->gid = gid;
@@ -125,7 +125,7 @@ static int find_groups(struct lines *l, const char *wanted, const char *name,
     for (char *line; (line = next_line(l));) {
         char *f[4];
         uint32_t gid;
-        if (!fields(line, f, 4) || !words_is_user_name(f[0]) || words_uid(f[2], &gid) < 0) continue;
+        if (!fields(line, f, 4) || !os_is_user_name(f[0]) || os_uid(f[2], &gid) < 0) continue;
         if (*wanted && str_eq(f[0], wanted)) {
             id->gid = gid;
             return 1;
@@ -139,7 +139,7 @@ static int find_groups(struct lines *l, const char *wanted, const char *name,
 
 static int lookup_user(int root, struct lines *l, const char *who, struct user_identity *id,
                        char name[static USER_NAME_MAX], struct err *err) {
-    int r = words_is_number(who) ? words_uid(who, &id->uid) : 0;
+    int r = os_is_number(who) ? os_uid(who, &id->uid) : 0;
     if (r < 0) return r;
     r = open_lines(root, "/etc/passwd", l);
     if (r < 0) return err_set(err, r, "/etc/passwd of the image");
@@ -147,14 +147,14 @@ static int lookup_user(int root, struct lines *l, const char *who, struct user_i
         r = find_user(l, who, id, name);
         fd_close(&l->fd);
     }
-    if (r == 0 && !words_is_number(who))
+    if (r == 0 && !os_is_number(who))
         return err_say(err, -EINVAL, "user %s is not in the image's /etc/passwd", who);
     return 0;
 }
 
 static int lookup_group(int root, struct lines *l, const char *group, const char *name,
                         struct user_identity *id, struct err *err) {
-    if (words_is_number(group)) return words_uid(group, &id->gid);
+    if (os_is_number(group)) return os_uid(group, &id->gid);
     int r = open_lines(root, "/etc/group", l);
     if (r < 0) return err_set(err, r, "/etc/group of the image");
     if (r > 0) {
@@ -171,7 +171,7 @@ static int lookup_group(int root, struct lines *l, const char *group, const char
 static int lookup(int root, const char *user, bool outside, struct user_identity *ret,
                   struct err *err) {
     struct words_user w;
-    int r = words_user(user, &w, err);
+    int r = os_user(user, &w, err);
     if (r < 0) return r;
     struct lines l;
     l.outside = outside;

@@ -5,17 +5,17 @@
 
 #include "proto/base/mem.h"
 
-struct lane {
+struct work_thread {
     uv_thread_t thread;
     uv_sem_t due;
     uv_async_t done;
-    lane_cb run, after;
+    work_thread_cb run, after;
     void *ctx;
     bool closing; /* read behind `due` */
 };
 
 static void work(void *arg) {
-    struct lane *l = arg;
+    struct work_thread *l = arg;
     for (;;) {
         uv_sem_wait(&l->due);
         if (l->closing) return;
@@ -25,20 +25,21 @@ static void work(void *arg) {
 }
 
 static void on_done(uv_async_t *h) {
-    struct lane *l = container_of(h, struct lane, done);
+    struct work_thread *l = container_of(h, struct work_thread, done);
     l->after(l->ctx);
 }
 
 static void on_closed(uv_handle_t *h) {
-    struct lane *l = container_of((uv_async_t *) h, struct lane, done);
+    struct work_thread *l = container_of((uv_async_t *) h, struct work_thread, done);
     uv_sem_destroy(&l->due);
     mem_free(l);
 }
 
-int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane **ret) {
-    struct lane *l = mem_zalloc(sizeof *l);
+int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, void *ctx,
+                    struct work_thread **ret) {
+    struct work_thread *l = mem_zalloc(sizeof *l);
     if (!l) return -ENOMEM;
-    *l = (struct lane){.run = run, .after = after, .ctx = ctx};
+    *l = (struct work_thread){.run = run, .after = after, .ctx = ctx};
     int r = uv_sem_init(&l->due, 0);
     if (r < 0) {
         mem_free(l);
@@ -59,11 +60,11 @@ int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane
     return 0;
 }
 
-void lane_go(struct lane *l) {
+void work_thread_run(struct work_thread *l) {
     uv_sem_post(&l->due);
 }
 
-void lane_close(struct lane *l) {
+void work_thread_close(struct work_thread *l) {
     if (!l) return;
     l->closing = true;
     uv_sem_post(&l->due);

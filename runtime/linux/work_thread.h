@@ -9,11 +9,12 @@
 
 #include "proto/base/err.h"
 
-struct lane;
-typedef void (*lane_cb)(void *ctx);
+struct work_thread;
+typedef void (*work_thread_cb)(void *ctx);
 
-must_use int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane **ret);
-void lane_go(struct lane *l);
-void lane_close(struct lane *l); /* must be idle; NULL allowed */
+must_use int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, void *ctx,
+                             struct work_thread **ret);
+void work_thread_run(struct work_thread *l);
+void work_thread_close(struct work_thread *l); /* must be idle; NULL allowed */
 
 #endif

@@ -11,7 +11,7 @@
 
 int main(void) {
     static struct mount_request q;
-    struct mount_answer a = {0};
+    struct mount_response a = {0};
     struct mount_how how;
     int root = -1;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||

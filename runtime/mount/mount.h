@@ -41,7 +41,7 @@ struct mount_request {
     bool volume, fills, creates, recursive, read_only, writable_below;
 };
 
-struct mount_answer {
+struct mount_response {
     struct err err; /* code 0: it is mounted */
     bool file;      /* it is no directory */
 };

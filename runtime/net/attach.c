@@ -445,7 +445,7 @@ static int clear_inside(int netlink, const Orlop__SandboxLink *l, struct err *er
     return attach_batch_run(&b, netlink, err);
 }
 
-int attach_anew(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
+int attach_readdress(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     auto_fd int inside = open_netlink();
     int r = inside < 0 ? err_set(err, inside, "open rtnetlink") : 0;
     for (size_t i = 0; r == 0 && i < n; i++) r = clear_inside(inside, links[i], err);

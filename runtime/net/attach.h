@@ -26,7 +26,7 @@ must_use int attach_links(const struct attach_host *host, Orlop__SandboxLink *co
 must_use int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
 /* Replaces the addresses of existing devices with those of LINKS. Any thread. */
-must_use int attach_anew(Orlop__SandboxLink *const *links, size_t n, struct err *err);
+must_use int attach_readdress(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
 /* Returns the MAC address of the container's end. Any thread. */
 uint64_t attach_mac(const Orlop__SandboxLink *l);

@@ -249,7 +249,7 @@ static bool has_few(void) {
     return conntrack_count() <= FEW;
 }
 
-int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
+int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
     _Alignas(struct nlmsghdr) char buf[512];
     if (n == 0) return 0;
     struct look l = {.c = c, .v = v, .n = n};
@@ -287,7 +287,7 @@ static int flush_each(struct conntrack *c, const struct net_connections *v, size
 }
 
 int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
-    if (n == 0 || n > FLUSHES_MAX || flush_each(c, v, n) < 0) return conntrack_look(c, v, n, err);
+    if (n == 0 || n > FLUSHES_MAX || flush_each(c, v, n) < 0) return conntrack_scan(c, v, n, err);
     qsort(v, n, sizeof *v, by_address);
     if (c->fastpath)
         (void) fastpath_forget(c->fastpath, goes_or_counts, &(struct look){.c = c, .v = v, .n = n});

@@ -24,7 +24,7 @@ uint32_t conntrack_count(void);
 uint32_t conntrack_size(void);
 
 /* See net_connections() and net_forget(). */
-must_use int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n,
+must_use int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n,
                             struct err *err);
 must_use int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n,
                             struct err *err);

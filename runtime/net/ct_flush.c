@@ -43,8 +43,8 @@ static bool ended_here(const void *arg, const struct conntrack_entry *e) {
 
 /* What was sent to a published port while nobody served it was the host's own, and the kernel takes
  * all that follows from the same socket for the same: it never asks the maps again. */
-void forget_strays(struct conntrack *c, const struct net__state *old,
-                   const struct net__state *new) {
+void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
+                       const struct net__state *new) {
     bool any = false;
     for (size_t i = 0; i < new->n_forwards && !any; i++) {
         const struct net__key *k = &new->forwards[i].key;
@@ -57,8 +57,8 @@ void forget_strays(struct conntrack *c, const struct net__state *old,
 
 /* --- networks --- */
 
-void forget_networks(struct conntrack *c, const struct net_config *cfg,
-                     const struct net__state *old, const struct net__state *new) {
+void ct_flush_networks(struct conntrack *c, const struct net_config *cfg,
+                       const struct net__state *old, const struct net__state *new) {
     for (size_t i = 0; i < old->n_networks; i++) {
         const struct net__network *n = &old->networks[i];
         if (n->refused || net__in_pool(cfg, n->subnet) || net__state_network(new, n->id)) continue;
@@ -70,7 +70,8 @@ void forget_networks(struct conntrack *c, const struct net_config *cfg,
 static bool is_of_a_network(const struct net__state *s, uint32_t address) {
     for (size_t i = 0; i < s->n_networks; i++) {
         const struct net__network *n = &s->networks[i];
-        if (!n->refused && value_subnets_meet(n->subnet, n->prefix_len, address, 32)) return true;
+        if (!n->refused && value_subnets_overlap(n->subnet, n->prefix_len, address, 32))
+            return true;
     }
     return false;
 }
@@ -87,7 +88,8 @@ static bool was_ours(const struct all *a, uint32_t address) {
     if (is_of_a_network(a->state, address)) return true;
     if (!net__in_pool(a->cfg, address) || others->more) return false;
     for (size_t i = 0; i < others->n; i++)
-        if (value_subnets_meet(others->parts[i].subnet, others->parts[i].prefix_len, address, 32))
+        if (value_subnets_overlap(others->parts[i].subnet, others->parts[i].prefix_len, address,
+                                  32))
             return false;
     return true;
 }
@@ -96,18 +98,18 @@ static bool touches_ours(const void *arg, const struct conntrack_entry *e) {
     return was_ours(arg, e->source) || was_ours(arg, e->reply_source);
 }
 
-int forget_all(struct conntrack *c, const struct net_config *cfg, const struct net__state *s,
-               struct err *err) {
+int ct_flush_all(struct conntrack *c, const struct net_config *cfg, const struct net__state *s,
+                 struct err *err) {
     int r = conntrack_forget(c, touches_ours, &(struct all){cfg, s}, err);
     return r < 0 ? r : 0;
 }
 
 /* --- tasks of other machines --- */
 
-void forget_fini(struct forget *f) {
+void ct_flush_fini(struct ct_flush *f) {
     mem_free(f->remotes);
     mem_free(f->left);
-    *f = (struct forget){.after_mono_ms = f->after_mono_ms};
+    *f = (struct ct_flush){.after_mono_ms = f->after_mono_ms};
 }
 
 static int by_address(const void *a, const void *b) {
@@ -121,8 +123,8 @@ static bool has_target(const struct net__forward *f, uint32_t address) {
     return false;
 }
 
-static void note_left(struct forget *f, uint32_t address) {
-    if (f->n_left == f->room && f->room < FORGET_LEFT_MAX) {
+static void note_left(struct ct_flush *f, uint32_t address) {
+    if (f->n_left == f->room && f->room < CT_FLUSH_LEFT_MAX) {
         size_t room = f->room ? f->room * 2 : 64;
         uint32_t *v = mem_resize(f->left, room, sizeof *v);
         if (!v) return;
@@ -132,7 +134,7 @@ static void note_left(struct forget *f, uint32_t address) {
     if (f->n_left < f->room) f->left[f->n_left++] = address;
 }
 
-void forget_note(struct forget *f, const struct net__state *old, const struct net__state *new) {
+void ct_flush_note(struct ct_flush *f, const struct net__state *old, const struct net__state *new) {
     if (!old->own.number) return;
     bool same = old->n_remotes == new->n_remotes &&
                 (old->n_remotes == 0 ||
@@ -150,7 +152,7 @@ void forget_note(struct forget *f, const struct net__state *old, const struct ne
     }
 }
 
-int64_t forget_due(const struct forget *f) {
+int64_t ct_flush_due(const struct ct_flush *f) {
     return f->remotes || f->n_left ? f->after_mono_ms : -1;
 }
 
@@ -181,7 +183,7 @@ static uint64_t lengths_of(const struct net__remote *v, size_t n) {
 }
 
 struct far {
-    const struct forget *f;
+    const struct ct_flush *f;
     const struct net__state *now;
     uint64_t lengths_then, lengths_now;
 };
@@ -205,7 +207,7 @@ static bool is_here(const struct net__state *s, uint32_t address) {
  * nothing new, what has no end of its own goes elsewhere: datagrams, and a SYN that was not answered. */
 static bool is_over(const void *arg, const struct conntrack_entry *e) {
     const struct far *a = arg;
-    const struct forget *f = a->f;
+    const struct ct_flush *f = a->f;
     uint32_t task = e->reply_source;
     uint32_t then = machine_of(f->remotes, f->n_remotes, a->lengths_then, task);
     if (then && then != machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, task))
@@ -217,7 +219,7 @@ static bool is_over(const void *arg, const struct conntrack_entry *e) {
 }
 
 /* Those of this machine are the agent's. */
-static void keep_far(struct forget *f, const struct far *a) {
+static void keep_far(struct ct_flush *f, const struct far *a) {
     size_t n = 0;
     for (size_t i = 0; i < f->n_left; i++)
         if (machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, f->left[i]))
@@ -226,7 +228,7 @@ static void keep_far(struct forget *f, const struct far *a) {
     if (n > 1) qsort(f->left, n, sizeof *f->left, by_address);
 }
 
-void forget_far(struct forget *f, struct conntrack *c, const struct net__state *now) {
+void ct_flush_remote(struct ct_flush *f, struct conntrack *c, const struct net__state *now) {
     struct far a = {.f = f,
                     .now = now,
                     .lengths_then = lengths_of(f->remotes, f->n_remotes),
@@ -236,6 +238,6 @@ void forget_far(struct forget *f, struct conntrack *c, const struct net__state *
     int r = f->remotes || f->n_left ? conntrack_forget(c, is_over, &a, NULL) : 0;
     if (r < 0) log_debug("net.forget", "what=far err=\"%s\"", err_text(r));
     int64_t now_ms = clock_mono_ms();
-    forget_fini(f);
-    f->after_mono_ms = now_ms + (now_ms - began_ms) * FORGET_REST;
+    ct_flush_fini(f);
+    f->after_mono_ms = now_ms + (now_ms - began_ms) * CT_FLUSH_REST;
 }

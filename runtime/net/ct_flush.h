@@ -8,29 +8,30 @@
 #include "conntrack.h"
 #include "state.h"
 
-enum { FORGET_LEFT_MAX = 16384, FORGET_REST = 4 };
+enum { CT_FLUSH_LEFT_MAX = 16384, CT_FLUSH_REST = 4 };
 
-struct forget {
+struct ct_flush {
     struct net__remote *remotes; /* remote blocks at the last scan; NULL = unchanged */
     size_t n_remotes;
     uint32_t *left; /* addresses removed from load balancing */
     size_t n_left, room;
     int64_t after_mono_ms; /* no look before */
 };
-void forget_fini(struct forget *f);
+void ct_flush_fini(struct ct_flush *f);
 
 /* Deletes UDP entries that reached the host while their port had no backend. */
-void forget_strays(struct conntrack *c, const struct net__state *old, const struct net__state *new);
+void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
+                       const struct net__state *new);
 /* Deletes the entries of removed networks whose subnet may be reused. */
-void forget_networks(struct conntrack *c, const struct net_config *cfg,
-                     const struct net__state *old, const struct net__state *new);
+void ct_flush_networks(struct conntrack *c, const struct net_config *cfg,
+                       const struct net__state *old, const struct net__state *new);
 /* Deletes the entries of all current and former networks, at teardown. */
-must_use int forget_all(struct conntrack *c, const struct net_config *cfg,
-                        const struct net__state *s, struct err *err);
+must_use int ct_flush_all(struct conntrack *c, const struct net_config *cfg,
+                          const struct net__state *s, struct err *err);
 
 /* For remote tasks: record a change; get the next scan time (-1 = none); scan against the loaded state NOW. */
-void forget_note(struct forget *f, const struct net__state *old, const struct net__state *new);
-int64_t forget_due(const struct forget *f);
-void forget_far(struct forget *f, struct conntrack *c, const struct net__state *now);
+void ct_flush_note(struct ct_flush *f, const struct net__state *old, const struct net__state *new);
+int64_t ct_flush_due(const struct ct_flush *f);
+void ct_flush_remote(struct ct_flush *f, struct conntrack *c, const struct net__state *now);
 
 #endif

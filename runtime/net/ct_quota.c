@@ -104,11 +104,11 @@ static void walk(struct conntrack *c, const struct net__state *s) {
     mem_free(t.subnets);
 }
 
-int64_t excess_due(const struct excess *x, const struct net__state *s) {
+int64_t ct_quota_due(const struct ct_quota *x, const struct net__state *s) {
     return s->n_shares ? x->after_mono_ms : -1;
 }
 
-void excess_look(struct excess *x, struct conntrack *c, const struct net__state *s) {
+void ct_quota_check(struct ct_quota *x, struct conntrack *c, const struct net__state *s) {
     if (!s->n_shares || clock_mono_ms() < x->after_mono_ms) return;
     uint32_t size = conntrack_size(), count = conntrack_count();
     if (count < x->fewest) x->fewest = count;
@@ -116,5 +116,5 @@ void excess_look(struct excess *x, struct conntrack *c, const struct net__state 
         walk(c, s);
         x->fewest = conntrack_count();
     }
-    x->after_mono_ms = clock_mono_ms() + EXCESS_LOOK_MS;
+    x->after_mono_ms = clock_mono_ms() + CT_QUOTA_POLL_MS;
 }

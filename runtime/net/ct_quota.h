@@ -8,15 +8,15 @@
 #include "conntrack.h"
 #include "state.h"
 
-enum { EXCESS_LOOK_MS = 500 };
+enum { CT_QUOTA_POLL_MS = 500 };
 
-struct excess {
+struct ct_quota {
     uint32_t fewest; /* in the table since the last walk */
     int64_t after_mono_ms;
 };
 
-int64_t excess_due(const struct excess *x,
-                   const struct net__state *s); /* -1: no tenant has a quota */
-void excess_look(struct excess *x, struct conntrack *c, const struct net__state *s);
+int64_t ct_quota_due(const struct ct_quota *x,
+                     const struct net__state *s); /* -1: no tenant has a quota */
+void ct_quota_check(struct ct_quota *x, struct conntrack *c, const struct net__state *s);
 
 #endif

@@ -190,14 +190,14 @@ static int ensure_address(struct devices *d, const struct snapshot *s, uint32_t 
 static int ensure_gateway(struct devices *d, const struct snapshot *s, const struct net__network *n,
                           struct buf *log, struct err *err) {
     char name[IF_NAMESIZE];
-    names_of_gateway(n->id, name);
+    ifname_of_gateway(n->id, name);
     const struct netlink_link *l = link_named(s, name);
     uint32_t index = l ? l->index : 0;
     int r = 0;
     if (!l) {
         r = link_create(d, name, n->id);
         if (r < 0) return err_set(err, r, "make the gateway device %s", name);
-        index = names_index(name);
+        index = ifname_index(name);
         if (index == 0) return err_set(err, -ENODEV, "find the gateway device %s", name);
         note(log, "device", name);
     } else if (!str_eq(l->kind, "bridge")) {
@@ -222,14 +222,14 @@ static int remove_gateway(struct devices *d, const struct snapshot *s,
 static bool wanted_gateway(const struct net__state *want, const struct netlink_link *l) {
     char name[IF_NAMESIZE];
     for (size_t i = 0; i < want->n_networks; i++) {
-        names_of_gateway(want->networks[i].id, name);
+        ifname_of_gateway(want->networks[i].id, name);
         if (str_eq(name, l->name)) return true;
     }
     return false;
 }
 
 static bool our_gateway(const struct netlink_link *l) {
-    return names_is_gateway(l->name) && (l->group & 0xffff0000) == NET__GROUP_BASE &&
+    return ifname_is_gateway(l->name) && (l->group & 0xffff0000) == NET__GROUP_BASE &&
            str_eq(l->kind, "bridge");
 }
 
@@ -241,11 +241,11 @@ static void ensure_task_routes(struct devices *d, const struct snapshot *s,
     for (size_t i = 0; i < s->n_neighbours; i++) {
         const struct netlink_address *a = &s->neighbours[i];
         const struct netlink_link *l = link_indexed(s, a->index);
-        if (!l || !names_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE)
+        if (!l || !ifname_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE)
             continue;
         const struct net__network *n = net__state_network(want, l->group);
         uint32_t gateway = n && !n->refused ? n->gateway : 0;
-        if (routes_add_task(&d->rt, a->index, a->address, gateway) == 0)
+        if (iproute_add_task(&d->rt, a->index, a->address, gateway) == 0)
             note(log, "route to", str_from_ipv4(a->address, ip));
     }
 }
@@ -255,7 +255,7 @@ static void ensure_task_routes(struct devices *d, const struct snapshot *s,
 static void ensure_task_links(const struct snapshot *s, struct buf *log) {
     for (size_t i = 0; i < s->n_links; i++) {
         const struct netlink_link *l = &s->links[i];
-        if (!names_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE) continue;
+        if (!ifname_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE) continue;
         if (l->forwarding || !l->up) continue;
         if (uplink_set_forwarding(l->name, true) == 0) note(log, "forwarding of", l->name);
     }
@@ -289,7 +289,7 @@ static void find_conflict(struct devices *d, const struct snapshot *s,
         for (size_t k = 0; k < want->n_networks; k++) {
             const struct net__network *n = &want->networks[k];
             if (n->refused ||
-                !value_subnets_meet(n->subnet, n->prefix_len, a->address, a->prefix_len))
+                !value_subnets_overlap(n->subnet, n->prefix_len, a->address, a->prefix_len))
                 continue;
             snprintf(d->conflict, sizeof d->conflict,
                      "%s of %s (/%u) is in the subnet of network %u: give that another `subnet`",
@@ -303,10 +303,10 @@ int devices_ensure(struct devices *d, const struct net__state *want, struct buf 
     struct snapshot s = {0};
     int r = snapshot_take(d, &s, err);
     if (r == 0) find_conflict(d, &s, want);
-    if (r == 0) r = routes_ensure(&d->rt, want, log, err);
+    if (r == 0) r = iproute_ensure(&d->rt, want, log, err);
     for (size_t i = 0; r == 0 && i < want->n_networks; i++)
         if (!want->networks[i].refused) r = ensure_gateway(d, &s, &want->networks[i], log, err);
-    if (r == 0) r = admit_ensure(&d->rt, log, err);
+    if (r == 0) r = reinject_ensure(&d->rt, log, err);
     if (r == 0) ensure_task_routes(d, &s, want, log);
     if (r == 0) ensure_task_links(&s, log);
     if (r == 0) r = uplink_yield(d, err);
@@ -344,6 +344,6 @@ int devices_remove(struct devices *d, struct err *err) {
             r = err_set(err, gone, "remove the devices of %s's network", l->name);
     }
     snapshot_fini(&s);
-    if (r == 0) r = routes_remove(&d->rt, err);
+    if (r == 0) r = iproute_remove(&d->rt, err);
     return r == 0 ? uplink_restore(d, err) : r;
 }

@@ -28,7 +28,7 @@ static const struct net__state nothing;
 
 /* Whatever the program remembers of ways is looked up again. */
 static void renew_ways(struct fastpath *f) {
-    struct fastpath_settings set = {names_index(OVERLAY_DEVICE), ++f->generation};
+    struct fastpath_settings set = {ifname_index(OVERLAY_DEVICE), ++f->generation};
     uint32_t first = 0;
     (void) bpf_map_update_elem(f->settings, &first, &set, BPF_ANY);
 }
@@ -36,7 +36,7 @@ static void renew_ways(struct fastpath *f) {
 enum fastpath_link fastpath_kind(const struct netlink_link *l) {
     if (!l->up || l->group >> 16 != NET__GROUP_BASE >> 16) return 0;
     if (str_eq(l->name, OVERLAY_DEVICE)) return FASTPATH_OVERLAY;
-    if (!names_is_task_link(l->name)) return 0;
+    if (!ifname_is_task_link(l->name)) return 0;
     /* A packet that is put straight into a veth's other end passes the limit by: it goes through the queue, as a tap's. */
     if (str_eq(l->kind, "veth")) return l->limited ? FASTPATH_TAP : FASTPATH_VETH;
     return str_eq(l->kind, "tun") ? FASTPATH_TAP : 0;
@@ -132,7 +132,7 @@ static void *look(void *arg) {
     return NULL;
 }
 
-void fastpath_look(struct fastpath *f) {
+void fastpath_scan(struct fastpath *f) {
     if (!f->open || !f->told || f->looking) return;
     sigset_t all, before; /* signals are for other threads */
     sigfillset(&all);
@@ -142,7 +142,7 @@ void fastpath_look(struct fastpath *f) {
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-bool fastpath_looks(struct fastpath *f) {
+bool fastpath_scanning(struct fastpath *f) {
     if (f->looking && atomic_load(&f->looked)) fastpath__join(f);
     return f->looking;
 }
@@ -204,14 +204,14 @@ void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__st
     if (!wanted) want = &nothing;
     if (!told) old = &nothing;
     f->told = true;
-    fastpath__tell(f, old, want);
+    fastpath__sync(f, old, want);
     f->told = wanted;
     if (taken) {
         renew_ways(f);
         take_links(f, rt);
     }
     if (!told) put_all(f, rt);
-    uint32_t overlay = want->own.number ? names_index(OVERLAY_DEVICE) : 0;
+    uint32_t overlay = want->own.number ? ifname_index(OVERLAY_DEVICE) : 0;
     if (overlay) fastpath_link(f, rt, overlay, FASTPATH_OVERLAY);
     renew_ways(f);
 }

@@ -2,7 +2,7 @@
 /* Manages the optional BPF program that lets TCP between tasks bypass nftables. It is loaded with the first task and
  * attached to the ingress of task links and the overlay device. The program and maps outlive the agent, whose
  * successor adopts the flows. Errors are logged once, and traffic falls back to nftables.
- * Runs on the event loop; the thread of fastpath_look changes only the link map. */
+ * Runs on the event loop; the thread of fastpath_scan changes only the link map. */
 #ifndef ORLOP_NET_FASTPATH_H
 #define ORLOP_NET_FASTPATH_H
 
@@ -36,8 +36,8 @@ void fastpath_services(struct fastpath *f, const struct net__state *old,
 /* Registers a device, or removes it if KIND is 0. */
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index, enum fastpath_link kind);
 /* Starts a background scan of devices (see settle_links); reports whether it is running. */
-void fastpath_look(struct fastpath *f);
-bool fastpath_looks(struct fastpath *f);
+void fastpath_scan(struct fastpath *f);
+bool fastpath_scanning(struct fastpath *f);
 /* Returns 0 for a device that carries no task traffic. */
 enum fastpath_link fastpath_kind(const struct netlink_link *l);
 

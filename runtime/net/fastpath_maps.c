@@ -35,7 +35,7 @@ static void settle_networks(struct fastpath *f, const struct net__state *old,
 
 /* Does the program make the frames for P itself? Not where they are encrypted. */
 static bool is_plain(const struct net__peer *p) {
-    return !net__is_sealed(p) && !host_is_v6(&p->address);
+    return !net__is_encrypted(p) && !host_is_v6(&p->address);
 }
 
 static int by_number(const void *a, const void *b) {
@@ -107,7 +107,7 @@ void fastpath_services(struct fastpath *f, const struct net__state *old,
     }
 }
 
-void fastpath__tell(struct fastpath *f, const struct net__state *old,
+void fastpath__sync(struct fastpath *f, const struct net__state *old,
                     const struct net__state *want) {
     fastpath_services(f, old, want);
     settle_networks(f, old, want);

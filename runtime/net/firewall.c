@@ -56,7 +56,7 @@ static bool is_right(const struct firewall_chain *c, size_t n_wanted) {
     return true;
 }
 
-bool firewall_lets_through(const struct firewall_chain *c, enum firewall_wish wish) {
+bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wish) {
     if (c->tool == FIREWALL_FIREWALLD) return c->n_ours > 0;
     if (!can_stop_us(c)) return true;
     for (size_t i = 0, k; i < wanted_in[c->hook].n[wish]; i++) {
@@ -107,7 +107,7 @@ bool firewall_stops_frames(const struct firewall *f) {
     return firewalld && !open;
 }
 
-void firewall_plan(const struct firewall_chain *c, enum firewall_wish wish, struct buf *out) {
+void firewall_plan(const struct firewall_chain *c, enum firewall_mode wish, struct buf *out) {
     bool wanted = wish != FIREWALL_NOTHING;
     size_t n = can_stop_us(c) ? wanted_in[c->hook].n[wish] : 0;
     if (c->tool == FIREWALL_FIREWALLD) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Allows Orlop's traffic through other firewalls (Docker, ufw, firewalld), whose chains run even after an `accept`
  * in Orlop's tables.
- * firewall_look() reads up to FIREWALL_CHAINS_MAX forward, input and output chains, on the event loop. The pure
+ * firewall_scan() reads up to FIREWALL_CHAINS_MAX forward, input and output chains, on the event loop. The pure
  * firewall_plan() emits commands for the owner's own tool, since rules from another tool would break it. Orlop's
  * tables still filter this traffic. agent/network/firewall.h runs the commands. */
 #ifndef ORLOP_NET_FIREWALL_H
@@ -45,7 +45,7 @@ struct firewall_chain {
     size_t n_ours;
 };
 
-enum firewall_wish {
+enum firewall_mode {
     FIREWALL_NOTHING, /* remove all of Orlop's rules */
     FIREWALL_ALONE,   /* our devices pass */
     FIREWALL_CLUSTER, /* also allow overlay traffic */
@@ -64,13 +64,13 @@ struct firewall_closer {
     char command[192];
 };
 
-must_use int firewall_look(struct firewall *ret, struct err *err);
+must_use int firewall_scan(struct firewall *ret, struct err *err);
 
 /* Appends the commands for C->tool that correct C, if any. */
-void firewall_plan(const struct firewall_chain *c, enum firewall_wish wish, struct buf *out);
+void firewall_plan(const struct firewall_chain *c, enum firewall_mode wish, struct buf *out);
 
 /* True if all of Orlop's rules are present, in any position. */
-bool firewall_lets_through(const struct firewall_chain *c, enum firewall_wish wish);
+bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wish);
 /* True if the administrator must open the overlay port in firewalld. */
 bool firewall_stops_frames(const struct firewall *f);
 
@@ -84,6 +84,6 @@ void firewall__port_message(struct firewall *f, const struct nlmsghdr *h);
 /* A rule of C, the next one, is SIZE bytes of the kernel's: note whether it is ours. */
 void firewall__rule(struct firewall_chain *c, const void *rule, size_t size, uint64_t handle);
 /* Add the chains of iptables-legacy. */
-must_use int firewall__look_legacy(struct firewall *f, struct err *err);
+must_use int firewall__scan_legacy(struct firewall *f, struct err *err);
 
 #endif

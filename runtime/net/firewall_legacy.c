@@ -65,7 +65,7 @@ static void add_open(struct firewall *f, const char *entries, size_t size) {
     }
 }
 
-int firewall__look_legacy(struct firewall *f, struct err *err) {
+int firewall__scan_legacy(struct firewall *f, struct err *err) {
     if (!has_legacy_filter()) return 0;
     auto_fd int fd = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     if (fd < 0) return err_set(err, -errno, "open a socket for iptables-legacy's rules");

@@ -235,7 +235,7 @@ static int list_rules(struct netlink *n, struct firewall *f, struct firewall_cha
     return r;
 }
 
-int firewall_look(struct firewall *ret, struct err *err) {
+int firewall_scan(struct firewall *ret, struct err *err) {
     struct netlink n;
     int r = netlink_open(&n, NETLINK_NETFILTER, err);
     if (r < 0) return r;
@@ -249,5 +249,5 @@ int firewall_look(struct firewall *ret, struct err *err) {
     }
     netlink_close(&n);
     if (r < 0 && r != -EINTR) return err_set(err, r, "list the firewall's rules");
-    return firewall__look_legacy(ret, err);
+    return firewall__scan_legacy(ret, err);
 }

@@ -8,20 +8,20 @@
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
 
-void names_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]) {
+void ifname_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]) {
     snprintf(ret, IF_NAMESIZE, "olg%u", network & 0xffff);
 }
 
-bool names_is_gateway(const char *name) {
+bool ifname_is_gateway(const char *name) {
     uint32_t n;
     return str_starts(name, "olg") && str_to_u32(name + 3, 0xffff, &n) == 0;
 }
 
-bool names_is_task_link(const char *name) {
+bool ifname_is_task_link(const char *name) {
     return str_starts(name, "olv");
 }
 
-uint32_t names_index(const char *name) {
+uint32_t ifname_index(const char *name) {
     uint32_t index = 0;
     auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, name, (socklen_t) strlen(name)) < 0 ||

@@ -7,12 +7,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-void names_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]);
-bool names_is_gateway(const char *name);
-bool names_is_task_link(const char *name);
+void ifname_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]);
+bool ifname_is_gateway(const char *name);
+bool ifname_is_task_link(const char *name);
 
 /* Returns the link's index or 0. Unlike if_nametoindex(3), a miss does not run modprobe twice. */
-uint32_t names_index(const char *name);
+uint32_t ifname_index(const char *name);
 
 #define OVERLAY_DEVICE "olx0"
 enum {

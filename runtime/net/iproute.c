@@ -27,7 +27,7 @@ static int unreachable(struct netlink *rt, bool add, uint32_t subnet, uint32_t p
     m->rtm_family = AF_INET;
     m->rtm_dst_len = (uint8_t) prefix_len;
     m->rtm_table = RT_TABLE_MAIN;
-    m->rtm_protocol = ROUTES_PROTOCOL;
+    m->rtm_protocol = IPROUTE_PROTOCOL;
     m->rtm_scope = RT_SCOPE_UNIVERSE;
     m->rtm_type = RTN_UNREACHABLE;
     mnl_attr_put_u32(h, RTA_DST, htonl(subnet));
@@ -35,7 +35,7 @@ static int unreachable(struct netlink *rt, bool add, uint32_t subnet, uint32_t p
     return netlink_talk(rt, h);
 }
 
-int routes_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32_t gateway) {
+int iproute_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32_t gateway) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *m, &m);
@@ -126,8 +126,8 @@ static int survey_route(const struct nlmsghdr *h, void *arg) {
     struct survey *s = arg;
     struct netlink_route r;
     if (netlink_parse_route(h, &r) < 0 || r.protocol == OVERLAY_PROTOCOL) return 0;
-    bool ours = r.protocol == ROUTES_PROTOCOL;
-    if (!ours && (is_narrow(&r) || r.prefix_len < ROUTES_WIDEST || r.type == RTN_BROADCAST))
+    bool ours = r.protocol == IPROUTE_PROTOCOL;
+    if (!ours && (is_narrow(&r) || r.prefix_len < IPROUTE_WIDEST || r.type == RTN_BROADCAST))
         return 0;
     size_t i = place_from(s, r.subnet);
     struct place *p = i < s->n_places ? &s->places[i] : NULL;
@@ -175,8 +175,8 @@ static int survey_take(struct netlink *rt, const struct net__state *want, struct
     return r < 0 ? err_set(err, r, "list the routes") : 0;
 }
 
-int routes_ensure(struct netlink *rt, const struct net__state *want, struct buf *log,
-                  struct err *err) {
+int iproute_ensure(struct netlink *rt, const struct net__state *want, struct buf *log,
+                   struct err *err) {
     struct survey s;
     int r = survey_take(rt, want, &s, err);
     for (size_t i = 0; r == 0 && i < s.n_places; i++) r = settle(rt, &s.places[i], log, err);
@@ -185,7 +185,7 @@ int routes_ensure(struct netlink *rt, const struct net__state *want, struct buf 
     return r;
 }
 
-int routes_remove(struct netlink *rt, struct err *err) {
+int iproute_remove(struct netlink *rt, struct err *err) {
     int r;
     size_t n;
     do {
@@ -210,7 +210,7 @@ static void add_part(struct net_reached *f, const struct netlink_route *r) {
     size_t n = 0;
     for (size_t i = 0; i < f->n; i++) {
         const struct net_part *p = &f->parts[i];
-        bool meet = value_subnets_meet(p->subnet, p->prefix_len, r->subnet, r->prefix_len);
+        bool meet = value_subnets_overlap(p->subnet, p->prefix_len, r->subnet, r->prefix_len);
         if (meet && p->prefix_len <= r->prefix_len) return;
         if (!meet) f->parts[n++] = *p;
     }
@@ -226,16 +226,17 @@ static bool leads_to_a_task(const struct netlink_route *r) {
     char name[IF_NAMESIZE];
     if (!is_narrow(r)) return false;
     if (r->protocol == RTPROT_BOOT) return true;
-    return r->link && (!if_indextoname(r->link, name) || names_is_task_link(name));
+    return r->link && (!if_indextoname(r->link, name) || ifname_is_task_link(name));
 }
 
 static int find_reached(const struct nlmsghdr *h, void *arg) {
     struct near *f = arg;
     struct netlink_route r;
-    if (netlink_parse_route(h, &r) < 0 || r.type != RTN_UNICAST || r.prefix_len < ROUTES_WIDEST)
+    if (netlink_parse_route(h, &r) < 0 || r.type != RTN_UNICAST || r.prefix_len < IPROUTE_WIDEST)
         return 0;
     if (r.protocol == OVERLAY_PROTOCOL || leads_to_a_task(&r)) return 0;
-    if (value_subnets_meet(r.subnet, r.prefix_len, f->cfg->task_pool, f->cfg->task_pool_prefix) &&
+    if (value_subnets_overlap(r.subnet, r.prefix_len, f->cfg->task_pool,
+                              f->cfg->task_pool_prefix) &&
         r.prefix_len > f->cfg->task_pool_prefix)
         add_part(&f->found, &r);
     return 0;
@@ -246,8 +247,8 @@ static int by_subnet(const void *a, const void *b) {
     return (x->subnet > y->subnet) - (x->subnet < y->subnet);
 }
 
-int routes_find_reached(struct netlink *rt, const struct net_config *cfg, struct net_reached *ret,
-                        struct err *err) {
+int iproute_find_reached(struct netlink *rt, const struct net_config *cfg, struct net_reached *ret,
+                         struct err *err) {
     struct near f = {.cfg = cfg};
     int r = dump(rt, find_reached, &f);
     if (r < 0) return err_set(err, r, "list the routes");
@@ -264,9 +265,9 @@ struct look {
 
 static bool is_ours(const struct netlink_route *r) {
     char name[IF_NAMESIZE];
-    if (r->protocol == ROUTES_PROTOCOL || r->protocol == OVERLAY_PROTOCOL) return true;
+    if (r->protocol == IPROUTE_PROTOCOL || r->protocol == OVERLAY_PROTOCOL) return true;
     return r->link && if_indextoname(r->link, name) &&
-           (names_is_gateway(name) || names_is_task_link(name));
+           (ifname_is_gateway(name) || ifname_is_task_link(name));
 }
 
 static int find_meeting(const struct nlmsghdr *h, void *arg) {
@@ -274,15 +275,15 @@ static int find_meeting(const struct nlmsghdr *h, void *arg) {
     struct netlink_route r;
     if (netlink_parse_route(h, &r) < 0 || r.prefix_len < l->least || r.type == RTN_BROADCAST)
         return 0;
-    if (!value_subnets_meet(r.subnet, r.prefix_len, l->subnet, l->prefix_len)) return 0;
+    if (!value_subnets_overlap(r.subnet, r.prefix_len, l->subnet, l->prefix_len)) return 0;
     if ((l->any && l->found.prefix_len <= r.prefix_len) || is_ours(&r)) return 0;
     l->found = r;
     l->any = true;
     return 0;
 }
 
-int routes_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len, uint32_t widest,
-                      struct err *err) {
+int iproute_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len, uint32_t widest,
+                       struct err *err) {
     struct look l = {.subnet = subnet, .prefix_len = prefix_len, .least = widest};
     int r = dump(rt, find_meeting, &l);
     if (r < 0) return err_set(err, r, "list the routes");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IP routes of ROUTES_PROTOCOL, and subnet conflict checks. Each network gets an unreachable route, so that traffic
+/* IP routes of IPROUTE_PROTOCOL, and subnet conflict checks. Each network gets an unreachable route, so that traffic
  * to a missing task fails instead of taking the default route, unless the host has its own route into the subnet.
  * Isolation does not depend on these routes. Runs on the event loop. */
 #ifndef ORLOP_RUNTIME_NET_IPROUTE_H
@@ -10,27 +10,28 @@
 #include "state.h"
 
 enum {
-    ROUTES_PROTOCOL = 79, /* 'O' */
+    IPROUTE_PROTOCOL = 79, /* 'O' */
     /* Shorter prefixes count as default routes, like a VPN's two halves. */
-    ROUTES_WIDEST = 8,
+    IPROUTE_WIDEST = 8,
 };
 
 /* Make what is missing, remove what no network of WANT has any more. What had to be made is
  * appended to LOG as "a; b". */
-must_use int routes_ensure(struct netlink *rt, const struct net__state *want, struct buf *log,
-                           struct err *err);
-must_use int routes_remove(struct netlink *rt, struct err *err);
+must_use int iproute_ensure(struct netlink *rt, const struct net__state *want, struct buf *log,
+                            struct err *err);
+must_use int iproute_remove(struct netlink *rt, struct err *err);
 
 /* The parts of the task pool where the host has routes of its own; see net_config. */
-must_use int routes_find_reached(struct netlink *rt, const struct net_config *cfg,
-                                 struct net_reached *ret, struct err *err);
+must_use int iproute_find_reached(struct netlink *rt, const struct net_config *cfg,
+                                  struct net_reached *ret, struct err *err);
 
 /* The route to a task, as attach made it. GATEWAY 0: none. -EEXIST: it is there. */
-must_use int routes_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32_t gateway);
+must_use int iproute_add_task(struct netlink *rt, uint32_t link, uint32_t address,
+                              uint32_t gateway);
 
 /* Returns -EADDRINUSE, naming the device, if the host has an address or IP route in SUBNET. Ignores Orlop's own, and
  * routes wider than WIDEST. */
-must_use int routes_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len,
-                               uint32_t widest, struct err *err);
+must_use int iproute_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len,
+                                uint32_t widest, struct err *err);
 
 #endif

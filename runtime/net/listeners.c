@@ -65,7 +65,7 @@ static int open_in(int netns, struct netlink *ret, struct err *err) {
     return r;
 }
 
-int listeners_look(int netns, listeners_each_cb each, void *arg, struct err *err) {
+int listeners_list(int netns, listeners_each_cb each, void *arg, struct err *err) {
     struct walk w = {each, arg};
     struct netlink n;
     int r = open_in(netns, &n, err);

@@ -13,7 +13,7 @@ struct listener {
 typedef void (*listeners_each_cb)(const struct listener *l, void *arg);
 
 /* NETNS: a descriptor of the namespace. A port that has several sockets comes as often. */
-must_use int listeners_look(int netns, listeners_each_cb each, void *arg, struct err *err);
+must_use int listeners_list(int netns, listeners_each_cb each, void *arg, struct err *err);
 
 /* Accepts arbitrary input (fuzzed). -EBADMSG: no socket. */
 must_use int listeners__parse(const struct nlmsghdr *h, struct listener *ret);

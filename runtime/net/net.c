@@ -49,8 +49,8 @@ struct net {
     struct watch watch;
     struct conntrack conntrack;
     struct fastpath fastpath;
-    struct forget forget;
-    struct excess excess;
+    struct ct_flush forget;
+    struct ct_quota excess;
     struct net__state *loaded; /* what the kernel holds, if nobody touched it */
     bool whole;                /* the tables are not known to be ours: load all of it */
     bool not_admitted;         /* no `dup`: told once */
@@ -88,7 +88,7 @@ static int commit(struct net *n, struct err *err) {
 }
 
 /* "elements = { 0x4f1c2a35 timeout ..., 0x...": the parts of a share differ in the last digit. */
-size_t net_crowded(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
+size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
     size_t found = 0;
     struct err err = {0};
     if (!n->loaded || !n->loaded->n_shares) return 0;
@@ -97,7 +97,8 @@ size_t net_crowded(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
         return 0;
     }
     n->rest_mono_ms = clock_mono_ms() + REST_MS;
-    for (const char *p = nft_said(n->nft); found < NET_CROWDED_MAX && (p = strstr(p, "0x")); p++) {
+    for (const char *p = nft_last_output(n->nft); found < NET_CROWDED_MAX && (p = strstr(p, "0x"));
+         p++) {
         uint32_t owner = (uint32_t) strtoul(p, NULL, 16) & ~(NET__SHARE_PARTS - 1u);
         size_t i = 0;
         while (i < found && ret[i] != owner) i++;
@@ -159,12 +160,12 @@ static void take_key(struct net *n) {
 static bool concerns(const void *arg, uint32_t subnet, uint32_t prefix_len) {
     const struct net *n = arg;
     const struct net_config *c = &n->cfg;
-    if (prefix_len < ROUTES_WIDEST) return false;
-    bool meet = value_subnets_meet(subnet, prefix_len, c->task_pool, c->task_pool_prefix) ||
-                value_subnets_meet(subnet, prefix_len, c->vip_pool, c->vip_pool_prefix);
+    if (prefix_len < IPROUTE_WIDEST) return false;
+    bool meet = value_subnets_overlap(subnet, prefix_len, c->task_pool, c->task_pool_prefix) ||
+                value_subnets_overlap(subnet, prefix_len, c->vip_pool, c->vip_pool_prefix);
     for (size_t i = 0; !meet && i < n->loaded->n_networks; i++)
-        meet = value_subnets_meet(subnet, prefix_len, n->loaded->networks[i].subnet,
-                                  n->loaded->networks[i].prefix_len);
+        meet = value_subnets_overlap(subnet, prefix_len, n->loaded->networks[i].subnet,
+                                     n->loaded->networks[i].prefix_len);
     return meet;
 }
 
@@ -212,7 +213,7 @@ void net_free(struct net *n) {
     devices_close(&n->devices);
     watch_close(&n->watch);
     net__state_free(n->loaded);
-    forget_fini(&n->forget);
+    ct_flush_fini(&n->forget);
     buf_fini(&n->text);
     mem_free(n->record);
     mem_free(n->key_path);
@@ -257,7 +258,7 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
     net__state_trimmed(s, INT64_MAX);
     n->whole = false;
     static const struct net__state nothing;
-    forget_strays(&n->conntrack, &nothing, s);
+    ct_flush_unserved(&n->conntrack, &nothing, s);
     load_admit(n);
     return 0;
 }
@@ -270,7 +271,7 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
     struct err said = {0};
     int r = commit(n, &said);
     if (r == 0) {
-        forget_strays(&n->conntrack, n->loaded, wanted);
+        ct_flush_unserved(&n->conntrack, n->loaded, wanted);
         return 0;
     }
     /* Somebody changed the tables and we have not heard of it yet, or a bug of ours: say which. */
@@ -287,7 +288,7 @@ static bool same_reached(const struct net_reached *a, const struct net_reached *
 /* They are part of the tables. */
 static int look_at_reached(struct net *n, struct err *err) {
     struct net_reached now;
-    int r = routes_find_reached(&n->devices.rt, &n->cfg, &now, err);
+    int r = iproute_find_reached(&n->devices.rt, &n->cfg, &now, err);
     if (r < 0 || same_reached(&now, &n->cfg.reached)) return r;
     if (now.more && !n->cfg.reached.more)
         report(n, "too many host IP routes overlap the network pool: containers cannot use all");
@@ -334,8 +335,8 @@ static void copy_uplinks(struct net *n, struct net__state *s) {
 }
 
 static void forget_far_when_due(struct net *n) {
-    int64_t due = forget_due(&n->forget);
-    if (due >= 0 && due <= clock_mono_ms()) forget_far(&n->forget, &n->conntrack, n->loaded);
+    int64_t due = ct_flush_due(&n->forget);
+    if (due >= 0 && due <= clock_mono_ms()) ct_flush_remote(&n->forget, &n->conntrack, n->loaded);
 }
 
 static int replace(struct net *n, struct net__state *wanted, struct err *err) {
@@ -345,8 +346,8 @@ static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     r = load(n, wanted, err);
     if (r < 0) return r;
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, wanted);
-    forget_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
-    forget_note(&n->forget, n->loaded, wanted);
+    ct_flush_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
+    ct_flush_note(&n->forget, n->loaded, wanted);
     net__state_free(n->loaded);
     n->loaded = wanted;
     n->applied = true;
@@ -375,8 +376,8 @@ static bool is_never_refused(const struct net *n, const struct net__network *w) 
 
 /* A route that leads to more than the whole pool says little of who is in it. */
 static int check_free(struct net *n, const struct net__network *w, struct err *err) {
-    uint32_t widest = net__in_pool(&n->cfg, w->subnet) ? n->cfg.task_pool_prefix : ROUTES_WIDEST;
-    return routes_check_free(&n->devices.rt, w->subnet, w->prefix_len, widest, err);
+    uint32_t widest = net__in_pool(&n->cfg, w->subnet) ? n->cfg.task_pool_prefix : IPROUTE_WIDEST;
+    return iproute_check_free(&n->devices.rt, w->subnet, w->prefix_len, widest, err);
 }
 
 /* A subnet that the user chose may be the host's own: his gateway's address would be ours then.
@@ -386,7 +387,7 @@ static int refuse_taken(struct net *n, struct net__state *wanted, struct err *er
         struct net__network *w = &wanted->networks[i];
         char gateway[IF_NAMESIZE];
         if (w->refused) continue;
-        names_of_gateway(w->id, gateway);
+        ifname_of_gateway(w->id, gateway);
         if (is_never_refused(n, w) || net_link_exists(gateway)) continue;
         int r = check_free(n, w, NULL);
         if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "list the routes");
@@ -425,9 +426,9 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
     int refused = commit(n, &said);
-    if (refused == 0) forget_strays(&n->conntrack, part.old, part.new);
+    if (refused == 0) ct_flush_unserved(&n->conntrack, part.old, part.new);
     fastpath_services(&n->fastpath, part.old, part.new);
-    forget_note(&n->forget, part.old, part.new);
+    ct_flush_note(&n->forget, part.old, part.new);
     r = net__state_merge(n->loaded, &part);
     net__part_fini(&part);
     if (r < 0) {
@@ -551,11 +552,11 @@ static void settle_links(struct net *n) {
     int64_t now = clock_mono_ms();
     if (!noted || now < n->links_after_mono_ms) return;
     n->links_after_mono_ms = now + LINKS_MS;
-    if (fastpath_looks(&n->fastpath)) return;
+    if (fastpath_scanning(&n->fastpath)) return;
     for (; noted <= WATCH_LINKS && done < noted && clock_mono_ms() - now <= LINKS_MS; done++)
         fastpath_link(&n->fastpath, &n->devices.rt, n->dirty.new_links[done].index,
                       n->dirty.new_links[done].kind);
-    if (done < noted) fastpath_look(&n->fastpath);
+    if (done < noted) fastpath_scan(&n->fastpath);
     n->dirty.n_new_links = 0;
     n->links_after_mono_ms = 0;
 }
@@ -573,11 +574,11 @@ void net_dispatch(struct net *n) {
     trim(n);
     settle_links(n);
     forget_far_when_due(n);
-    excess_look(&n->excess, &n->conntrack, n->loaded);
+    ct_quota_check(&n->excess, &n->conntrack, n->loaded);
     int64_t sweep = fastpath_due(&n->fastpath), now = clock_mono_ms();
     if (sweep >= 0 && sweep <= now) fastpath_sweep(&n->fastpath, fastpath_tick());
     if (n->rest_mono_ms && n->rest_mono_ms <= now) {
-        nft_rest(n->nft);
+        nft_trim(n->nft);
         n->rest_mono_ms = 0;
     }
     if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg);
@@ -590,9 +591,9 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {
     int64_t due = net__state_trim_due(n->loaded);
     if (wants_repair(n) && (due < 0 || n->repair_after_mono_ms < due))
         due = n->repair_after_mono_ms;
-    int64_t forget = forget_due(&n->forget);
+    int64_t forget = ct_flush_due(&n->forget);
     if (forget >= 0 && (due < 0 || forget < due)) due = forget;
-    int64_t excess = excess_due(&n->excess, n->loaded);
+    int64_t excess = ct_quota_due(&n->excess, n->loaded);
     if (excess >= 0 && (due < 0 || excess < due)) due = excess;
     int64_t sweep = fastpath_due(&n->fastpath);
     if (sweep >= 0 && (due < 0 || sweep < due)) due = sweep;
@@ -617,17 +618,17 @@ void net_link_name(const char *sandbox, uint32_t network, char ret[static NET_IF
 }
 
 bool net_link_exists(const char *name) {
-    return names_index(name) != 0;
+    return ifname_index(name) != 0;
 }
 
 int net_link_delete(const char *name, struct err *err) {
-    unsigned index = names_index(name);
+    unsigned index = ifname_index(name);
     int r = index ? link_remove(index) : 0;
     return r < 0 ? err_set(err, r, "delete the link %s", name) : 0;
 }
 
 int net_connections(struct net *n, struct net_connections *v, size_t n_v, struct err *err) {
-    return conntrack_look(&n->conntrack, v, n_v, err);
+    return conntrack_scan(&n->conntrack, v, n_v, err);
 }
 
 int net_forget(struct net *n, struct net_connections *v, size_t n_v, struct err *err) {
@@ -644,7 +645,7 @@ int net_teardown(struct net *n, struct err *err) {
     struct net__state *nothing = net__state_new();
     if (!nothing) return err_set(err, -ENOMEM, "network");
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, nothing);
-    if (r == 0) r = forget_all(&n->conntrack, &n->cfg, n->loaded, err);
+    if (r == 0) r = ct_flush_all(&n->conntrack, &n->cfg, n->loaded, err);
     net__state_free(n->loaded);
     n->loaded = nothing;
     watch_drain(&n->watch, &n->dirty); /* our own doing */

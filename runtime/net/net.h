@@ -133,7 +133,7 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms);
  * command if any quota exists. */
 enum { NET_CROWDED_MAX = 64 };
 uint32_t net_owner(const Orlop__ViewNetwork *n); /* of one with such a share */
-size_t net_crowded(struct net *n, uint32_t ret[static NET_CROWDED_MAX]);
+size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]);
 
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */
 enum { NET_IFNAME_MAX = 16 };

@@ -67,12 +67,12 @@ int nft_run(struct nft_ctx *ctx, const char *text, struct err *err) {
     return err_say(err, code, "nftables: %.*s", (int) (line < 200 ? line : 200), said);
 }
 
-const char *nft_said(struct nft_ctx *ctx) {
+const char *nft_last_output(struct nft_ctx *ctx) {
     return nft_ctx_get_output_buffer(ctx);
 }
 
 /* What the library has learnt it keeps until its next command; one that is none lets it go. */
-void nft_rest(struct nft_ctx *ctx) {
+void nft_trim(struct nft_ctx *ctx) {
     (void) nft_run_cmd_from_buffer(ctx, "rest");
     (void) malloc_trim(0);
 }

@@ -19,10 +19,10 @@ void nft_close(struct nft_ctx *ctx);
 must_use int nft_run(struct nft_ctx *ctx, const char *text, struct err *err);
 
 /* Returns the last command's output, valid until the next command. */
-const char *nft_said(struct nft_ctx *ctx);
+const char *nft_last_output(struct nft_ctx *ctx);
 
 /* Frees 3 MiB of command memory. Call when idle. */
-void nft_rest(struct nft_ctx *ctx);
+void nft_trim(struct nft_ctx *ctx);
 
 /* The kernel's nf_tables modules (kernel/modprobe loads nothing for netlink when the program is
  * missing). Does nothing without /sbin/modprobe; what fails shows itself at the first rule. */

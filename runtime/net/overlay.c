@@ -84,7 +84,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
                          struct err *err) {
     struct overlay__device d;
     uint32_t wanted = (uint32_t) mtu - headers(own);
-    int r = overlay__look(rt, &d);
+    int r = overlay__query(rt, &d);
     if (r == 0 && d.index && !fits(&d, own)) {
         r = link_delete(rt, d.index);
         d.index = 0;
@@ -93,7 +93,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
         r = overlay__make(rt, own, wanted);
         if (r == 0) note(log, "device " OVERLAY_DEVICE);
     }
-    if (r == 0) r = overlay__dress(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, false);
+    if (r == 0) r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, false);
     if (r == 0 && host_is_v6(&own->address))
         r = overlay__add_address(rt, OVERLAY_DEVICE, net__hop(own->number, &own->address));
     if (r == -EOPNOTSUPP)
@@ -138,7 +138,7 @@ struct change {
 static struct overlay__route back_to(const struct change *c, const struct net__peer *p) {
     return (struct overlay__route){.table = OVERLAY_TABLE + p->number,
                                    .via = p->hop,
-                                   .mtu = net__is_sealed(p) ? c->sealed_mtu : 0};
+                                   .mtu = net__is_encrypted(p) ? c->sealed_mtu : 0};
 }
 
 static struct overlay__route route_of(const struct change *c, const struct net__remote *p) {
@@ -155,9 +155,9 @@ static struct change begin(struct netlink *rt, struct wireguard *wireguard,
     int mtu = mtu_of(OVERLAY_DEVICE);
     return (struct change){.rt = rt,
                            .wireguard = wireguard,
-                           .link = names_index(OVERLAY_DEVICE),
+                           .link = ifname_index(OVERLAY_DEVICE),
                            .source = net__hop(want->own.number, &want->own.address),
-                           .sealed_link = names_index(WIREGUARD_DEVICE),
+                           .sealed_link = ifname_index(WIREGUARD_DEVICE),
                            .sealed_mtu = mtu > 0 ? (uint32_t) mtu - WIREGUARD_HEADERS : 0};
 }
 
@@ -172,13 +172,13 @@ static int gone(int r) {
 }
 
 static uint32_t sealed_link(const struct change *c, const struct net__peer *p) {
-    return net__is_sealed(p) ? c->sealed_link : 0;
+    return net__is_encrypted(p) ? c->sealed_link : 0;
 }
 
 static int put_peer(struct change *c, const struct net__peer *p) {
     struct overlay__rule rule = rule_of(p);
     struct overlay__route back = back_to(c, p);
-    bool sealed = net__is_sealed(p);
+    bool sealed = net__is_encrypted(p);
     int r = sealed ? wireguard_peer(c->wireguard, true, p) : 0;
     if (r == 0) r = overlay__forwarding_entry(c->rt, true, c->link, sealed ? c->sealed_link : 0, p);
     if (r == 0) r = overlay__neighbour(c->rt, true, c->link, p);
@@ -194,7 +194,7 @@ static int drop_peer(struct change *c, const struct net__peer *p) {
     if (r == 0) r = gone(overlay__route(c->rt, false, c->link, 0, &back));
     if (r == 0) r = gone(overlay__neighbour(c->rt, false, c->link, p));
     if (r == 0) r = gone(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
-    if (r == 0 && net__is_sealed(p)) r = wireguard_peer(c->wireguard, false, p);
+    if (r == 0 && net__is_encrypted(p)) r = wireguard_peer(c->wireguard, false, p);
     return r;
 }
 
@@ -276,7 +276,7 @@ static int find_route(const struct nlmsghdr *h, void *arg) {
         wanted = has_remote(s->want, &p);
     } else {
         const struct net__peer *p = peer_numbered(s->want, r.table - OVERLAY_TABLE);
-        wanted = p && p->hop == r.via && net__is_sealed(p) == (r.mtu != 0);
+        wanted = p && p->hop == r.via && net__is_encrypted(p) == (r.mtu != 0);
     }
     if (!wanted && s->n_routes < STRAYS_MAX) s->routes[s->n_routes++] = r;
     return 0;
@@ -308,7 +308,7 @@ static int list(struct netlink *rt, uint16_t type, size_t extra, netlink_each_cb
 static int remove_strays(struct netlink *rt, const struct net__state *want) {
     auto_free struct strays *s = mem_alloc(sizeof *s);
     if (!s) return -ENOMEM;
-    uint32_t link = names_index(OVERLAY_DEVICE);
+    uint32_t link = ifname_index(OVERLAY_DEVICE);
     int r;
     do {
         s->want = want;
@@ -326,7 +326,7 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
 int overlay_remove(struct netlink *rt, struct err *err) {
     static const struct net__state nothing;
     struct overlay__device d;
-    int r = overlay__look(rt, &d);
+    int r = overlay__query(rt, &d);
     if (r == 0 && d.index) r = gone(link_delete(rt, d.index));
     if (r == 0) r = gone(wireguard_remove(rt));
     if (r == 0) r = remove_strays(rt, &nothing);

@@ -77,7 +77,7 @@ int overlay__add_address(struct netlink *rt, const char *name, uint32_t address)
     ifa->ifa_family = AF_INET;
     ifa->ifa_prefixlen = 32;
     ifa->ifa_scope = RT_SCOPE_LINK;
-    ifa->ifa_index = names_index(name);
+    ifa->ifa_index = ifname_index(name);
     mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
     int r = netlink_talk(rt, h);
     return r == -EEXIST ? 0 : r;
@@ -103,8 +103,9 @@ static int set_switches(const char *device, bool v6) {
     return r == -ENOENT ? 0 : r; /* a host without IPv6 */
 }
 
-int overlay__dress(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu, bool v6) {
-    uint32_t link = names_index(name);
+int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
+                       bool v6) {
+    uint32_t link = ifname_index(name);
     if (!link) return -ENODEV;
     int r = set_switches(name, v6);
     if (r == 0) r = set_up(rt, link, group, mtu);
@@ -147,7 +148,7 @@ static int on_device(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-int overlay__look(struct netlink *rt, struct overlay__device *ret) {
+int overlay__query(struct netlink *rt, struct overlay__device *ret) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi);

@@ -9,8 +9,8 @@
 /* The VXLAN device. -EEXIST: there is one of that name. */
 must_use int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu);
 /* Configures and brings up the VXLAN or WireGuard device NAME. V6 also enables IPv6. */
-must_use int overlay__dress(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
-                            bool v6);
+must_use int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
+                                bool v6);
 must_use int overlay__add_address(struct netlink *rt, const char *name, uint32_t address);
 
 struct overlay__device {
@@ -20,7 +20,7 @@ struct overlay__device {
     uint16_t port;
     uint8_t mac[6];
 };
-must_use int overlay__look(struct netlink *rt, struct overlay__device *ret);
+must_use int overlay__query(struct netlink *rt, struct overlay__device *ret);
 
 /* These add or replace an entry (rules: -EEXIST), or delete it if ADD is false. THROUGH is the outgoing device; 0 =
  * normal routing. */

@@ -18,14 +18,14 @@
 
 #define OUT "ola0"
 enum {
-    HOP = 0xa9fe4f52,        /* ADMIT_HOP */
+    HOP = 0xa9fe4f52,        /* REINJECT_HOP */
     ADDRESS = HOP - 1,       /* a device without one accepts nothing from elsewhere */
     WHOLE_DATAGRAMS = 65535, /* first packets come put together */
 };
 static const unsigned char in_mac[6] = {0x02, 0x4f, 0x52, 0, 0, 1};
 
-bool admit_is_device(const char *name) {
-    return str_eq(name, OUT) || str_eq(name, ADMIT_IN);
+bool reinject_is_device(const char *name) {
+    return str_eq(name, OUT) || str_eq(name, REINJECT_IN);
 }
 
 /* What is there already is right: nobody else uses these names and addresses. */
@@ -57,7 +57,7 @@ static int make_pair(struct netlink *rt, bool *ret_new) {
     struct nlattr *peer = mnl_attr_nest_start(h, VETH_INFO_PEER);
     memset(mnl_nlmsg_get_payload_tail(h), 0, sizeof *ifi);
     h->nlmsg_len += (uint32_t) sizeof *ifi;
-    mnl_attr_put_strz(h, IFLA_IFNAME, ADMIT_IN);
+    mnl_attr_put_strz(h, IFLA_IFNAME, REINJECT_IN);
     mnl_attr_put_u32(h, IFLA_GROUP, NET__GROUP_BASE);
     mnl_attr_put_u32(h, IFLA_MTU, WHOLE_DATAGRAMS);
     mnl_attr_put(h, IFLA_ADDRESS, sizeof in_mac, in_mac);
@@ -71,7 +71,7 @@ static int bring_up(struct netlink *rt, const char *name) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
-    ifi->ifi_index = (int) names_index(name);
+    ifi->ifi_index = (int) ifname_index(name);
     ifi->ifi_flags = ifi->ifi_change = IFF_UP;
     return netlink_talk(rt, h);
 }
@@ -80,7 +80,7 @@ static int keep_ipv6_off(struct netlink *rt, const char *name) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_SETLINK, 0, sizeof *ifi, &ifi);
-    ifi->ifi_index = (int) names_index(name);
+    ifi->ifi_index = (int) ifname_index(name);
     put_no_ipv6(h);
     int r = netlink_talk(rt, h);
     return r == -EAFNOSUPPORT || r == -EOPNOTSUPP ? 0 : r; /* a host without IPv6 */
@@ -94,7 +94,7 @@ static int add_address(struct netlink *rt, bool *ret_new) {
     ifa->ifa_family = AF_INET;
     ifa->ifa_prefixlen = 32;
     ifa->ifa_scope = RT_SCOPE_LINK;
-    ifa->ifa_index = names_index(ADMIT_IN);
+    ifa->ifa_index = ifname_index(REINJECT_IN);
     mnl_attr_put_u32(h, IFA_LOCAL, htonl(ADDRESS));
     return talk(rt, h, ret_new);
 }
@@ -105,7 +105,7 @@ static int add_neighbour(struct netlink *rt, bool *ret_new) {
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_EXCL, sizeof *nd, &nd);
     nd->ndm_family = AF_INET;
-    nd->ndm_ifindex = (int) names_index(OUT);
+    nd->ndm_ifindex = (int) ifname_index(OUT);
     nd->ndm_state = NUD_PERMANENT;
     mnl_attr_put_u32(h, NDA_DST, htonl(HOP));
     mnl_attr_put(h, NDA_LLADDR, sizeof in_mac, in_mac);
@@ -126,30 +126,30 @@ static int add_route(struct netlink *rt, bool *ret_new) {
     m->rtm_flags = RTNH_F_ONLINK;
     mnl_attr_put_u32(h, RTA_DST, htonl(HOP));
     mnl_attr_put_u32(h, RTA_GATEWAY, htonl(HOP));
-    mnl_attr_put_u32(h, RTA_OIF, names_index(OUT));
+    mnl_attr_put_u32(h, RTA_OIF, ifname_index(OUT));
     return talk(rt, h, ret_new);
 }
 
 /* Sources of the whole world come in by this device: 2 asks only that there is a way to them, also
  * where the host's own setting for all devices is 1. */
 static int set_switches(void) {
-    int r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" ADMIT_IN "/rp_filter", "2");
+    int r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" REINJECT_IN "/rp_filter", "2");
     if (r < 0) return r;
-    return fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" ADMIT_IN "/forwarding", "1");
+    return fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" REINJECT_IN "/forwarding", "1");
 }
 
-int admit_ensure(struct netlink *rt, struct buf *log, struct err *err) {
+int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err) {
     bool is_new = false;
     int r = make_pair(rt, &is_new);
     if (r == 0 && is_new) r = keep_ipv6_off(rt, OUT);
-    if (r == 0 && is_new) r = keep_ipv6_off(rt, ADMIT_IN);
+    if (r == 0 && is_new) r = keep_ipv6_off(rt, REINJECT_IN);
     if (r == 0) r = set_switches();
     if (r == 0) r = bring_up(rt, OUT);
-    if (r == 0) r = bring_up(rt, ADMIT_IN);
+    if (r == 0) r = bring_up(rt, REINJECT_IN);
     if (r == 0) r = add_address(rt, &is_new);
     if (r == 0) r = add_neighbour(rt, &is_new);
     if (r == 0) r = add_route(rt, &is_new);
-    if (r < 0) return err_set(err, r, "make the devices " OUT " and " ADMIT_IN);
-    if (is_new) buf_printf(log, "%sdevice " ADMIT_IN, log->len ? "; " : "");
+    if (r < 0) return err_set(err, r, "make the devices " OUT " and " REINJECT_IN);
+    if (is_new) buf_printf(log, "%sdevice " REINJECT_IN, log->len ? "; " : "");
     return 0;
 }

@@ -9,12 +9,12 @@
 #include "netlink.h"
 #include "proto/base/buf.h"
 
-#define ADMIT_IN "ola1"
-#define ADMIT_HOP "169.254.79.82" /* unassigned next hop on ola0 */
-enum { ADMIT_MARK = 0x4f000000 }; /* marks a first packet for the input chains */
+#define REINJECT_IN "ola1"
+#define REINJECT_HOP "169.254.79.82" /* unassigned next hop on ola0 */
+enum { REINJECT_MARK = 0x4f000000 }; /* marks a first packet for the input chains */
 
 /* Make what is missing; noted in LOG. */
-must_use int admit_ensure(struct netlink *rt, struct buf *log, struct err *err);
-bool admit_is_device(const char *name);
+must_use int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err);
+bool reinject_is_device(const char *name);
 
 #endif

@@ -256,9 +256,9 @@ static void peer_element(struct writer *w, const char *verb, const void *item) {
     for (int i = 0; i < 2; i++) /* a number, as the rule reads it: see frames_in */
         element(w, verb, tables[i], peers, "%s . 0x%02x%02x%02x%02x%02x%02x%s", ip, m[0], m[1],
                 m[2], m[3], m[4], m[5],
-                verb == del         ? ""
-                : net__is_sealed(p) ? " : goto sealed"
-                                    : " : goto plain");
+                verb == del            ? ""
+                : net__is_encrypted(p) ? " : goto sealed"
+                                       : " : goto plain");
     element(w, verb, in_table, "home", "%s . %s", hop, hop);
     if (host_is_v6(&p->address) && p->address.v4) {
         str_from_ipv4(p->address.v4, ip);

@@ -51,7 +51,7 @@ static void vip_pool(const struct net_config *cfg, char ret[static SUBNET_MAX]) 
 
 #define OVERLAY "0x4f52ffff"
 #define SEALED "0x4f52fffe"
-#define ADMITTED "0x4f520000" /* of ADMIT_IN */
+#define ADMITTED "0x4f520000" /* of REINJECT_IN */
 #define PORT "7671"
 #define OWN_PORTS "7671-7672"
 _Static_assert(NET__GROUP_OVERLAY == 0x4f52ffff && NET__GROUP_SEALED == 0x4f52fffe, "as the texts");
@@ -409,11 +409,11 @@ static void nat(struct buf *out, const struct net_own *own, const char *vips) {
                "    meta l4proto { tcp, udp } th dport 53 meta iifgroup . ip daddr @gateway goto "
                "ask_name\n"
                "    iifgroup @internal accept\n"
-               "    iifname != \"" ADMIT_IN "\" iifgroup != @ours jump ask\n"
+               "    iifname != \"" REINJECT_IN "\" iifgroup != @ours jump ask\n"
                "    ip daddr . meta l4proto . th dport vmap @pubh\n"
                "    meta l4proto . th dport vmap @pub\n"
                "  }\n",
-               ADMIT_MARK, ADMIT_MARK, far(own, ask_machine), vips, far(own, ask_machines),
+               REINJECT_MARK, REINJECT_MARK, far(own, ask_machine), vips, far(own, ask_machines),
                far(own, "    iifgroup " OVERLAY " accept\n"));
     buf_puts(out, "  chain dnat_out { type nat hook output priority -100; policy accept;\n"
                   "    ip daddr 127.0.0.0/8 accept\n"
@@ -513,11 +513,11 @@ void net__rules_admit(struct buf *out) {
                "table ip " TABLE " {\n"
                "  chain admit { type filter hook input priority 300; policy accept;\n"
                "    meta mark != 0x%x accept\n"
-               "    iifname != \"" ADMIT_IN "\" dup to " ADMIT_HOP "\n"
+               "    iifname != \"" REINJECT_IN "\" dup to " REINJECT_HOP "\n"
                "    drop\n"
                "  }\n"
                "}\n",
-               ADMIT_MARK);
+               REINJECT_MARK);
 }
 
 void net__rules_chains(struct buf *out, const struct net_config *cfg, const struct net_own *own) {

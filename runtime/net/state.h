@@ -154,7 +154,7 @@ static inline uint32_t net__hop(uint32_t number, const struct host_ip *address) 
     return host_is_v6(address) ? NET__HOPS + number : address->v4;
 }
 
-static inline bool net__is_sealed(const struct net__peer *p) {
+static inline bool net__is_encrypted(const struct net__peer *p) {
     static const uint32_t none[NET_KEY_BYTES / 4];
     return memcmp(p->key, none, sizeof none) != 0;
 }

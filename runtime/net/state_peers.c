@@ -83,7 +83,7 @@ static int add_machines(struct net__state *s, const struct net_config *cfg,
     if (n > 1) qsort(v, n, sizeof *v, by_address_and_doubt);
     for (size_t i = 0; i < n; i++) {
         bool again = s->n_machines && v[s->n_machines - 1].address == v[i].address;
-        bool vip = value_subnets_meet(v[i].address, 32, cfg->vip_pool, cfg->vip_pool_prefix);
+        bool vip = value_subnets_overlap(v[i].address, 32, cfg->vip_pool, cfg->vip_pool_prefix);
         if (v[i].address && !again && !vip) v[s->n_machines++] = v[i];
     }
     return 0;
@@ -190,7 +190,7 @@ static void add_routes(struct net__state *s, const Orlop__ViewNetwork *v,
     for (size_t i = 0; i < v->n_routes; i++) {
         const Orlop__ViewRoute *w = v->routes[i];
         if (w->prefix_len > 32 || w->prefix_len < v->prefix_len || w->prefix_len < WIDEST_PART ||
-            !value_subnets_meet(w->address, w->prefix_len, v->subnet, v->prefix_len)) {
+            !value_subnets_overlap(w->address, w->prefix_len, v->subnet, v->prefix_len)) {
             snprintf(s->unreachable, sizeof s->unreachable,
                      "network %.100s: containers on %.60s are unreachable: their address block is "
                      "outside the subnet",
@@ -210,7 +210,7 @@ static void add_routes(struct net__state *s, const Orlop__ViewNetwork *v,
                                                           .prefix_len = w->prefix_len,
                                                           .peer = peer->hop,
                                                           .network = v->id,
-                                                          .sealed = net__is_sealed(peer),
+                                                          .sealed = net__is_encrypted(peer),
                                                           .number = peer->number};
     }
 }

@@ -55,9 +55,9 @@ static enum net__refusal refusal_of(const struct net_config *cfg, const Orlop__V
     if ((v->id & 0xffff0000) != NET__GROUP_BASE) return NET__FOREIGN;
     if (v->prefix_len < 8 || v->prefix_len > 30 || (v->subnet & ~mask(v->prefix_len)) != 0)
         return NET__NO_SUBNET;
-    if (value_subnets_meet(v->subnet, v->prefix_len, cfg->vip_pool, cfg->vip_pool_prefix) ||
+    if (value_subnets_overlap(v->subnet, v->prefix_len, cfg->vip_pool, cfg->vip_pool_prefix) ||
         (v->prefix_len < cfg->task_pool_prefix &&
-         value_subnets_meet(v->subnet, v->prefix_len, cfg->task_pool, cfg->task_pool_prefix)))
+         value_subnets_overlap(v->subnet, v->prefix_len, cfg->task_pool, cfg->task_pool_prefix)))
         return NET__MEETS_POOL;
     return inside(v->gateway, v->subnet, v->prefix_len) ? NET__WANTED : NET__NO_GATEWAY;
 }
@@ -80,8 +80,8 @@ static int refuse_overlaps(struct net__state *s) {
     struct net__network *before = NULL;
     for (size_t i = 0; i < n; i++) {
         struct net__network *w = sorted[i];
-        bool meet = before && value_subnets_meet(w->subnet, w->prefix_len, before->subnet,
-                                                 before->prefix_len);
+        bool meet = before && value_subnets_overlap(w->subnet, w->prefix_len, before->subnet,
+                                                    before->prefix_len);
         if (meet && before->id < w->id) {
             w->refused = NET__MEETS_OTHER;
             continue;

@@ -170,9 +170,10 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
     if ((str_eq(l.name, OVERLAY_DEVICE) || str_eq(l.name, WIREGUARD_DEVICE)) &&
         (h->nlmsg_type == RTM_DELLINK || !l.up))
         ev->overlay = true;
-    if (names_is_gateway(l.name) || admit_is_device(l.name) || (ours && str_eq(l.kind, "bridge")))
+    if (ifname_is_gateway(l.name) || reinject_is_device(l.name) ||
+        (ours && str_eq(l.kind, "bridge")))
         ev->devices = true;
-    if (!ours || !names_is_task_link(l.name)) return;
+    if (!ours || !ifname_is_task_link(l.name)) return;
     if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
     if (h->nlmsg_type == RTM_DELLINK || fastpath_kind(&l))
         note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_kind(&l));
@@ -184,7 +185,7 @@ static void about_route(const struct nlmsghdr *h, uint32_t own_port, struct watc
     if (rt->rtm_family != AF_INET) return;
     if (rt->rtm_protocol == OVERLAY_PROTOCOL && h->nlmsg_pid != own_port) ev->overlay = true;
     if (rt->rtm_table != RT_TABLE_MAIN || rt->rtm_protocol == OVERLAY_PROTOCOL) return;
-    if (rt->rtm_protocol == ROUTES_PROTOCOL || rt->rtm_dst_len == 32) ev->devices = true;
+    if (rt->rtm_protocol == IPROUTE_PROTOCOL || rt->rtm_dst_len == 32) ev->devices = true;
 }
 
 /* Of the host itself, to where addresses of ours are: it decides what tasks may reach there, and which
@@ -196,7 +197,7 @@ static void about_hosts_route(const struct watch *w, const struct nlmsghdr *h,
     if (!w->concerns || mnl_nlmsg_get_payload_len(h) < netlink_align(sizeof(struct rtmsg))) return;
     const struct rtmsg *rt = mnl_nlmsg_get_payload(h);
     if (rt->rtm_family != AF_INET || rt->rtm_dst_len > 31 || rt->rtm_protocol == OVERLAY_PROTOCOL ||
-        rt->rtm_protocol == ROUTES_PROTOCOL)
+        rt->rtm_protocol == IPROUTE_PROTOCOL)
         return;
     netlink_attrs(a, h, sizeof *rt) {
         if (mnl_attr_get_type(a) == RTA_DST && !netlink_u32(a, &subnet)) return;

@@ -242,7 +242,7 @@ static int lead_in(struct netlink *rt) {
     m->rtm_protocol = OVERLAY_PROTOCOL;
     m->rtm_type = RTN_UNICAST;
     mnl_attr_put_u32(h, RTA_TABLE, OVERLAY_TABLE);
-    mnl_attr_put_u32(h, RTA_OIF, names_index(WIREGUARD_DEVICE));
+    mnl_attr_put_u32(h, RTA_OIF, ifname_index(WIREGUARD_DEVICE));
     int r = netlink_talk(rt, h);
     if (r == 0 || r == -EEXIST)
         r = netlink_talk(rt, way_rule(buf, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL));
@@ -251,7 +251,7 @@ static int lead_in(struct netlink *rt) {
 
 int wireguard_remove(struct netlink *rt) {
     _Alignas(struct nlmsghdr) char buf[256];
-    uint32_t link = names_index(WIREGUARD_DEVICE);
+    uint32_t link = ifname_index(WIREGUARD_DEVICE);
     if (!link) return 0;
     (void) !netlink_talk(rt, way_rule(buf, RTM_DELRULE, 0)); /* there may be none */
     return link_delete(rt, link);
@@ -267,7 +267,7 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
     int r = make_device(rt);
     if (r == 0) r = set_key(w);
     bool v6 = host_is_v6(&want->own.address);
-    if (r == 0) r = overlay__dress(rt, WIREGUARD_DEVICE, NET__GROUP_SEALED, mtu, v6);
+    if (r == 0) r = overlay__configure(rt, WIREGUARD_DEVICE, NET__GROUP_SEALED, mtu, v6);
     if (r == 0 && v6) r = lead_in(rt);
     do {
         if (r == 0) r = look(w, l);

@@ -20,7 +20,7 @@ enum {
 
 void snapstore_capture_free(struct snapstore_capture *c) {
     if (!c) return;
-    crew_free(c->crew);
+    thread_pool_free(c->crew);
     for (size_t i = 0; i < c->n_sources; i++) {
         scan_forget(&c->sources[i]);
         *c->shelf.options.memory_bytes -= c->sources[i].memory_bytes;
@@ -32,7 +32,7 @@ void snapstore_capture_free(struct snapstore_capture *c) {
     }
     fd_close(&c->reflinks);
     chunks_free(c->chunks);
-    shelf_close(&c->shelf);
+    snapdir_close(&c->shelf);
     mem_free(c->sources);
     mem_free(c);
 }
@@ -44,7 +44,7 @@ static int run_pass(struct snapstore_capture *c, enum capture_step step, struct 
     c->pass++;
     c->flushed = false;
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) r = scan_source(c, &c->sources[i], err);
-    int waited = crew_wait(c->crew, r < 0 ? NULL : err);
+    int waited = thread_pool_wait(c->crew, r < 0 ? NULL : err);
     if (r == 0) r = waited;
     if (r < 0) c->step = CAPTURE_OVER;
     return r;
@@ -66,7 +66,7 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
 }
 
 static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
-    int r = shelf_new_name(c->reflinks_name);
+    int r = snapdir_new_name(c->reflinks_name);
     if (r == 0 && mkdirat(c->shelf.work, c->reflinks_name, 0700) < 0) r = -errno;
     if (r == 0) c->reflinks = openat(c->shelf.work, c->reflinks_name, O_PATH | O_CLOEXEC);
     if (r == 0 && c->reflinks < 0) r = -errno;
@@ -77,25 +77,25 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
     int r = run_pass(c, CAPTURE_BEGIN, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
         struct source *s = &c->sources[i];
-        uint64_t before = known_load(c, s);
+        uint64_t before = stat_cache_load(c, s);
         c->room_bytes += s->listed_bytes + (s->bytes > before ? s->bytes - before : 0);
-        r = scan_weigh(c, s, err);
+        r = scan_account(c, s, err);
     }
-    return r < 0 ? r : shelf_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+    return r < 0 ? r : snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
 }
 
 int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources, size_t n,
                     struct snapstore_capture **ret, struct err *err) {
     struct snapstore_capture *c = mem_alloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "begin a snapshot");
-    *c = (struct snapstore_capture){.shelf = SHELF_CLOSED, .reflinks = -1};
+    *c = (struct snapstore_capture){.shelf = SNAPDIR_CLOSED, .reflinks = -1};
     c->sources = mem_array(n + 1, sizeof *c->sources);
-    int r = c->sources ? shelf_open(&c->shelf, s, SHELF_WRITE, err)
+    int r = c->sources ? snapdir_open(&c->shelf, s, SNAPDIR_WRITE, err)
                        : err_set(err, -ENOMEM, "begin a snapshot");
     if (!s->memory_bytes) c->shelf.options.memory_bytes = &c->memory_bytes;
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
-    if (r == 0) r = crew_new(&c->shelf, false, &c->crew, err);
+    if (r == 0) r = thread_pool_new(&c->shelf, false, &c->crew, err);
     if (r == 0) r = estimate(c, err);
     if (r == 0) r = make_reflinks_folder(c, err);
     if (r < 0)
@@ -105,7 +105,7 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     return r;
 }
 
-uint64_t snapstore_room(const struct snapstore_capture *c) {
+uint64_t snapstore_estimate(const struct snapstore_capture *c) {
     return c->room_bytes;
 }
 
@@ -142,7 +142,7 @@ static int read_reflinks(struct snapstore_capture *c, struct err *err) {
         for (uint32_t k = 0; r == 0 && k < s->n_found; k++)
             if (is_first_name(s, k) && s->found[k].inode->reflink.unread)
                 r = content_read_reflink(c, s->found[k].inode, err);
-    return r < 0 ? r : crew_wait(c->crew, err);
+    return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
 static void mark_span(struct chunks *chunks, const struct span *span, struct snapstore_tree *t) {
@@ -162,7 +162,7 @@ static void mark_source(struct chunks *chunks, const struct source *s, struct sn
             mark_span(chunks, p, t);
 }
 
-static int give_some_ids(const struct crew_job *job, struct hand *h, struct err *err) {
+static int give_some_ids(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct chunks *chunks = job->ctx;
     int r = 0;
     for (size_t k = job->from; r == 0 && k < job->to && k < chunks->n; k++)
@@ -176,9 +176,9 @@ static int give_ids(struct snapstore_capture *c, struct err *err) {
     int r = 0;
     for (job.from = c->chunks->first_new; r == 0 && job.from < c->chunks->n; job.from = job.to) {
         job.to = job.from + IDS_A_JOB;
-        r = crew_give(c->crew, &job, err);
+        r = thread_pool_submit(c->crew, &job, err);
     }
-    return r < 0 ? r : crew_wait(c->crew, err);
+    return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
 static void put_inode(const struct chunks *chunks, const struct found *f, struct buf *b) {
@@ -225,8 +225,8 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
     if (r < 0) return err_set(err, r, "list the files");
-    r = shelf_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
-    if (r == 0) known_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
+    r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
+    if (r == 0) stat_cache_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
     return r;
 }
 

@@ -56,16 +56,16 @@ struct source {
 };
 
 struct snapstore_capture {
-    struct shelf shelf;
+    struct snapdir shelf;
     struct chunks *chunks;
-    struct crew *crew;
+    struct thread_pool *crew;
     struct source *sources;
     size_t n_sources;
     enum capture_step step;
     unsigned pass;
     uint64_t room_bytes;
     _Atomic uint64_t memory_bytes; /* total of all sources, unless the options supply a counter */
-    char reflinks_name[SHELF_NAME_MAX]; /* a directory in work/ */
+    char reflinks_name[SNAPDIR_NAME_MAX]; /* a directory in work/ */
     int reflinks;
     uint64_t n_reflinks;
     bool flushed; /* this pass has reflinked a file */
@@ -76,7 +76,7 @@ must_use int scan_source(struct snapstore_capture *c, struct source *s, struct e
 must_use struct inode *scan_inode(struct source *s, uint64_t dev,
                                   uint64_t ino); /* finds or creates */
 /* Updates the memory accounting of S. -EDQUOT if all sources together exceed the limit. */
-must_use int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err);
+must_use int scan_account(struct snapstore_capture *c, struct source *s, struct err *err);
 void scan_forget(struct source *s);
 
 /* content.c: captures the data of the file FD as the current step requires. */
@@ -88,10 +88,10 @@ void content_forget(struct inode *i);
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
 /* Returns the size of the directory's previous tree; 0 if unknown. */
-uint64_t known_load(struct snapstore_capture *c, struct source *s);
+uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s);
 /* FOUND: one for each entry of the tree, or none. */
-void known_save(const struct shelf *shelf, int folder, const char *only,
-                const struct snapstore_id *tree, const struct found *found, uint32_t n);
-must_use int known_sweep(const struct shelf *shelf);
+void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
+                     const struct snapstore_id *tree, const struct found *found, uint32_t n);
+must_use int stat_cache_sweep(const struct snapdir *shelf);
 
 #endif

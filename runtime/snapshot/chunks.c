@@ -17,17 +17,17 @@ enum {
     BLOCK_BYTES = 4096,
     SMALL_BYTES = 16 << 10,
     STRIDE_BYTES = 4 << 20, /* how often room is looked at, and the disk set to work */
-    FILE_NAME_MAX = SHELF_NAME_MAX + 8,
+    FILE_NAME_MAX = SNAPDIR_NAME_MAX + 8,
 };
 #define INDEX_MAX ((size_t) CHUNKS_MAX * sizeof(struct chunk_record) + SNAPSTORE_ID_BYTES)
 
-int hand_init(struct hand *h, const struct shelf *s) {
-    *h = (struct hand){.fd = -1, .data = mem_alloc(CHUNK_BYTES)};
-    return h->data ? printer_init(&h->printer, s->key) : -ENOMEM;
+int chunk_io_init(struct chunk_io *h, const struct snapdir *s) {
+    *h = (struct chunk_io){.fd = -1, .data = mem_alloc(CHUNK_BYTES)};
+    return h->data ? fingerprint_init(&h->printer, s->key) : -ENOMEM;
 }
 
-void hand_fini(struct hand *h) {
-    printer_fini(&h->printer);
+void chunk_io_fini(struct chunk_io *h) {
+    fingerprint_fini(&h->printer);
     mem_free(steal_ptr(&h->data));
     fd_close(&h->fd);
 }
@@ -61,7 +61,7 @@ static uint32_t *place_of_id(const struct chunks *c, const struct snapstore_id *
     return place_of(c, c->by_id, id, offsetof(struct chunk_record, id), sizeof *id);
 }
 
-static uint32_t *place_of_print(const struct chunks *c, const struct print *print) {
+static uint32_t *place_of_print(const struct chunks *c, const struct chunk_fingerprint *print) {
     return place_of(c, c->by_print, print, offsetof(struct chunk_record, print), sizeof *print);
 }
 
@@ -109,7 +109,7 @@ uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint
 static int load_index(struct chunks *c, const char *file) {
     auto_free char *data = NULL;
     size_t len;
-    char name[SHELF_NAME_MAX];
+    char name[SNAPDIR_NAME_MAX];
     struct chunk_record is;
     int r = fd_read_file(c->shelf->chunks, file, INDEX_MAX, &data, &len);
     if (r == 0) r = snapstore__check_sum(data, len);
@@ -125,14 +125,14 @@ static int load_index(struct chunks *c, const char *file) {
 
 static int load(struct chunks *c) {
     struct strv names = {0};
-    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
         if (str_ends(names.v[i], ".index")) r = load_index(c, names.v[i]);
     strv_fini(&names);
     return r;
 }
 
-int chunks_open(const struct shelf *s, struct chunks **ret, struct err *err) {
+int chunks_open(const struct snapdir *s, struct chunks **ret, struct err *err) {
     auto_chunks struct chunks *c = mem_zalloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "read the snapshot store");
     *c = (struct chunks){.shelf = s, .lock = PTHREAD_MUTEX_INITIALIZER, .new_fd = -1};
@@ -157,7 +157,7 @@ void chunks_free(struct chunks *c) {
     mem_free(c);
 }
 
-static int fetch(const struct chunks *c, struct hand *h, const struct chunk *k,
+static int fetch(const struct chunks *c, struct chunk_io *h, const struct chunk *k,
                  struct snapstore_id *ret_id) {
     char file[FILE_NAME_MAX];
     if (h->fd < 0 || h->segment != k->segment) {
@@ -167,12 +167,12 @@ static int fetch(const struct chunks *c, struct hand *h, const struct chunk *k,
             openat(c->shelf->chunks, file_of(c, k->segment, "data", file), O_RDONLY | O_CLOEXEC);
         if (h->fd < 0) return errno == ENOENT ? -EBADMSG : -errno;
     }
-    ssize_t n = shelf_pread(h->fd, h->data, k->is.len, k->is.at);
+    ssize_t n = snapdir_pread(h->fd, h->data, k->is.len, k->is.at);
     if (n < 0) return (int) n;
     return (uint64_t) n == k->is.len ? snapstore__digest(h->data, k->is.len, ret_id) : -EBADMSG;
 }
 
-int chunks_read(const struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct snapstore_id id;
     int r = number == CHUNK_NONE ? -EBADMSG : fetch(c, h, &c->all[number], &id);
     if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
@@ -183,8 +183,8 @@ int chunks_read(const struct chunks *c, struct hand *h, uint32_t number, struct 
 /* ---- new ones ---- */
 
 static int begin_segment(struct chunks *c) {
-    char name[SHELF_NAME_MAX], file[FILE_NAME_MAX];
-    int r = shelf_new_name(name);
+    char name[SNAPDIR_NAME_MAX], file[FILE_NAME_MAX];
+    int r = snapdir_new_name(name);
     if (r == 0) r = strv_add(&c->segments, name);
     if (r < 0) return r;
     c->new_fd = openat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
@@ -207,13 +207,13 @@ static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struc
     return 0;
 }
 
-static int write_chunk(const struct chunks *c, const struct hand *h, const struct chunk_record *is,
-                       bool hurry, struct err *err) {
+static int write_chunk(const struct chunks *c, const struct chunk_io *h,
+                       const struct chunk_record *is, bool hurry, struct err *err) {
     uint64_t stride = (is->at + is->len) / STRIDE_BYTES;
     bool crosses = stride != is->at / STRIDE_BYTES;
-    int r = crosses ? shelf_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
+    int r = crosses ? snapdir_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
     if (r < 0) return r;
-    r = shelf_pwrite(c->new_fd, h->data, is->len, is->at);
+    r = snapdir_pwrite(c->new_fd, h->data, is->len, is->at);
     if (r < 0) return err_set(err, r, "write to the snapshot store");
     if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
         (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,
@@ -221,10 +221,10 @@ static int write_chunk(const struct chunks *c, const struct hand *h, const struc
     return 0;
 }
 
-int chunks_add(struct chunks *c, struct hand *h, uint32_t len, bool hurry, uint32_t *ret_number,
+int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, uint32_t *ret_number,
                struct err *err) {
     struct chunk_record is = {.len = len};
-    int r = printer_print(&h->printer, h->data, len, &is.print);
+    int r = fingerprint_compute(&h->printer, h->data, len, &is.print);
     if (r < 0) return err_set(err, r, "add to the snapshot store");
     pthread_mutex_lock(&c->lock);
     uint32_t number = *place_of_print(c, &is.print);
@@ -245,7 +245,7 @@ int chunks_add(struct chunks *c, struct hand *h, uint32_t len, bool hurry, uint3
     return write_chunk(c, h, &is, hurry, err);
 }
 
-int chunks_give_id(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk *k = &c->all[number];
     int r = fetch(c, h, k, &k->is.id);
     k->has_id = r == 0;
@@ -261,9 +261,9 @@ int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
     return reserve(c, &is, true, err);
 }
 
-int chunks_fill(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk_record *is = &c->all[number].is;
-    int r = printer_print(&h->printer, h->data, is->len, &is->print);
+    int r = fingerprint_compute(&h->printer, h->data, is->len, &is->print);
     return r < 0 ? err_set(err, r, "add to the snapshot store") : write_chunk(c, h, is, false, err);
 }
 
@@ -283,8 +283,8 @@ static int write_index(const struct chunks *c, uint32_t from, uint32_t to) {
         if (c->all[i].used) buf_add(&b, &c->all[i].is, sizeof c->all[i].is);
     int r = snapstore__add_sum(&b);
     if (r == 0)
-        r = shelf_put(c->shelf, c->shelf->chunks, file_of(c, c->all[from].segment, "index", file),
-                      b.data, b.len);
+        r = snapdir_put(c->shelf, c->shelf->chunks, file_of(c, c->all[from].segment, "index", file),
+                        b.data, b.len);
     buf_fini(&b);
     return r;
 }
@@ -311,7 +311,7 @@ static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
     uint64_t most = c->shelf->options.most_small_chunks, n = more, bytes = 0;
     struct strv names = {0};
     if (!most) return 0;
-    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; i < names.n; i++) {
         struct stat st;
         if (fstatat(c->shelf->chunks, names.v[i], &st, 0) < 0) continue; /* it was taken back */
@@ -355,7 +355,7 @@ static uint32_t end_of_segment(const struct chunks *c, uint32_t from) {
 
 static int remove_ending(const struct chunks *c, const struct strv *names, const char *end,
                          const struct map *kept) {
-    char name[SHELF_NAME_MAX];
+    char name[SNAPDIR_NAME_MAX];
     for (size_t i = 0; i < names->n; i++) {
         snprintf(name, sizeof name, "%.*s", (int) strcspn(names->v[i], "."), names->v[i]);
         if (str_ends(names->v[i], end) && !map_get(kept, name) &&
@@ -369,7 +369,7 @@ static int remove_ending(const struct chunks *c, const struct strv *names, const
 static int remove_unused_segments(struct chunks *c) {
     struct map kept = {0};
     struct strv names = {0};
-    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
     for (uint32_t from = 0, to; r == 0 && from < c->n; from = to) {
         to = end_of_segment(c, from);
         if (count_used(c, from, to)) r = map_set(&kept, c->segments.v[c->all[from].segment], c);

@@ -14,7 +14,7 @@
 
 struct chunk_record { /* an index entry; sorted by AT */
     struct snapstore_id id;
-    struct print print;
+    struct chunk_fingerprint print;
     uint64_t at;
     uint64_t len;
 };
@@ -27,7 +27,7 @@ struct chunk {
 };
 
 struct chunks {
-    const struct shelf *shelf;
+    const struct snapdir *shelf;
     pthread_mutex_t lock;
     struct chunk *all; /* in segment order, indexed by chunk number */
     uint32_t n, room;
@@ -40,17 +40,18 @@ struct chunks {
 };
 
 /* Per-thread state for chunk I/O. */
-struct hand {
-    struct printer printer;
+struct chunk_io {
+    struct fingerprint_ctx printer;
     uint8_t *data; /* CHUNK_BYTES */
     int fd;        /* of the segment that it has read last */
     uint32_t segment;
 };
-must_use int hand_init(struct hand *h, const struct shelf *s); /* fini also after a failure */
-void hand_fini(struct hand *h);
+must_use int chunk_io_init(struct chunk_io *h,
+                           const struct snapdir *s); /* fini also after a failure */
+void chunk_io_fini(struct chunk_io *h);
 
 /* Ignores damaged indexes. */
-must_use int chunks_open(const struct shelf *s, struct chunks **ret, struct err *err);
+must_use int chunks_open(const struct snapdir *s, struct chunks **ret, struct err *err);
 void chunks_free(struct chunks *c); /* discards uncommitted chunks */
 static inline void chunks__auto_free(struct chunks **c) {
     chunks_free(*c);
@@ -59,17 +60,18 @@ static inline void chunks__auto_free(struct chunks **c) {
 
 uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint32_t len);
 /* Reads and verifies a chunk into H->data. CHUNK_NONE gives -EBADMSG. */
-must_use int chunks_read(const struct chunks *c, struct hand *h, uint32_t number, struct err *err);
+must_use int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number,
+                         struct err *err);
 
 /* Stores H->data unless it is a duplicate. HURRY defers the SHA-256 to chunks_give_id. */
-must_use int chunks_add(struct chunks *c, struct hand *h, uint32_t len, bool hurry,
+must_use int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry,
                         uint32_t *ret_number, struct err *err);
 /* Thread-safe for distinct NUMBERs. The chunk is not added to the lookup table by ID. */
-must_use int chunks_give_id(struct chunks *c, struct hand *h, uint32_t number, struct err *err);
+must_use int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err);
 /* Reserve a chunk, then store its data, which the caller has verified. */
 must_use int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
                            uint32_t *ret_number, struct err *err);
-must_use int chunks_fill(struct chunks *c, struct hand *h, uint32_t number, struct err *err);
+must_use int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err);
 
 /* Durably publishes the new chunks that are marked as used. Later chunks start a new segment. */
 must_use int chunks_commit(struct chunks *c, struct err *err);

@@ -53,13 +53,13 @@ static bool is_zeros(const uint8_t *p, size_t n) {
 }
 
 /* FROM: the bytes of the span. TO: whether to write it back first. */
-static int read_span(const struct crew_job *job, struct hand *h, struct err *err) {
+static int read_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct snapstore_capture *c = job->ctx;
     struct span *s = job->what;
     int r = job->to ? write_back(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
         uint32_t len = listing_piece_len(job->from, k);
-        ssize_t n = shelf_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
+        ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "read a file");
         memset(h->data + n, 0, len - (size_t) n); /* it has shrunk, and the next pass sees that */
         if (!is_zeros(h->data, len))
@@ -82,7 +82,7 @@ static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) 
 }
 
 /* By the crew, or with H by the caller, who is one of it. */
-static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struct hand *h,
+static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struct chunk_io *h,
                      struct err *err) {
     struct span **tail = &i->spans;
     struct crew_job job = {.run = read_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
@@ -93,8 +93,8 @@ static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struc
         job.what = content_new_span(&tail, place, (uint32_t) n);
         if (!job.what) return err_set(err, -ENOMEM, "read a file");
         job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
-        r = h ? read_span(&job, h, err) : crew_give(c->crew, &job, err);
-        if (r == 0) r = shelf_go_on(&c->shelf, err);
+        r = h ? read_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
+        if (r == 0) r = snapdir_check_cancel(&c->shelf, err);
         if (r < 0) return r;
     }
 }
@@ -115,7 +115,7 @@ static bool has_reflinks(const struct snapstore_capture *c, struct source *s, in
     return s->reflinks == REFLINKS_WORK;
 }
 
-static int reflink_file(const struct crew_job *job, struct hand *h, struct err *err) {
+static int reflink_file(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct snapstore_capture *c = job->ctx;
     struct inode *i = job->what;
     bool again = c->step == CAPTURE_WARM;
@@ -134,7 +134,7 @@ int content_take(struct snapstore_capture *c, struct source *s, struct inode *i,
         return read_file(c, i, fd, NULL, err);
     c->flushed = true;
     if (!i->reflink.number) i->reflink.number = ++c->n_reflinks;
-    return crew_give(c->crew, &job, err);
+    return thread_pool_submit(c->crew, &job, err);
 }
 
 int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {

@@ -44,23 +44,24 @@ int snapstore__add_sum(struct buf *b) {
     return r < 0 ? r : buf_add(b, &id, sizeof id);
 }
 
-int printer_init(struct printer *p, const uint8_t key[static PRINT_KEY_BYTES]) {
+int fingerprint_init(struct fingerprint_ctx *p, const uint8_t key[static FINGERPRINT_KEY_BYTES]) {
     p->ctx = EVP_CIPHER_CTX_new();
     return p->ctx && EVP_EncryptInit_ex(p->ctx, EVP_aes_128_gcm(), NULL, key, NULL) == 1 ? 0
                                                                                          : -ENOMEM;
 }
 
-void printer_fini(struct printer *p) {
+void fingerprint_fini(struct fingerprint_ctx *p) {
     EVP_CIPHER_CTX_free(p->ctx);
     p->ctx = NULL;
 }
 
-int printer_print(struct printer *p, const void *data, size_t n, struct print *ret) {
+int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
+                        struct chunk_fingerprint *ret) {
     static const uint8_t nonce[12]; /* always the same: equal chunks shall have equal prints */
     int len;
     bool ok = EVP_EncryptInit_ex(p->ctx, NULL, NULL, NULL, nonce) == 1 &&
               EVP_EncryptUpdate(p->ctx, NULL, &len, data, (int) n) == 1 &&
               EVP_EncryptFinal_ex(p->ctx, ret->v, &len) == 1 &&
-              EVP_CIPHER_CTX_ctrl(p->ctx, EVP_CTRL_GCM_GET_TAG, PRINT_BYTES, ret->v) == 1;
+              EVP_CIPHER_CTX_ctrl(p->ctx, EVP_CTRL_GCM_GET_TAG, FINGERPRINT_BYTES, ret->v) == 1;
     return ok ? 0 : -ENOMEM;
 }

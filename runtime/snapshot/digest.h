@@ -10,13 +10,13 @@
 #include "proto/base/buf.h"
 #include "runtime/snapshot/snapstore.h"
 
-enum { PRINT_BYTES = 16, PRINT_KEY_BYTES = 16 };
+enum { FINGERPRINT_BYTES = 16, FINGERPRINT_KEY_BYTES = 16 };
 
-struct print {
-    uint8_t v[PRINT_BYTES];
+struct chunk_fingerprint {
+    uint8_t v[FINGERPRINT_BYTES];
 };
 
-struct printer {
+struct fingerprint_ctx {
     void *ctx; /* EVP_CIPHER_CTX */
 };
 
@@ -25,9 +25,11 @@ must_use int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret
 must_use int snapstore__add_sum(struct buf *b);
 must_use int snapstore__check_sum(const char *data, size_t len); /* -EBADMSG */
 
-must_use int printer_init(struct printer *p, const uint8_t key[static PRINT_KEY_BYTES]);
-void printer_fini(struct printer *p);
-must_use int printer_print(struct printer *p, const void *data, size_t n, struct print *ret);
+must_use int fingerprint_init(struct fingerprint_ctx *p,
+                              const uint8_t key[static FINGERPRINT_KEY_BYTES]);
+void fingerprint_fini(struct fingerprint_ctx *p);
+must_use int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
+                                 struct chunk_fingerprint *ret);
 
 static inline bool snapstore_id_eq(const struct snapstore_id *a, const struct snapstore_id *b) {
     return memcmp(a, b, sizeof *a) == 0;

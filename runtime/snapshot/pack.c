@@ -25,9 +25,9 @@ struct snapstore_pipe snapstore_pipe_of(int *fd) {
 struct packer {
     const struct snapstore_pack *pack;
     const struct snapstore_pipe *pipe;
-    struct shelf shelf;
+    struct snapdir shelf;
     struct chunks *chunks;
-    struct hand hand;
+    struct chunk_io hand;
     uint64_t lacking_bytes;
     struct err *err;
 };
@@ -35,17 +35,18 @@ struct packer {
 static int packer_init(struct packer *p, const struct snapstore *s, const struct snapstore_pack *k,
                        enum shelf_use use, struct err *err) {
     *p = (struct packer){
-        .pack = k, .pipe = &k->pipe, .shelf = SHELF_CLOSED, .hand.fd = -1, .err = err};
-    int r = shelf_open(&p->shelf, s, use, err);
+        .pack = k, .pipe = &k->pipe, .shelf = SNAPDIR_CLOSED, .hand.fd = -1, .err = err};
+    int r = snapdir_open(&p->shelf, s, use, err);
     if (r == 0) r = chunks_open(&p->shelf, &p->chunks, err);
-    if (r == 0 && hand_init(&p->hand, &p->shelf) < 0) r = err_set(err, -ENOMEM, "open the store");
+    if (r == 0 && chunk_io_init(&p->hand, &p->shelf) < 0)
+        r = err_set(err, -ENOMEM, "open the store");
     return r;
 }
 
 static void packer_fini(struct packer *p) {
-    hand_fini(&p->hand);
+    chunk_io_fini(&p->hand);
     chunks_free(p->chunks);
-    shelf_close(&p->shelf);
+    snapdir_close(&p->shelf);
 }
 
 /* Each tree stands by itself: so packs can be put one behind the other. */
@@ -70,7 +71,7 @@ static int send_chunks(struct packer *p, const struct listing *l, const uint8_t 
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
             continue;
-        int r = shelf_go_on(&p->shelf, p->err);
+        int r = snapdir_check_cancel(&p->shelf, p->err);
         if (r == 0) r = chunks_read(p->chunks, &p->hand, number, p->err);
         if (r == 0) r = p->pipe->write(p->pipe->ctx, p->hand.data, k.len, p->err);
         if (r < 0) return r;
@@ -82,7 +83,7 @@ static int send_chunks(struct packer *p, const struct listing *l, const uint8_t 
 static int send_tree(struct packer *p, const struct snapstore_id *id) {
     auto_listing struct listing l = {0};
     forget_marks(p);
-    int r = shelf_read_tree(&p->shelf, id, &l, p->err);
+    int r = snapdir_read_tree(&p->shelf, id, &l, p->err);
     const uint64_t len = l.len;
     if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
     if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
@@ -96,7 +97,7 @@ static int send_tree(struct packer *p, const struct snapstore_id *id) {
 
 int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p, struct err *err) {
     struct packer packer;
-    int r = packer_init(&packer, s, p, SHELF_READ, err);
+    int r = packer_init(&packer, s, p, SNAPDIR_READ, err);
     for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = send_tree(&packer, &p->trees[i]);
     packer_fini(&packer);
     return r;
@@ -148,7 +149,7 @@ static int choose(struct packer *p, const struct listing *l, uint8_t *coming) {
         p->chunks->all[number].used = true;
     }
     p->lacking_bytes += lacking;
-    return shelf_fits(&p->shelf, p->shelf.top, lacking + l->len, p->err);
+    return snapdir_fits(&p->shelf, p->shelf.top, lacking + l->len, p->err);
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
@@ -159,7 +160,7 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(l, &k); i++) {
         if (!has_bit(coming, i)) continue;
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
-        r = shelf_go_on(&p->shelf, p->err);
+        r = snapdir_check_cancel(&p->shelf, p->err);
         if (r == 0) r = p->pipe->read(p->pipe->ctx, p->hand.data, k.len, p->err);
         if (r == 0) r = check_digest(p, p->hand.data, k.len, k.id);
         if (r == 0 && number >= p->chunks->first_new)
@@ -178,13 +179,13 @@ static int receive_tree(struct packer *p, size_t i) {
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
     if (r == 0) r = receive_chunks(p, &l);
     if (r == 0) r = chunks_commit(p->chunks, p->err);
-    return r < 0 ? r : shelf_put_tree(&p->shelf, id, l.data, l.len, p->err);
+    return r < 0 ? r : snapdir_put_tree(&p->shelf, id, l.data, l.len, p->err);
 }
 
 int snapstore_receive(const struct snapstore *s, const struct snapstore_pack *p,
                       uint64_t *ret_bytes, struct err *err) {
     struct packer packer;
-    int r = packer_init(&packer, s, p, SHELF_WRITE, err);
+    int r = packer_init(&packer, s, p, SNAPDIR_WRITE, err);
     for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = receive_tree(&packer, i);
     if (r == 0) *ret_bytes = packer.lacking_bytes;
     packer_fini(&packer);

@@ -20,9 +20,9 @@ enum {
 };
 
 struct restore {
-    struct shelf shelf;
+    struct snapdir shelf;
     struct chunks *chunks;
-    struct crew *crew;
+    struct thread_pool *crew;
     struct listing to, from;
     bool *touched; /* for each entry of TO */
     size_t n_touched, n_made;
@@ -49,7 +49,7 @@ static int open_below(int dir, const char *name, int flags) {
 
 /* ---- bytes ---- */
 
-static int write_pieces(const struct crew_job *job, struct hand *h, struct err *err) {
+static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     const struct restore *t = job->ctx;
     const struct listing_head *head = ((const struct listing_entry *) job->what)->head;
     size_t n;
@@ -58,14 +58,14 @@ static int write_pieces(const struct crew_job *job, struct hand *h, struct err *
         uint32_t len = listing_piece_len(head->size, p[k].place);
         int r = chunks_read(t->chunks, h, chunks_find(t->chunks, &p[k].id, len), err);
         if (r < 0) return r;
-        r = shelf_pwrite(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
+        r = snapdir_pwrite(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
         if (r < 0) return err_set(err, r, "restore a file");
     }
     if (job->to - job->from < PIECES_A_JOB) return 0;
     /* A head start; the sync hears of failures. */
     (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
                            (off_t) PIECES_A_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
-    return shelf_fits(&t->shelf, t->disk, 0, err);
+    return snapdir_fits(&t->shelf, t->disk, 0, err);
 }
 
 static int punch(int fd, uint64_t place) {
@@ -93,7 +93,7 @@ static int fill_file(struct restore *t, int fd, struct listing_entry *e,
         o += there;
         job.to = k + !skip;
         if (!skip && job.to - job.from < PIECES_A_JOB) continue;
-        if (job.to > job.from && (r = crew_give(t->crew, &job, t->err)) < 0) return r;
+        if (job.to > job.from && (r = thread_pool_submit(t->crew, &job, t->err)) < 0) return r;
         job.from = k + 1;
     }
     return 0;
@@ -141,7 +141,7 @@ static int bring(struct restore *t, int dir, uint32_t entry, const struct listin
     bool same = old && is_same(old->head, e->head);
     if (!same && e->head->mode) touch(t, entry);
     if (!old) touch(t, e->parent);
-    int r = old || ++t->n_made % NAMES_A_LOOK ? 0 : shelf_fits(&t->shelf, t->disk, 0, t->err);
+    int r = old || ++t->n_made % NAMES_A_LOOK ? 0 : snapdir_fits(&t->shelf, t->disk, 0, t->err);
     if (r < 0) return r;
     if (S_ISDIR(e->head->mode)) {
         if (!old && mkdirat(dir, e->name, 0700) < 0) return fail_on(t, -errno, e->name);
@@ -174,7 +174,7 @@ static int bring_folder(struct restore *t, int dir, uint32_t entry,
             b = to[b].end;
         }
         if (order <= 0) a = from[a].end;
-        if (r == 0) r = shelf_go_on(&t->shelf, t->err);
+        if (r == 0) r = snapdir_check_cancel(&t->shelf, t->err);
     }
     return r;
 }
@@ -193,7 +193,7 @@ static int each_touched(const struct restore *t, int dir, uint32_t entry,
                         int (*act)(int dir, const struct listing_entry *e)) {
     const struct listing_entry *e = &t->to.entries[entry];
     auto_fd int below = e->end > entry + 1 ? open_below(dir, e->name, O_PATH | O_DIRECTORY) : -1;
-    int r = shelf_go_on(&t->shelf, t->err);
+    int r = snapdir_check_cancel(&t->shelf, t->err);
     for (uint32_t k = entry + 1; r == 0 && k < e->end; k = t->to.entries[k].end)
         r = below < 0 ? fail_on(t, below, e->name) : each_touched(t, below, k, act);
     if (r < 0 || !t->touched[entry]) return r;
@@ -203,21 +203,22 @@ static int each_touched(const struct restore *t, int dir, uint32_t entry,
 
 static int check_empty(const struct restore *t) {
     struct strv names = {0};
-    int r = shelf_names(t->top, 0, &names);
+    int r = snapdir_names(t->top, 0, &names);
     strv_fini(&names);
     return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "restore into a directory") : 0;
 }
 
 static int prepare(struct restore *t, const struct snapstore *s,
                    const struct snapstore_restore *what) {
-    int r = shelf_open(&t->shelf, s, SHELF_READ, t->err);
-    if (r == 0) r = shelf_read_tree(&t->shelf, &what->tree, &t->to, t->err);
+    int r = snapdir_open(&t->shelf, s, SNAPDIR_READ, t->err);
+    if (r == 0) r = snapdir_read_tree(&t->shelf, &what->tree, &t->to, t->err);
     if (r == 0)
-        r = what->from ? shelf_read_tree(&t->shelf, what->from, &t->from, t->err) : check_empty(t);
+        r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
+                       : check_empty(t);
     if (r == 0 && t->to.bytes > t->from.bytes)
-        r = shelf_fits(&t->shelf, t->disk, t->to.bytes - t->from.bytes, t->err);
+        r = snapdir_fits(&t->shelf, t->disk, t->to.bytes - t->from.bytes, t->err);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
-    if (r == 0) r = crew_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
+    if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
     if (r < 0) return r;
     t->touched = mem_array(t->to.n, sizeof *t->touched);
     return t->touched ? 0 : err_set(t->err, -ENOMEM, "restore a directory");
@@ -226,7 +227,7 @@ static int prepare(struct restore *t, const struct snapstore *s,
 static int write_all(struct restore *t) {
     touch(t, 0);
     int r = bring_folder(t, t->top, 0, t->from.entries);
-    if (r == 0) r = crew_wait(t->crew, t->err);
+    if (r == 0) r = thread_pool_wait(t->crew, t->err);
     if (r == 0) r = each_touched(t, t->top, 0, restore_attrs);
     if (r < 0) return r;
     if (t->n_touched <= SYNC_EACH_MAX) return each_touched(t, t->top, 0, sync_entry);
@@ -244,17 +245,17 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
     auto_fd int disk = top < 0 ? top : open_disk(top);
     if (disk < 0) return err_set(err, disk, "restore into a directory");
-    struct restore t = {.shelf = SHELF_CLOSED, .top = top, .disk = disk, .err = err};
+    struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .err = err};
     int r = prepare(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);
     if (r == 0) r = write_all(&t);
     if (what->obey_quotas) sys_obey_quotas(false);
-    if (r == 0) known_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
-    crew_free(t.crew);
+    if (r == 0) stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
+    thread_pool_free(t.crew);
     chunks_free(t.chunks);
     listing_fini(&t.to);
     listing_fini(&t.from);
     mem_free(t.touched);
-    shelf_close(&t.shelf);
+    snapdir_close(&t.shelf);
     return r;
 }

@@ -81,7 +81,7 @@ static int too_many(struct err *err) {
     return err_say(err, -EDQUOT, "too many files on one node for a tenant's snapshots in progress");
 }
 
-int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err) {
+int scan_account(struct snapstore_capture *c, struct source *s, struct err *err) {
     uint64_t most = c->shelf.options.most_memory_bytes;
     uint64_t before = s->memory_bytes;
     s->memory_bytes = s->names_bytes + s->extra_bytes + map_len(&s->inodes) * INODE_COST;
@@ -118,7 +118,7 @@ static int add_name(struct scan *w, const char *name, unsigned depth, struct ino
     if (!own) return fail_at(w, -ENOMEM, name);
     s->found[s->n_found++] = (struct found){.name = own, .inode = i, .depth = depth};
     s->names_bytes += strlen(name) + NAME_COST;
-    return scan_weigh(w->capture, s, w->err);
+    return scan_account(w->capture, s, w->err);
 }
 
 static int read_xattrs(const struct scan *w, int fd, struct buf *b) {
@@ -219,7 +219,7 @@ static int scan_folder(struct scan *w, int dir, const char *name, unsigned depth
     if (!depth && w->source->only) return scan_name(w, dir, w->source->only, 1);
     uint64_t most = w->capture->shelf.options.most_memory_bytes / (NAME_MAX + 1);
     bool is_capped = most && most < LISTING_ENTRIES_MAX;
-    int r = shelf_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
+    int r = snapdir_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
     if (r == -ENOENT) r = 0; /* it was removed meanwhile */
     if (r < 0) r = r != -EFBIG ? fail_at(w, r, name) : is_capped ? too_many(w->err) : too_much(w);
     /* Counted while we are below them, which bounds the names of all levels together. */
@@ -249,7 +249,7 @@ static int scan_opened(struct scan *w, int fd, const char *name, unsigned depth)
 static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) {
     struct stat st;
     char key[KEY_MAX];
-    int r = shelf_go_on(&w->capture->shelf, w->err);
+    int r = snapdir_check_cancel(&w->capture->shelf, w->err);
     if (r < 0) return r;
     if (depth > SNAPSTORE_DEPTH_MAX)
         return err_say(w->err, -ELOOP, "directories are nested more than %d deep",

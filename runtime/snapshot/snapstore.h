@@ -50,7 +50,7 @@ struct snapstore_tree {
 };
 
 /* Returns a tree's sizes. A stored tree is always complete. */
-must_use int snapstore_look(const struct snapstore *s, const struct snapstore_id *id,
+must_use int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                             struct snapstore_tree *ret, struct err *err);
 
 /* ---- Capture: begin, warm, (freeze), settle, (thaw), seal, free. After a failure only free is left. */
@@ -67,7 +67,7 @@ struct snapstore_capture;
 must_use int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources,
                              size_t n, struct snapstore_capture **ret, struct err *err);
 /* Estimated space needed: the size of directories new to the store, plus the growth of the others. */
-uint64_t snapstore_room(const struct snapstore_capture *c);
+uint64_t snapstore_estimate(const struct snapstore_capture *c);
 /* Pre-copies data while the directories are in use. Optional and repeatable. */
 must_use int snapstore_warm(struct snapstore_capture *c, struct err *err);
 /* Captures the final state. Writers must be frozen until it returns; the directories are not needed afterwards. */

@@ -31,8 +31,8 @@ static bool read_boot(struct known_head *h) {
     return fd >= 0 && fd_read_full(fd, h->boot, sizeof h->boot) > 0;
 }
 
-void known_save(const struct shelf *shelf, int folder, const char *only,
-                const struct snapstore_id *tree, const struct found *found, uint32_t n) {
+void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
+                     const struct snapstore_id *tree, const struct found *found, uint32_t n) {
     struct known_head head = {.tree = *tree};
     char name[KNOWN_NAME_MAX];
     struct buf b;
@@ -40,7 +40,7 @@ void known_save(const struct shelf *shelf, int folder, const char *only,
     buf_init(&b, KNOWN_MAX);
     buf_add(&b, &head, sizeof head);
     for (uint32_t i = 0; i < n; i++) buf_add(&b, &found[i].inode->stamp, sizeof(struct stamp));
-    if (snapstore__add_sum(&b) == 0 && shelf_put(shelf, shelf->known, name, b.data, b.len) < 0)
+    if (snapstore__add_sum(&b) == 0 && snapdir_put(shelf, shelf->known, name, b.data, b.len) < 0)
         (void) unlinkat(shelf->known, name, 0); /* the disk is full: it can do without */
     buf_fini(&b);
 }
@@ -75,7 +75,7 @@ static void recall(const struct chunks *chunks, struct source *s, const struct s
     if (recall_pieces(chunks, i, h)) i->stamp = *stamp;
 }
 
-uint64_t known_load(struct snapstore_capture *c, struct source *s) {
+uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     char name[KNOWN_NAME_MAX];
     auto_free char *data = NULL;
     auto_listing struct listing l = {0};
@@ -87,7 +87,7 @@ uint64_t known_load(struct snapstore_capture *c, struct source *s) {
         snapstore__check_sum(data, len) < 0)
         return 0;
     memcpy(&head, data, sizeof head);
-    if (shelf_read_tree(&c->shelf, &head.tree, &l, NULL) < 0) return 0;
+    if (snapdir_read_tree(&c->shelf, &head.tree, &l, NULL) < 0) return 0;
     if (len != sizeof head + l.n * sizeof stamp + SNAPSTORE_ID_BYTES || !read_boot(&now) ||
         memcmp(now.boot, head.boot, sizeof now.boot) != 0)
         return l.bytes;
@@ -99,7 +99,7 @@ uint64_t known_load(struct snapstore_capture *c, struct source *s) {
     return l.bytes;
 }
 
-static bool has_its_tree(const struct shelf *shelf, const char *name) {
+static bool has_its_tree(const struct snapdir *shelf, const char *name) {
     struct snapstore_id tree;
     char hex[SNAPSTORE_HEX_MAX];
     auto_fd int fd = openat(shelf->known, name, O_RDONLY | O_CLOEXEC);
@@ -107,9 +107,9 @@ static bool has_its_tree(const struct shelf *shelf, const char *name) {
            faccessat(shelf->trees, snapstore_id_hex(&tree, hex), F_OK, 0) == 0;
 }
 
-int known_sweep(const struct shelf *shelf) {
+int stat_cache_sweep(const struct snapdir *shelf) {
     struct strv names = {0};
-    int r = shelf_names(shelf->known, SIZE_MAX, &names);
+    int r = snapdir_names(shelf->known, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
         if (!has_its_tree(shelf, names.v[i]) && unlinkat(shelf->known, names.v[i], 0) < 0)
             r = -errno;

@@ -14,12 +14,12 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-int shelf_go_on(const struct shelf *s, struct err *err) {
+int snapdir_check_cancel(const struct snapdir *s, struct err *err) {
     bool cancelled = s->options.cancel && atomic_load(s->options.cancel);
     return cancelled ? err_say(err, -ECANCELED, "the operation was cancelled") : 0;
 }
 
-int shelf_fits(const struct shelf *s, int fd, uint64_t bytes, struct err *err) {
+int snapdir_fits(const struct snapdir *s, int fd, uint64_t bytes, struct err *err) {
     struct statvfs v;
     if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "check free disk space");
     uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->options.keep_free_bytes;
@@ -31,14 +31,14 @@ int shelf_fits(const struct shelf *s, int fd, uint64_t bytes, struct err *err) {
         (unsigned long long) keep >> 20);
 }
 
-int shelf_new_name(char ret[static SHELF_NAME_MAX]) {
+int snapdir_new_name(char ret[static SNAPDIR_NAME_MAX]) {
     unsigned long long v[2];
     if (getrandom(v, sizeof v, 0) < 0) return -errno;
-    snprintf(ret, SHELF_NAME_MAX, "%016llx%016llx", v[0], v[1]);
+    snprintf(ret, SNAPDIR_NAME_MAX, "%016llx%016llx", v[0], v[1]);
     return 0;
 }
 
-int shelf_names(int dir, size_t max, struct strv *ret) {
+int snapdir_names(int dir, size_t max, struct strv *ret) {
     DIR *d = fd_entries(dir);
     if (!d) return -errno;
     int r = 0;
@@ -57,7 +57,7 @@ int shelf_names(int dir, size_t max, struct strv *ret) {
     return r;
 }
 
-ssize_t shelf_pread(int fd, void *data, size_t len, uint64_t at) {
+ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at) {
     size_t done = 0;
     while (done < len) {
         ssize_t n = pread(fd, (char *) data + done, len - done, (off_t) (at + done));
@@ -68,7 +68,7 @@ ssize_t shelf_pread(int fd, void *data, size_t len, uint64_t at) {
     return (ssize_t) done;
 }
 
-int shelf_pwrite(int fd, const void *data, size_t len, uint64_t at) {
+int snapdir_pwrite(int fd, const void *data, size_t len, uint64_t at) {
     for (size_t done = 0; done < len;) {
         ssize_t n = pwrite(fd, (const char *) data + done, len - done, (off_t) (at + done));
         if (n < 0 && errno != EINTR) return -errno;
@@ -77,10 +77,10 @@ int shelf_pwrite(int fd, const void *data, size_t len, uint64_t at) {
     return 0;
 }
 
-static int put_as(const struct shelf *s, int dir, const char *name, const void *data, size_t len,
+static int put_as(const struct snapdir *s, int dir, const char *name, const void *data, size_t len,
                   unsigned rename_flags) {
-    char draft[SHELF_NAME_MAX];
-    int r = shelf_new_name(draft);
+    char draft[SNAPDIR_NAME_MAX];
+    int r = snapdir_new_name(draft);
     if (r < 0) return r;
     auto_fd int fd = openat(s->work, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return -errno;
@@ -91,7 +91,7 @@ static int put_as(const struct shelf *s, int dir, const char *name, const void *
     return r;
 }
 
-int shelf_put(const struct shelf *s, int dir, const char *name, const void *data, size_t len) {
+int snapdir_put(const struct snapdir *s, int dir, const char *name, const void *data, size_t len) {
     return put_as(s, dir, name, data, len, 0);
 }
 
@@ -118,8 +118,8 @@ static int sync_way_up(int from) {
 }
 
 /* The key is the last that a new store gets. */
-static int make_key(const struct shelf *s) {
-    uint8_t key[PRINT_KEY_BYTES];
+static int make_key(const struct snapdir *s) {
+    uint8_t key[FINGERPRINT_KEY_BYTES];
     if (faccessat(s->top, "key", F_OK, 0) == 0) return 0;
     if (getrandom(key, sizeof key, 0) < 0) return -errno;
     int r = sync_way_up(s->top);
@@ -128,7 +128,7 @@ static int make_key(const struct shelf *s) {
     return fsync(s->top) < 0 ? -errno : 0;
 }
 
-static int read_key(struct shelf *s) {
+static int read_key(struct snapdir *s) {
     auto_fd int fd = openat(s->top, "key", O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -errno : fd_read_full(fd, s->key, sizeof s->key);
     if (n < 0) return (int) n;
@@ -136,14 +136,14 @@ static int read_key(struct shelf *s) {
 }
 
 static int take_lock(int top, enum shelf_use use) {
-    while (flock(top, use == SHELF_SWEEP ? LOCK_EX | LOCK_NB : LOCK_SH) < 0)
+    while (flock(top, use == SNAPDIR_SWEEP ? LOCK_EX | LOCK_NB : LOCK_SH) < 0)
         if (errno != EINTR) return errno == EWOULDBLOCK ? -EBUSY : -errno;
     return 0;
 }
 
-int shelf_open(struct shelf *s, const struct snapstore *options, enum shelf_use use,
-               struct err *err) {
-    bool make = use == SHELF_WRITE;
+int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_use use,
+                 struct err *err) {
+    bool make = use == SNAPDIR_WRITE;
     s->options = *options;
     s->options.path = NULL;
     int r = open_folder(AT_FDCWD, options->path, make, &s->top);
@@ -157,7 +157,7 @@ int shelf_open(struct shelf *s, const struct snapstore *options, enum shelf_use 
     return r < 0 ? err_set(err, r, "open the snapshot store %s", options->path) : 0;
 }
 
-void shelf_close(struct shelf *s) {
+void snapdir_close(struct snapdir *s) {
     if (s->top >= 0) (void) flock(s->top, LOCK_UN); /* a child that is about to exec shares it */
     fd_close(&s->trees);
     fd_close(&s->chunks);
@@ -166,8 +166,8 @@ void shelf_close(struct shelf *s) {
     fd_close(&s->top);
 }
 
-int shelf_read_tree(const struct shelf *s, const struct snapstore_id *id, struct listing *ret,
-                    struct err *err) {
+int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id, struct listing *ret,
+                      struct err *err) {
     char hex[SNAPSTORE_HEX_MAX];
     auto_free char *data = NULL;
     size_t len;
@@ -181,23 +181,23 @@ int shelf_read_tree(const struct shelf *s, const struct snapstore_id *id, struct
     return listing_parse(steal_ptr(&data), len, ret, err);
 }
 
-int shelf_put_tree(const struct shelf *s, const struct snapstore_id *id, const void *data,
-                   size_t len, struct err *err) {
+int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, const void *data,
+                     size_t len, struct err *err) {
     char hex[SNAPSTORE_HEX_MAX];
     struct timespec now[2];
-    int r = shelf_put(s, s->trees, snapstore_id_hex(id, hex), data, len);
+    int r = snapdir_put(s, s->trees, snapstore_id_hex(id, hex), data, len);
     clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
     now[1] = now[0];
     if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
     return r < 0 ? err_set(err, r, "write the list of files") : 0;
 }
 
-int snapstore_look(const struct snapstore *s, const struct snapstore_id *id,
+int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                    struct snapstore_tree *ret, struct err *err) {
-    auto_shelf struct shelf shelf = SHELF_CLOSED;
+    auto_snapdir struct snapdir shelf = SNAPDIR_CLOSED;
     auto_listing struct listing l = {0};
-    int r = shelf_open(&shelf, s, SHELF_READ, err);
-    if (r == 0) r = shelf_read_tree(&shelf, id, &l, err);
+    int r = snapdir_open(&shelf, s, SNAPDIR_READ, err);
+    if (r == 0) r = snapdir_read_tree(&shelf, id, &l, err);
     if (r == 0)
         *ret = (struct snapstore_tree){
             .id = *id, .files = l.n, .bytes = l.bytes, .listing_bytes = l.len};

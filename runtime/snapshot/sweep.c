@@ -14,10 +14,10 @@ static bool is_root(const struct snapstore_sweep *what, const struct snapstore_i
     return false;
 }
 
-static int mark_tree(const struct shelf *s, struct chunks *chunks, const struct snapstore_id *id,
+static int mark_tree(const struct snapdir *s, struct chunks *chunks, const struct snapstore_id *id,
                      struct err *err) {
     auto_listing struct listing l = {0};
-    int r = shelf_read_tree(s, id, &l, err);
+    int r = snapdir_read_tree(s, id, &l, err);
     if (r == -EBADMSG) return 0; /* nothing can be had of it */
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(&l, &k);) {
         uint32_t number = chunks_find(chunks, k.id, k.len);
@@ -28,7 +28,7 @@ static int mark_tree(const struct shelf *s, struct chunks *chunks, const struct 
 
 static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what, const char *name,
                       struct snapstore_swept *swept, struct err *err) {
-    const struct shelf *s = chunks->shelf;
+    const struct snapdir *s = chunks->shelf;
     struct snapstore_id id;
     struct stat st;
     if (snapstore_id_parse(name, &id) < 0) return 0;
@@ -48,12 +48,12 @@ static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what,
 
 static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what,
                        struct snapstore_swept *swept, struct err *err) {
-    const struct shelf *s = chunks->shelf;
+    const struct snapdir *s = chunks->shelf;
     struct strv names = {0};
-    int r = shelf_names(s->trees, SIZE_MAX, &names);
+    int r = snapdir_names(s->trees, SIZE_MAX, &names);
     if (r < 0) err_set(err, r, "read the snapshot store");
     for (size_t i = 0; r == 0 && i < names.n; i++) {
-        r = shelf_go_on(s, err);
+        r = snapdir_check_cancel(s, err);
         if (r == 0) r = judge_tree(chunks, what, names.v[i], swept, err);
     }
     strv_fini(&names);
@@ -61,21 +61,21 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
     return r;
 }
 
-static int sweep_leavings(const struct shelf *s, struct err *err) {
+static int sweep_leavings(const struct snapdir *s, struct err *err) {
     struct strv names = {0};
-    int r = shelf_names(s->work, SIZE_MAX, &names);
+    int r = snapdir_names(s->work, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
     strv_fini(&names);
-    if (r == 0) r = known_sweep(s);
+    if (r == 0) r = stat_cache_sweep(s);
     return r < 0 ? err_set(err, r, "clean up the snapshot store") : 0;
 }
 
 int snapstore_sweep(const struct snapstore *s, const struct snapstore_sweep *what,
                     struct snapstore_swept *ret, struct err *err) {
-    auto_shelf struct shelf shelf = SHELF_CLOSED;
+    auto_snapdir struct snapdir shelf = SNAPDIR_CLOSED;
     auto_chunks struct chunks *chunks = NULL;
     struct snapstore_swept swept = {0};
-    int r = shelf_open(&shelf, s, SHELF_SWEEP, err);
+    int r = snapdir_open(&shelf, s, SNAPDIR_SWEEP, err);
     if (r == -ENOENT) {
         *ret = swept;
         return 0;

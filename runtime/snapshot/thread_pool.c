@@ -12,13 +12,13 @@
 enum { THREADS_MIN = 2, THREADS_MAX = 8, WAITING_MAX = 32 };
 
 struct worker {
-    struct crew *crew;
-    struct hand hand;
+    struct thread_pool *crew;
+    struct chunk_io hand;
     pthread_t thread;
 };
 
-struct crew {
-    const struct shelf *shelf;
+struct thread_pool {
+    const struct snapdir *shelf;
     bool obey_quotas;
     struct worker workers[THREADS_MAX];
     size_t n_workers;
@@ -32,12 +32,12 @@ struct crew {
 
 /* Called with the lock, which it gives up meanwhile. */
 static void run_next(struct worker *w) {
-    struct crew *c = w->crew;
+    struct thread_pool *c = w->crew;
     struct crew_job job = c->waiting[c->n_taken++ % WAITING_MAX];
     struct err err = {0};
     bool skip = c->failure.code || c->ending;
     pthread_mutex_unlock(&c->lock);
-    int r = skip ? 0 : shelf_go_on(c->shelf, &err);
+    int r = skip ? 0 : snapdir_check_cancel(c->shelf, &err);
     if (!skip && r == 0) r = job.run(&job, &w->hand, &err);
     fd_close(&job.fd);
     pthread_mutex_lock(&c->lock);
@@ -49,7 +49,7 @@ static void run_next(struct worker *w) {
 
 static void *work(void *arg) {
     struct worker *w = arg;
-    struct crew *c = w->crew;
+    struct thread_pool *c = w->crew;
     if (c->obey_quotas) sys_obey_quotas(true);
     pthread_mutex_lock(&c->lock);
     while (c->n_taken < c->n_given || !c->ending) {
@@ -69,44 +69,45 @@ static size_t threads_wanted(void) {
     return n < THREADS_MAX ? (size_t) n : THREADS_MAX;
 }
 
-static int hire(struct crew *c) {
+static int hire(struct thread_pool *c) {
     struct worker *w = &c->workers[c->n_workers];
     w->crew = c;
-    int r = hand_init(&w->hand, c->shelf);
+    int r = chunk_io_init(&w->hand, c->shelf);
     if (r == 0) r = -pthread_create(&w->thread, NULL, work, w);
     if (r < 0)
-        hand_fini(&w->hand);
+        chunk_io_fini(&w->hand);
     else
         c->n_workers++;
     return r;
 }
 
-int crew_new(const struct shelf *s, bool obey_quotas, struct crew **ret, struct err *err) {
-    struct crew *c = mem_alloc(sizeof *c);
+int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_pool **ret,
+                    struct err *err) {
+    struct thread_pool *c = mem_alloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "start threads");
-    *c = (struct crew){.shelf = s,
-                       .obey_quotas = obey_quotas,
-                       .lock = PTHREAD_MUTEX_INITIALIZER,
-                       .given = PTHREAD_COND_INITIALIZER,
-                       .done = PTHREAD_COND_INITIALIZER};
+    *c = (struct thread_pool){.shelf = s,
+                              .obey_quotas = obey_quotas,
+                              .lock = PTHREAD_MUTEX_INITIALIZER,
+                              .given = PTHREAD_COND_INITIALIZER,
+                              .done = PTHREAD_COND_INITIALIZER};
     int r = 0;
     for (size_t n = threads_wanted(); r == 0 && n > 0; n--) r = hire(c);
     if (r < 0) {
-        crew_free(c);
+        thread_pool_free(c);
         return err_set(err, r, "start threads");
     }
     *ret = c;
     return 0;
 }
 
-static int unlock_with_result(struct crew *c, struct err *err) {
+static int unlock_with_result(struct thread_pool *c, struct err *err) {
     int r = c->failure.code;
     if (r < 0 && err) *err = c->failure;
     pthread_mutex_unlock(&c->lock);
     return r;
 }
 
-int crew_give(struct crew *c, const struct crew_job *job, struct err *err) {
+int thread_pool_submit(struct thread_pool *c, const struct crew_job *job, struct err *err) {
     struct crew_job own = *job;
     if (job->fd >= 0 && (own.fd = fcntl(job->fd, F_DUPFD_CLOEXEC, 0)) < 0)
         return err_set(err, -errno, "hand a file to a thread");
@@ -117,13 +118,13 @@ int crew_give(struct crew *c, const struct crew_job *job, struct err *err) {
     return unlock_with_result(c, err);
 }
 
-int crew_wait(struct crew *c, struct err *err) {
+int thread_pool_wait(struct thread_pool *c, struct err *err) {
     pthread_mutex_lock(&c->lock);
     while (c->n_done < c->n_given) pthread_cond_wait(&c->done, &c->lock);
     return unlock_with_result(c, err);
 }
 
-void crew_free(struct crew *c) {
+void thread_pool_free(struct thread_pool *c) {
     if (!c) return;
     pthread_mutex_lock(&c->lock);
     c->ending = true;
@@ -131,7 +132,7 @@ void crew_free(struct crew *c) {
     pthread_mutex_unlock(&c->lock);
     for (size_t i = 0; i < c->n_workers; i++) {
         pthread_join(c->workers[i].thread, NULL);
-        hand_fini(&c->workers[i].hand);
+        chunk_io_fini(&c->workers[i].hand);
     }
     mem_free(c);
 }

@@ -6,19 +6,20 @@
 
 #include "runtime/snapshot/chunks.h"
 
-struct crew;
+struct thread_pool;
 
 struct crew_job {
-    int (*run)(const struct crew_job *job, struct hand *h, struct err *err);
+    int (*run)(const struct crew_job *job, struct chunk_io *h, struct err *err);
     void *ctx, *what;
     size_t from, to;
     int fd; /* or -1. The job gets a copy */
 };
 
-must_use int crew_new(const struct shelf *s, bool obey_quotas, struct crew **ret, struct err *err);
-/* crew_give blocks while the queue is full. Both return the first job failure, after which no job starts. */
-must_use int crew_give(struct crew *c, const struct crew_job *job, struct err *err);
-must_use int crew_wait(struct crew *c, struct err *err);
-void crew_free(struct crew *c); /* waits for running jobs; NULL allowed */
+must_use int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_pool **ret,
+                             struct err *err);
+/* thread_pool_submit blocks while the queue is full. Both return the first job failure, after which no job starts. */
+must_use int thread_pool_submit(struct thread_pool *c, const struct crew_job *job, struct err *err);
+must_use int thread_pool_wait(struct thread_pool *c, struct err *err);
+void thread_pool_free(struct thread_pool *c); /* waits for running jobs; NULL allowed */
 
 #endif

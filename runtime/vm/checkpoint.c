@@ -99,8 +99,8 @@ static int check_facts(const struct saved_machine *m, struct err *err) {
 }
 
 /* Pages have headers in a state: eight bytes each. */
-int saved_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT], int asker,
-                struct err *err) {
+int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT],
+                        int asker, struct err *err) {
     uint64_t bytes = m->order->memory_bytes;
     const struct vmm_save how = {.out = files[VM_SAVED_STATE],
                                  .max_bytes =
@@ -112,7 +112,7 @@ int saved_write(const struct saved_machine *m, const int files[static VM_SAVED__
     return r < 0 ? err_set(err, r, "write its memory") : write_facts(m, files[VM_SAVED_FACTS], err);
 }
 
-int saved_load(const struct saved_machine *m, struct err *err) {
+int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
     const Orlop__VmSaved *s = m->order->saved;
     int r = m->vmm->await(m->monitor, err);
     if (r == 0) r = check_facts(m, err);

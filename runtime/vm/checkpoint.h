@@ -16,9 +16,10 @@ struct saved_machine {
 };
 
 /* The VM stays paused whatever the result. A disconnect on ASKER cancels the save. */
-must_use int saved_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT],
-                         int asker, struct err *err);
+must_use int vm_checkpoint_write(const struct saved_machine *m,
+                                 const int files[static VM_SAVED__COUNT], int asker,
+                                 struct err *err);
 /* Loads order.saved into a newly started QEMU and resumes it. -ESTALE if it is incompatible. */
-must_use int saved_load(const struct saved_machine *m, struct err *err);
+must_use int vm_checkpoint_load(const struct saved_machine *m, struct err *err);
 
 #endif

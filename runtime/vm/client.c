@@ -74,7 +74,7 @@ static int connect_patiently(const char *path) {
 }
 
 int client_run(const char *path) {
-    static const int fds[] = {ORDER_FD, 0, 1, 2};
+    static const int fds[] = {VM_SPEC_FD, 0, 1, 2};
     const struct exec_packet first = {.kind = EXEC_UNSET};
     struct termios t;
     sigset_t all;

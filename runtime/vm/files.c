@@ -42,7 +42,7 @@ int vm_parse_version(const char *text) {
 
 static int check_version(char *said, struct err *err) {
     char option[] = "--version", *argv[] = {qemu, option, NULL};
-    int r = program_ask(qemu, argv, "", TIMEOUT_MS, said, SAID_MAX);
+    int r = program_capture(qemu, argv, "", TIMEOUT_MS, said, SAID_MAX);
     if (r < 0) return err_set(err, r, "%s", qemu);
     int major = vm_parse_version(said);
     if (r == 0 && major >= VM_QEMU_MAJOR_MIN) return 0;
@@ -52,7 +52,7 @@ static int check_version(char *said, struct err *err) {
 
 static int add_libraries(char *said, struct strv *ret, struct err *err) {
     char option[] = "--list", *argv[] = {loader, option, qemu, NULL};
-    int r = program_ask(loader, argv, "", TIMEOUT_MS, said, SAID_MAX);
+    int r = program_capture(loader, argv, "", TIMEOUT_MS, said, SAID_MAX);
     if (r > 0) r = -ENOEXEC;
     if (r == 0) r = vm_parse_libraries(said, ret);
     return r < 0 ? err_set(err, r, "the libraries of %s", qemu) : 0;

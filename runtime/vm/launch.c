@@ -97,7 +97,8 @@ _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], cons
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         r = err_set(&err, -errno, "set the parent-death signal");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
-    if (r == 0) r = cage_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
+    if (r == 0)
+        r = vm_sandbox_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
     err.code = r;
     (void) !write(p->status[THEIRS], &err, sizeof err);
     _exit(VM_EXIT_FAILED);

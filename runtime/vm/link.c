@@ -65,7 +65,7 @@ void watch(struct watches *w, int fd, short events) {
 }
 
 void link_watch(const struct link *l, struct watches *w) {
-    short events = guest_channel_rest(&l->channel) ? POLLIN | POLLOUT : POLLIN;
+    short events = guest_channel_pending(&l->channel) ? POLLIN | POLLOUT : POLLIN;
     watch(w, l->channel.fd, events);
 }
 

@@ -67,7 +67,7 @@ struct machine {
 
 static void fail(struct machine *m, int error, const char *phase, const char *text) {
     snprintf(m->why, sizeof m->why, "%s", text);
-    m->code = order_fail(m->order->fd_report, &m->report, error, phase, text);
+    m->code = vm_spec_fail(m->order->fd_report, &m->report, error, phase, text);
 }
 
 static void enter(struct machine *m, enum phase next) {
@@ -194,7 +194,7 @@ static void workload_ended(struct machine *m, const Orlop__GuestEnd *end) {
     int status = end->wait_status;
     m->code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     m->report.out_of_memory = end->out_of_memory;
-    if (end->out_of_memory) order_report(m->order->fd_report, &m->report);
+    if (end->out_of_memory) vm_spec_report(m->order->fd_report, &m->report);
     enter(m, LEAVING);
     kill_monitor(m);
 }
@@ -231,7 +231,7 @@ static int take_of_workload(struct machine *m, const Orlop__GuestUp *u, struct e
     close_origin(m->order);
     m->report.running = true;
     m->report.resumed = m->order->saved != NULL;
-    order_report(m->order->fd_report, &m->report);
+    vm_spec_report(m->order->fd_report, &m->report);
     return tell_size(m, err);
 }
 
@@ -301,7 +301,7 @@ static struct saved_machine as_saved(struct machine *m) {
 }
 
 static void answer_asker(int asker, int code, const struct err *why) {
-    struct vm_save_answer a = {.failed = code < 0};
+    struct vm_save_response a = {.failed = code < 0};
     if (code < 0) snprintf(a.why, sizeof a.why, "%s", *why->text ? why->text : err_text(code));
     (void) !packet_send(asker, &a, sizeof a, NULL, 0); /* or it has gone */
 }
@@ -340,7 +340,7 @@ static int save_for(struct machine *m, int asker, struct err *err) {
     size_t n;
     await_asker(asker);
     bool asked = packet_receive(asker, &(char){0}, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
-    int r = asked ? saved_write(&saved, files, asker, &why) : 0;
+    int r = asked ? vm_checkpoint_write(&saved, files, asker, &why) : 0;
     for (size_t i = 0; i < n; i++) fd_close(&files[i]);
     if (!asked) return 0;
     answer_asker(asker, r, &why);
@@ -469,7 +469,7 @@ static int wake_saved(struct machine *m, struct err *err) {
     const struct saved_machine saved = as_saved(m);
     char said[ERR_TEXT_MAX];
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
-    int r = saved_load(&saved, err);
+    int r = vm_checkpoint_load(&saved, err);
     while (r < 0 && read_tail(&m->process.errors, &m->errors)) {
     }
     tail_line(&m->errors, said);
@@ -498,7 +498,7 @@ static int begin(struct machine *m, struct err *err) {
 static int boot_instead(struct machine *m, struct err *err) {
     static Orlop__VmOrder cold;
     drop_ends(m);
-    if (m->copy) template_condemn(m->order->template_);
+    if (m->copy) template_invalidate(m->order->template_);
     close_origin(m->order);
     cold = *m->order;
     cold.template_ = NULL;
@@ -507,7 +507,7 @@ static int boot_instead(struct machine *m, struct err *err) {
     m->code = 0;
     m->console = m->errors = (struct tail){0};
     m->report.booted_because = m->why;
-    order_report(m->order->fd_report, &m->report);
+    vm_spec_report(m->order->fd_report, &m->report);
     return begin(m, err);
 }
 
@@ -540,7 +540,7 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
     make_raw(order);
     relay_init(&m.workload, 0, 0, 1, 2);
     int r = err.code ? err.code : live(&m, &err);
-    if (r < 0) return order_fail(order->fd_report, &m.report, -r, "vm", err.text);
+    if (r < 0) return vm_spec_fail(order->fd_report, &m.report, -r, "vm", err.text);
     kill_monitor(&m);
     execs_fini(&m.execs);
     return m.code;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop-vm: the first process of a micro-VM's jail. `orlop-vm exec`: a program in the guest, as seen from
- * the jail. Both find what to do in ORDER_FD (vm.h). */
+ * the jail. Both find what to do in VM_SPEC_FD (vm.h). */
 #include <linux/close_range.h>
 #include <stdio.h>
 #include <sys/prctl.h>
@@ -23,9 +23,9 @@ static int run(void) {
     const Orlop__VmOrder *order = NULL;
     const Orlop__VmReport report = ORLOP__VM_REPORT__INIT;
     arena_init(&a, GUEST_DOWN_BUDGET);
-    int r = order_read(ORDER_FD, &a, &order, &err);
+    int r = vm_spec_read(VM_SPEC_FD, &a, &order, &err);
     if (r == 0) return machine_run(&vmm_qemu, order, EXECS_SOCKET, VM_SAVE_SOCKET);
-    return order_fail(order ? order->fd_report : -1, &report, -r, "vm", err.text);
+    return vm_spec_fail(order ? order->fd_report : -1, &report, -r, "vm", err.text);
 }
 
 int main(int argc, char **argv) {

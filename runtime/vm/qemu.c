@@ -154,9 +154,9 @@ const struct vmm_ops vmm_qemu = {
     .program = VM_QEMU,
     .boot_ms = 60000,
     .arguments = arguments,
-    .hear = qmp_hear,
+    .hear = qmp_receive,
     .await = qmp_await,
     .save = qmp_save,
     .load = qmp_load,
-    .go_on = qmp_go_on,
+    .go_on = qmp_resume,
 };

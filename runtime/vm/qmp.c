@@ -49,7 +49,7 @@ static void take_answer(struct vmm_monitor *m, const json_t *line) {
 
 int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err *err) {
     auto_json json_t *j = NULL;
-    int r = image__doc_load(line, n, "QEMU's monitor", &j, err);
+    int r = image__json_load(line, n, "QEMU's monitor", &j, err);
     if (r < 0) return r == -ENOMEM ? r : -EPROTO;
     json_t *qmp = json_object_get(j, "QMP");
     if (qmp) return greet(m, qmp, err);
@@ -58,7 +58,7 @@ int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err 
     return 0;
 }
 
-int qmp_hear(struct vmm_monitor *m, struct err *err) {
+int qmp_receive(struct vmm_monitor *m, struct err *err) {
     char bytes[4096];
     ssize_t n = read(m->fd, bytes, sizeof bytes);
     if (n < 0 && (errno == EINTR || errno == EAGAIN)) return 0;

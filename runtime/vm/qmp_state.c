@@ -114,7 +114,7 @@ static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct
         int64_t took = clock_mono_ms() - before;
         if (!p[1].revents) left -= took < SLICE_MS ? took : SLICE_MS;
         int r = p[1].revents ? flow_move(f, err) : 0;
-        if (r == 0 && p[0].revents) r = qmp_hear(m, err);
+        if (r == 0 && p[0].revents) r = qmp_receive(m, err);
         if (r < 0) return r;
     }
     return 0;
@@ -201,7 +201,7 @@ int qmp_load(struct vmm_monitor *m, int in, struct err *err) {
 }
 
 /* It refuses for a moment after a migration has ended. */
-int qmp_go_on(struct vmm_monitor *m, struct err *err) {
+int qmp_resume(struct vmm_monitor *m, struct err *err) {
     int r = -EPROTO;
     for (int ms = 0; r == -EPROTO && ms < ANSWER_MS; ms += AGAIN_MS) {
         if (ms) (void) poll(NULL, 0, AGAIN_MS);

@@ -162,41 +162,41 @@ static const int allowed[] = {
 
 enum { DENY = (int) (SECCOMP_RET_ERRNO | EPERM), ABSENT = (int) (SECCOMP_RET_ERRNO | ENOSYS) };
 
-static void add(struct cage *c, struct sock_filter f) {
-    ensure(c->n < CAGE_MAX);
+static void add(struct vm_sandbox *c, struct sock_filter f) {
+    ensure(c->n < VM_SANDBOX_MAX);
     c->program[c->n++] = f;
 }
 
-static void answer(struct cage *c, uint32_t value) {
+static void answer(struct vm_sandbox *c, uint32_t value) {
     add(c, (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, value));
 }
 
-static void load(struct cage *c, size_t offset) {
+static void load(struct vm_sandbox *c, size_t offset) {
     add(c, (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t) offset));
 }
 
-static void load_low(struct cage *c, int argument) { /* the lower half: little-endian */
+static void load_low(struct vm_sandbox *c, int argument) { /* the lower half: little-endian */
     load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * (size_t) argument);
 }
 
 /* Go on behind the next COUNT instructions unless the system call is NR. */
-static void only_for(struct cage *c, int nr, uint8_t count) {
+static void only_for(struct vm_sandbox *c, int nr, uint8_t count) {
     add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t) nr, 0, count));
 }
 
-static void allow(struct cage *c, int nr) {
+static void allow(struct vm_sandbox *c, int nr) {
     only_for(c, nr, 1);
     answer(c, SECCOMP_RET_ALLOW);
 }
 
-static void refuse(struct cage *c, int nr) {
+static void refuse(struct vm_sandbox *c, int nr) {
     only_for(c, nr, 1);
     answer(c, DENY);
 }
 
 /* NR with ARGUMENT, in whose bits of MASK there must be one of the N values; else it fails with ERROR. */
-static void allow_any(struct cage *c, int nr, int argument, uint32_t mask, const uint32_t *values,
-                      uint8_t n, uint32_t error) {
+static void allow_any(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
+                      const uint32_t *values, uint8_t n, uint32_t error) {
     only_for(c, nr, (uint8_t) (n + 4));
     load_low(c, argument);
     add(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
@@ -207,26 +207,26 @@ static void allow_any(struct cage *c, int nr, int argument, uint32_t mask, const
     answer(c, SECCOMP_RET_ALLOW);
 }
 
-static void allow_bits(struct cage *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
+static void allow_bits(struct vm_sandbox *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
     allow_any(c, nr, argument, mask, &wanted, 1, EPERM);
 }
 
 /* RLIMIT_FSIZE does not see room that is reserved behind a file's end, or put into its middle: other modes of fallocate
  * do that. The answer is that of a file system that cannot. */
-static void allow_bounded_files(struct cage *c) {
+static void allow_bounded_files(struct vm_sandbox *c) {
     static const uint32_t modes[] = {0, FALLOC_FL_ZERO_RANGE,
                                      FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE};
     allow_any(c, SYS_fallocate, 1, UINT32_MAX, modes, array_len(modes), EOPNOTSUPP);
 }
 
 /* No memory limit counts the huge pages that the node has reserved. */
-static void allow_counted_memory(struct cage *c) {
+static void allow_counted_memory(struct vm_sandbox *c) {
     allow_bits(c, SYS_mmap, 3, MAP_HUGETLB, 0);
     allow_bits(c, SYS_memfd_create, 1, MFD_HUGETLB, 0);
 }
 
 /* No memory limit counts locks on parts of files, and a lease would hold up whoever opens a disk. */
-static void allow_descriptor_flags(struct cage *c) {
+static void allow_descriptor_flags(struct vm_sandbox *c) {
     static const uint32_t commands[] = {F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD,     F_SETFD,
                                         F_GETFL, F_SETFL,         F_GET_SEALS, F_ADD_SEALS};
     allow_any(c, SYS_fcntl, 1, UINT32_MAX, commands, array_len(commands), EPERM);
@@ -234,7 +234,7 @@ static void allow_descriptor_flags(struct cage *c) {
 
 /* KVM's, and these. Those of file systems reserve room, too; others make a tap outlive its machine, or write to the
  * kernel's log. */
-static void allow_ioctls(struct cage *c) {
+static void allow_ioctls(struct vm_sandbox *c) {
     static const uint32_t named[] = {
         FIONBIO,         TUNGETIFF,       TUNGETFEATURES, TUNSETOFFLOAD, TUNSETSNDBUF,
         TUNGETVNETHDRSZ, TUNSETVNETHDRSZ, TUNSETVNETLE,   TUNSETVNETBE,  TUNSETSTEERINGEBPF};
@@ -251,14 +251,14 @@ static void allow_ioctls(struct cage *c) {
     answer(c, SECCOMP_RET_ALLOW);
 }
 
-static void allow_own_settings(struct cage *c) {
+static void allow_own_settings(struct vm_sandbox *c) {
     static const uint32_t options[] = {PR_SET_NAME, PR_GET_NAME, PR_SET_TIMERSLACK, PR_MCE_KILL,
                                        PR_CAPBSET_READ};
     allow_any(c, SYS_prctl, 0, UINT32_MAX, options, array_len(options), EPERM);
 }
 
 /* Each half of the key's words, as 32 bits are all that is compared at once. */
-static void allow_exec(struct cage *c, const struct cage_key *key) {
+static void allow_exec(struct vm_sandbox *c, const struct vm_sandbox_key *key) {
     enum { HALVES = 6, FIRST_UNUSED = 3 };
     only_for(c, SYS_execve, 2 * HALVES + 2);
     for (int i = 0; i < HALVES; i++) {
@@ -272,7 +272,8 @@ static void allow_exec(struct cage *c, const struct cage_key *key) {
     answer(c, DENY);
 }
 
-void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key *key) {
+void vm_sandbox_make(struct vm_sandbox *c, pid_t self, bool writable,
+                     const struct vm_sandbox_key *key) {
     const uint32_t changes =
         O_CREAT | O_TRUNC | O_APPEND | (O_TMPFILE & ~O_DIRECTORY) | (writable ? 0 : O_ACCMODE);
     static const int refused[] = {SYS_socket, SYS_socketpair, SYS_connect, SYS_bind,  SYS_listen,
@@ -311,15 +312,15 @@ static int limit(uint64_t file_bytes, struct err *err) {
     return 0;
 }
 
-int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
-              struct err *err) {
-    static struct cage cage;
+int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+                    struct err *err) {
+    static struct vm_sandbox cage;
     static char *const no_environment[] = {NULL};
-    struct cage_key key;
+    struct vm_sandbox_key key;
     int r = limit(file_bytes, err);
     if (r < 0) return r;
     if (getrandom(&key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "random bytes");
-    cage_make(&cage, getpid(), writable, &key);
+    vm_sandbox_make(&cage, getpid(), writable, &key);
     struct sock_fprog filter = {.len = (unsigned short) cage.n, .filter = cage.program};
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
         syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter) < 0)

@@ -14,24 +14,25 @@
 
 /* A secret, passed in three unused registers, that permits one execve. The new program cannot recover it: the kernel
  * clears the registers and hides the filter. */
-struct cage_key {
+struct vm_sandbox_key {
     uint64_t words[3];
 };
 
-enum { CAGE_MAX = 512 };
+enum { VM_SANDBOX_MAX = 512 };
 
-struct cage {
-    struct sock_filter program[CAGE_MAX];
+struct vm_sandbox {
+    struct sock_filter program[VM_SANDBOX_MAX];
     size_t n;
 };
 
 /* For the process SELF, the only one that it may signal. WRITABLE: it opens /dev/kvm, or a template's memory,
  * for writing; what there is else in its root is read-only. */
-void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key *key);
+void vm_sandbox_make(struct vm_sandbox *c, pid_t self, bool writable,
+                     const struct vm_sandbox_key *key);
 
 /* Execs PROGRAM in the sandbox, without an environment and with files limited to FILE_BYTES. Returns only on
  * failure. */
-int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
-              struct err *err);
+int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+                    struct err *err);
 
 #endif

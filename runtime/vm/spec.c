@@ -14,7 +14,7 @@
 #include "vm.h"
 
 static int bad_fd(const char *what, int fd, struct err *err) {
-    if (fd > ORDER_FD && fcntl(fd, F_GETFD) >= 0) return 0;
+    if (fd > VM_SPEC_FD && fcntl(fd, F_GETFD) >= 0) return 0;
     return err_say(err, -EINVAL, "the micro-VM's %s has no descriptor", what);
 }
 
@@ -48,7 +48,7 @@ static int check(const Orlop__VmOrder *o, struct err *err) {
     return check_fds(o, err);
 }
 
-int order_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err) {
+int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err) {
     struct stat st;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "read the micro-VM spec");
     if (st.st_size <= 0 || st.st_size > GUEST_DOWN_MAX)
@@ -64,7 +64,7 @@ int order_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *
     return check(o, err);
 }
 
-void order_report(int fd, const Orlop__VmReport *report) {
+void vm_spec_report(int fd, const Orlop__VmReport *report) {
     uint8_t bytes[1024]; /* the texts are shorter than ERR_TEXT_MAX */
     size_t n = protobuf_c_message_get_packed_size(&report->base);
     if (fd < 0 || n > sizeof bytes) return;
@@ -72,8 +72,8 @@ void order_report(int fd, const Orlop__VmReport *report) {
     if (pwrite(fd, bytes, n, 0) == (ssize_t) n) (void) !ftruncate(fd, (off_t) n);
 }
 
-int order_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
-               const char *text) {
+int vm_spec_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
+                 const char *text) {
     char own_phase[32], own_text[ERR_TEXT_MAX];
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     Orlop__VmReport r = *report;
@@ -83,6 +83,6 @@ int order_fail(int fd, const Orlop__VmReport *report, int error, const char *pha
     f.phase = own_phase;
     f.text = own_text;
     r.failed = &f;
-    order_report(fd, &r);
+    vm_spec_report(fd, &r);
     return VM_EXIT_FAILED;
 }

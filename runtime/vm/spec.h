@@ -10,12 +10,12 @@ struct arena;
 
 /* Decodes and validates FD into A. *RET is also set for a decodable but invalid spec, so that the error can be
  * reported. */
-must_use int order_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err);
+must_use int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err);
 
 /* Overwrites the report file FD, ignoring errors. */
-void order_report(int fd, const Orlop__VmReport *report);
+void vm_spec_report(int fd, const Orlop__VmReport *report);
 /* Reports a failure and returns the exit code. */
-int order_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
-               const char *text);
+int vm_spec_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
+                 const char *text);
 
 #endif

@@ -94,7 +94,7 @@ static int copy(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Or
 static void say_failure(const Orlop__VmTemplate *t, int code, const struct err *why) {
     const char *text = why->text[0] ? why->text : err_text(code);
     if (ftruncate(t->fd_state, 0) == 0) (void) !pwrite(t->fd_state, text, strlen(text), 0);
-    template_condemn(t);
+    template_invalidate(t);
 }
 
 int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
@@ -120,6 +120,6 @@ int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const O
     return r == 0 ? vmm->go_on(monitor, err) : r;
 }
 
-void template_condemn(const Orlop__VmTemplate *t) {
+void template_invalidate(const Orlop__VmTemplate *t) {
     (void) fcntl(t->fd_state, F_ADD_SEALS, VM_TEMPLATE_BAD); /* then the next copy tries it, too */
 }

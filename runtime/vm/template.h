@@ -24,6 +24,6 @@ must_use int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor
 must_use int template_copy_data(int from, int to, off_t size);
 
 /* Marks T as bad after a clone failed, so that the agent stops using it. */
-void template_condemn(const Orlop__VmTemplate *t);
+void template_invalidate(const Orlop__VmTemplate *t);
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The contract between the agent and a micro-VM's jail, a container whose init is orlop-vm.
- * argv is {VM_PROGRAM}, plus "exec" for an exec. ORDER_FD is a memfd with the VmOrder or KeeperExec, followed by the
+ * argv is {VM_PROGRAM}, plus "exec" for an exec. VM_SPEC_FD is a memfd with the VmOrder or KeeperExec, followed by the
  * descriptors that it names. The read-only root has VM_PROGRAM (0711, to prevent tracing), QEMU's files at their
  * host paths, /proc, /dev and a tmpfs at VM_RUN. The exit code is the workload's (128 + signal), or VM_EXIT_FAILED
  * with the cause in VmReport. tests/bench/vm measures the overhead. */
@@ -19,7 +19,7 @@
 #define VM_PORT_NAME "orlop.control" /* as the guest finds it */
 
 enum {
-    ORDER_FD = 3,
+    VM_SPEC_FD = 3,
     VM_EXIT_FAILED = 125,
 
     /* To the jail's first process: kill the workload, and write what its file systems still hold.
@@ -43,7 +43,7 @@ enum {
 #define VM_SAVED_FILES                                                                             \
     { "facts", "state", "memory" }
 enum { VM_SAVED_FACTS, VM_SAVED_STATE, VM_SAVED_MEMORY, VM_SAVED__COUNT };
-struct vm_save_answer {
+struct vm_save_response {
     uint32_t failed;
     char why[ERR_TEXT_MAX];
 };

@@ -59,9 +59,9 @@ static bool is_onlooker(const struct method *m, const struct scope *q) {
 static size_t budget_of(const struct method *m, const struct scope *q) {
     bool has_app = m->number == ORLOP__METHOD__APP_APPLY || m->number == ORLOP__METHOD__APP_RUN ||
                    m->number == ORLOP__METHOD__DRY_RUN;
-    if (m->need == NEED_NOTHING) return API_STRANGER_BYTES;
+    if (m->need == NEED_NOTHING) return API_ANONYMOUS_BYTES;
     if (is_onlooker(m, q) && m->by == BY_NODE && m->number != ORLOP__METHOD__LOGS)
-        return API_ONLOOKER_BYTES;
+        return API_VIEWER_BYTES;
     return (q->own || q->looks || *q->task) && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
 }
 
@@ -73,7 +73,7 @@ static size_t length_of(const struct list *l) {
 
 /* Viewers and containers of no tenant have no shares of their own: together they leave the last eighth of the places. */
 static int check_places(const struct sched *s, const struct scope *q, struct err *why) {
-    size_t taken = 0, most = API_HELD_MAX;
+    size_t taken = 0, most = API_WATCHES_MAX;
     if (q->own || !(q->looks || *q->task)) return 0;
     if (q->method == ORLOP__METHOD__EVENTS) taken = length_of(&s->event_readers);
     if (q->method == ORLOP__METHOD__APP_STATUS || q->method == ORLOP__METHOD__TASK_INSPECT ||
@@ -84,7 +84,7 @@ static int check_places(const struct sched *s, const struct scope *q, struct err
         most = API_LOGS_MAX;
     }
     if (q->method == ORLOP__METHOD__METRICS || q->method == ORLOP__METHOD__USAGE_HISTORY) {
-        taken = share_count(&s->gatherings, "").group;
+        taken = fair_share_count(&s->gatherings, "").group;
         most = GATHERINGS_MAX / 2;
     }
     if (taken < most - shares_one(most)) return 0;
@@ -98,8 +98,8 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
                            const struct scope *q) {
     struct arena arena;
     struct err why = {0};
-    struct times_work work;
-    if (check_places(s, q, &why) < 0 || requests_begin(s, q, &work, &why) < 0) {
+    struct cpu_budget_work work;
+    if (check_places(s, q, &why) < 0 || request_limit_begin(s, q, &work, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
@@ -107,7 +107,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
-    if (r == 0 && q->looks) blank_ask(req);
+    if (r == 0 && q->looks) redact_request(req);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
     s->for_another = !q->own;
@@ -118,7 +118,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
         bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
     s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
-    times_end(s, &work, TIMES_REQUESTS);
+    cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
 }
 
 bool api__leads(const struct sched *s, struct bus_stream *stream) {
@@ -195,7 +195,7 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     }
     if (r < 0) return r;
     if (peer->bears && peer->role && m &&
-        m->flow == FLOW_INNER) /* their handlers ask who is at the other end */
+        m->flow == FLOW_INTERNAL) /* their handlers ask who is at the other end */
         return err_say(why, -EPERM, "API tokens cannot call this method");
     /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
     q->looks = m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0;
@@ -218,11 +218,11 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
-    bool names_asker = is_member && cluster_leader_hears_askers(s->cluster);
+    bool names_asker = is_member && cluster_leader_checks_callers(s->cluster);
     if (names_asker) q = asked;
-    if (!names_asker && q->looks && blank_mark(a, m->request, q) < 0)
+    if (!names_asker && q->looks && redact_encoded_request(a, m->request, q) < 0)
         bus_fail(stream, -EBADMSG, "malformed request");
-    else if ((names_asker ? asker_wrap(a, peer, q) : scope_pass_on(a, q)) < 0)
+    else if ((names_asker ? caller_wrap(a, peer, q) : scope_wrap(a, q)) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
@@ -236,7 +236,7 @@ static void pass_on_borne(struct sched *s, struct bus_stream *stream, const stru
 /* *ASKER: on entry who is at the other end; for whom that one asks, if it may, with Q taken out. */
 static int find_asker(struct sched *s, struct arena *a, struct bus_peer *asker, struct scope *q,
                       struct err *why) {
-    if (q->method == ORLOP__METHOD__FOR_MEMBER) return asker_unwrap(s, a, asker, q, why);
+    if (q->method == ORLOP__METHOD__FOR_MEMBER) return caller_unwrap(s, a, asker, q, why);
     if (q->method != ORLOP__METHOD__FOR_BEARER) return 0;
     int r = asker->bears ? 0 : roles_check(s, asker, NEED_PEER, why); /* the API's worker, else */
     return r < 0 ? r : bearer_unwrap(s, a, asker, q, why);
@@ -245,9 +245,9 @@ static int find_asker(struct sched *s, struct arena *a, struct bus_peer *asker, 
 /* A tenant's container asks at the cost of its tenant, whatever it asks: else it would use up what those of others have. */
 static int afford(struct sched *s, const struct bus_peer *peer, const struct method *m,
                   const struct scope *q, struct err *why) {
-    if (*q->task && q->own) return m->by == BY_THIS ? requests_admit(s, q, false, why) : 0;
+    if (*q->task && q->own) return m->by == BY_THIS ? request_limit_admit(s, q, false, why) : 0;
     enum agents_share share = *q->task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
-    if (peer->role != ROLE_NODE || agents_afford(s->agents, peer, share, q->len)) return 0;
+    if (peer->role != ROLE_NODE || agents_within_rate(s->agents, peer, share, q->len)) return 0;
     return err_say(why, -EAGAIN, "node %s exceeded its request rate limit; retry", peer->name);
 }
 
@@ -273,20 +273,20 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     }
     struct scope asked = *q;
     if (r == 0)
-        r = for_task ? socket_let_in(s, stream, &peer, q, a, &m, &why)
+        r = for_task ? socket_authorize(s, stream, &peer, q, a, &m, &why)
                      : let_in(s, &asker, q, a, &m, &why);
     if (r == 0) r = afford(s, &peer, m, q, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;
     }
-    renew_meet(s, &peer);
+    renew_record_key(s, &peer);
     name_asker(stream, &asker, q);
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (is_answered_here(s, m))
         answer_request(s, stream, m, q);
-    else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
+    else if ((r = request_limit_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s",
                  why.text); /* by a follower, too: all share its way to the leader */
     else if (!s->ready && asker.bears)
@@ -311,7 +311,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
 
 static void on_up(void *ctx, struct bus_conn *c) {
     struct bus_peer peer = bus_conn_peer(c);
-    if (*peer.name && !roles_is_member(ctx, &peer)) bus_conn_disown(c);
+    if (*peer.name && !roles_is_member(ctx, &peer)) bus_conn_revoke(c);
 }
 
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {

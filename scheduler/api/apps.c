@@ -28,7 +28,7 @@
 static int admit_app(const struct sched *s, const Orlop__App *app, char *const *only, size_t n_only,
                      struct err *why) {
     int e = app ? tenants_pin(app, only, n_only, why) : 0;
-    if (app && e == 0) e = image_given_check(s, app, only, n_only, why);
+    if (app && e == 0) e = image_access_check(s, app, only, n_only, why);
     return app && e == 0 ? tenants_isolate(&s->state, app, why) : e;
 }
 
@@ -78,7 +78,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     if (n) {
         m->warnings = warnings;
         m->n_warnings = n;
-        bus_answer_pb(stream, &m->base);
+        bus_respond_pb(stream, &m->base);
     }
     arena_fini(&a);
     return n > 0;
@@ -86,7 +86,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
 
 void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppApplyRequest r = *(const Orlop__AppApplyRequest *) (const void *) req;
-    const char *here = route_here(s, stream);
+    const char *here = forward_local_node(s, stream);
     static const char nowhere[] = "";
     struct err why = {0};
     Orlop__App app;
@@ -181,7 +181,7 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->status.state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up &&
-                !told_of_backup(t))
+                !task_report_of_backup(t))
                 m->tasks_running++;
         }
     }
@@ -206,7 +206,7 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
         m.apps[m.n_apps++] = one;
     }
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         no_memory(stream);
     arena_fini(&d.arena);
@@ -262,7 +262,7 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     m.kept = kept;
     m.n_kept = a->n_history + 1;
     if (shown(p->app, &arena, &app))
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         no_memory(stream);
     arena_fini(&arena);
@@ -273,7 +273,7 @@ void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 }
 
 void api__app_outline(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    answer_spec(s, stream, (const void *) req, blank_app);
+    answer_spec(s, stream, (const void *) req, redact_app);
 }
 
 /* --- tasks ----------------------------------------------------------------------------------- */
@@ -284,7 +284,7 @@ static bool listed(const struct state *s, const Orlop__TaskListRequest *r,
     const Orlop__OneOff *of = t->def->def->oneoff;
     if (rule_final(t) && !r->all) return false;
     if (t->service->app->removing && leftovers_include(t)) return false;
-    if (names_mean(s, r->app, names, t)) return true;
+    if (names_match(s, r->app, names, t)) return true;
     if (!names_app(r->app, t->service->app->name)) return false;
     if (!r->n_services) return !of || of->run || r->all;
     return (of && r->all && names_has(names, of->service)) ||
@@ -330,7 +330,7 @@ void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     }
     names_fini(&names);
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         describe_fail(&d, stream);
     arena_fini(&d.arena);

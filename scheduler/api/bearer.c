@@ -59,7 +59,7 @@ void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     const Orlop__StoredToken *t = token_of(s, r->secret, hash);
     if (t && !is_link(t)) {
         api__token_info(&s->state, t, id, &m);
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     } else if (!t && !s->ready) {
         ask_leader(s, stream, req);
     } else {
@@ -69,7 +69,7 @@ void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMess
 
 static void answer_done(struct bus_stream *stream) {
     static const Orlop__WriteAnswer done = ORLOP__WRITE_ANSWER__INIT;
-    bus_answer_pb(stream, &done.base);
+    bus_respond_pb(stream, &done.base);
 }
 
 /* No rate holds here: so nothing is written to the log that does not use up the link. */

@@ -72,12 +72,12 @@ static char *disk_blocker(struct describe *d, const struct node *n, bool needs_s
 }
 
 char *blocker_of_node(struct blockers *b, const struct task *t) {
-    char resource[STAY_TEXT_MAX];
+    char resource[LOCALITY_TEXT_MAX];
     if (!t->holds) return no_blocker;
     if (!is_unreachable(t->node))
         return disk_blocker(b->d, t->node,
                             rule_lives(t) && t->status.state < ORLOP__TASK_STATE__RUNNING);
-    return node_is_down(b->d, t->node, stay_ties(t, resource) ? resource : "");
+    return node_is_down(b->d, t->node, locality_is_pinned(t, resource) ? resource : "");
 }
 
 char *blocker_of_swap(struct describe *d, const char *app) {
@@ -180,7 +180,7 @@ static char *predecessor_blocker(struct blockers *b, const struct task *t) {
 }
 
 static char *pending_blocker(struct blockers *b, const struct task *t) {
-    char resource[STAY_TEXT_MAX];
+    char resource[LOCALITY_TEXT_MAX];
     struct err why;
     const struct node *home = rule_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
     if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
@@ -284,7 +284,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
 }
 
 static bool is_failing(const struct task *t, int64_t now_ms) {
-    return t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY || told_loops(t, now_ms);
+    return t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY || task_report_crash_loop(t, now_ms);
 }
 
 /* Replicas move a few at a time, so a stuck replacement also holds up the others of its service. */

@@ -6,7 +6,7 @@
 #include "bus.pb-c.h"
 #include "scheduler/core/roles.h"
 
-int asker_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
+int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
     m.name = (char *) (uintptr_t) peer->name;
     m.role = (char *) (uintptr_t) role_name(peer->role);
@@ -22,8 +22,8 @@ int asker_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     return 0;
 }
 
-int asker_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
-                 struct err *why) {
+int caller_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
+                  struct err *why) {
     int r = roles_check(s, peer, NEED_PEER, why);
     if (r < 0) return r;
     const Orlop__ForMember *m = arena_unpack(a, &orlop__for_member__descriptor, q->body, q->len);

@@ -7,9 +7,9 @@
 #include "scope.h"
 
 /* Wraps Q, received from PEER, in FOR_MEMBER. -ENOMEM. */
-must_use int asker_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q);
+must_use int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q);
 /* Unwraps Q and replaces *PEER, which must be a scheduler, with the original caller. */
-must_use int asker_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer,
-                          struct scope *q, struct err *why);
+must_use int caller_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer,
+                           struct scope *q, struct err *why);
 
 #endif

@@ -118,7 +118,7 @@ static void answer_whole(struct sched *s, struct bus_stream *stream, const struc
     bool ok = m.tasks;
     for (size_t i = 0; ok && i < n; i++) ok = add(&d, all[i].task, &m);
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         describe_fail(&d, stream);
     arena_fini(&d.arena);

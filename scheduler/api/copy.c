@@ -186,7 +186,7 @@ static bool has_room(const struct sched *s, const char *app) {
 static void hold(struct sched *s, struct bus_stream *stream, const struct task *t,
                  const Orlop__CopyRequest *req) {
     static const struct bus_stream_ops ops = {.data = on_data, .end = on_end, .closed = on_closed};
-    const char *own = route_here(s, stream);
+    const char *own = forward_local_node(s, stream);
     struct held *h = has_room(s, sched_payer(s, req->app)) ? mem_zalloc(sizeof *h) : NULL;
     if (h) arena_init(&h->arena, API_BUDGET_BYTES);
     if (h) h->request = arena_copy(&h->arena, &req->base);
@@ -213,7 +213,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const struct task *
 /* Files stay when a container has ended. */
 static const struct task *last_task(const struct state *s, const struct service *svc,
                                     uint32_t slot) {
-    const struct task *t = told_container(svc, slot);
+    const struct task *t = task_report_container(svc, slot);
     return t ? t : rule_newest(s, svc, slot ? slot : 1);
 }
 
@@ -237,5 +237,5 @@ void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     if (never_ran(t))
         hold(s, stream, t, &out);
     else
-        route_one(s, stream, t->node->name, ORLOP__METHOD__COPY, &out.base);
+        forward_to_node(s, stream, t->node->name, ORLOP__METHOD__COPY, &out.base);
 }

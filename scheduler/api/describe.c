@@ -97,11 +97,11 @@ static void waiting_of(struct describe *d, const struct task *t, struct err *ret
 
 /* Why it is not elsewhere yet. */
 static void trouble_of_node(struct describe *d, const struct task *t, struct err *ret) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     struct err why = {0};
     if (t->node->returning_idx)
         err_say(ret, -EHOSTDOWN, "its node %s is reconnecting", t->node->name);
-    else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && stay_ties(t, what))
+    else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && locality_is_pinned(t, what))
         err_say(ret, -EHOSTDOWN, "its node %s is down, and %s is there", t->node->name, what);
     else if (map_len(&d->s->nodes) > 1 && describe_may_search(t, &d->search_steps) &&
              plan_moves_to(d->s, t, &why) < 0 && why.code)
@@ -113,9 +113,9 @@ static void trouble_of_node(struct describe *d, const struct task *t, struct err
 
 void describe_trouble(struct describe *d, const struct task *t, struct err *ret) {
     const struct task_status *st = &t->status;
-    char restarts[TOLD_TEXT_MAX];
+    char restarts[TASK_REPORT_TEXT_MAX];
     *ret = (struct err){0};
-    if (told_ended(t)) err_say(ret, -ENODATA, "exited with code 0 and is no longer running");
+    if (task_report_ended(t)) err_say(ret, -ENODATA, "exited with code 0 and is no longer running");
     if (st->state == ORLOP__TASK_STATE__COMPLETE) return;
     if (rule_final(t)) {
         trouble_of_end(t, ret);
@@ -123,7 +123,7 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
         waiting_of(d, t, ret);
     } else if (t->node && !t->node->up) {
         trouble_of_node(d, t, ret);
-    } else if (t->node && told_of_backup(t)) {
+    } else if (t->node && task_report_of_backup(t)) {
         err_say(ret, -EAGAIN, "its node %s has not reported since the restore", t->node->name);
     } else if (rule_paused(t)) {
         err_say(ret, -EAGAIN, "it is paused; resume it with `orlop unpause %s`", t->service->name);
@@ -136,7 +136,8 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
                     *t->more->health_output ? ": " : "", t->more->health_output);
         else if (*st->reason) /* out of memory, a log that does not reach its server */
             err_say(ret, st->oom ? -ENOMEM : -EAGAIN, "%s", st->reason);
-        else if (told_loops(t, d->now_ms) && told_restarts(t, d->now_ms, restarts))
+        else if (task_report_crash_loop(t, d->now_ms) &&
+                 task_report_restarts(t, d->now_ms, restarts))
             err_say(ret, -EAGAIN, "%s", restarts);
     } else {
         err_say(ret, -EAGAIN, "%s%s%s", gate_state_name(st->state), *st->reason ? ": " : "",
@@ -178,7 +179,7 @@ static bool is_newest(const struct state *s, const struct task *t) {
 static Orlop__TaskStatus *status_of(struct describe *d, const struct task *t) {
     Orlop__TaskStatus *m = task_status_in(t, &d->arena);
     if (!m || !d->without_values || !*m->command) return m;
-    m->command = blank_command(&d->arena, m->command);
+    m->command = redact_command(&d->arena, m->command);
     return m->command ? m : NULL;
 }
 
@@ -201,7 +202,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->container = arena_strdup(&d->arena, task_container(t, container));
     out->name = arena_strdup(&d->arena, state_task_name(t, name));
     out->command = (char *) (uintptr_t) command_of(d, t);
-    if (d->without_values && out->command) out->command = blank_command(&d->arena, out->command);
+    if (d->without_values && out->command) out->command = redact_command(&d->arena, out->command);
     if (!out->addresses || !out->container || !out->name || !out->command) return NULL;
     out->task = t->id;
     out->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
@@ -218,9 +219,9 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->stopped = out->newest && slots_has(&t->service->resting, t->slot);
     out->leftover = leftovers_may_forget(t) && !t->node->returning_idx;
     out->paused = rule_paused(t) && t->status.paused;
-    char unknown[TOLD_TEXT_MAX];
-    if (told_unknown(t, d->now_ms, unknown)) out->unknown = arena_strdup(&d->arena, unknown);
-    out->role = (char *) (uintptr_t) told_role(t);
+    char unknown[TASK_REPORT_TEXT_MAX];
+    if (task_report_unknown(t, d->now_ms, unknown)) out->unknown = arena_strdup(&d->arena, unknown);
+    out->role = (char *) (uintptr_t) task_report_role(t);
     if (!out->unknown) return NULL;
     numbers(out, t);
     out->current = rule_current(t) && !describe_is_gated(d, t->service);
@@ -254,21 +255,21 @@ static bool is_given_up(const struct task *t) {
 static bool hopeless(const struct task *t, int64_t now_ms) {
     if (!rule_current(t) || is_surplus(t) || t->want != ORLOP__WANT__WANT_RUN) return false;
     if (t->status.state == ORLOP__TASK_STATE__COMPLETE) /* the one before it serves, and stays */
-        return told_ended(t) && rule_beside(t->service, t->slot, t);
+        return task_report_ended(t) && rule_beside(t->service, t->slot, t);
     if (!rule_final(t))
         return (t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                 !update_is_disturbed(t, now_ms, NULL)) ||
-               told_loops(t, now_ms) || update_never_listened(t, now_ms);
+               task_report_crash_loop(t, now_ms) || update_never_listened(t, now_ms);
     return !rule_replaceable(t) || t->tries >= TRIES_HOPELESS;
 }
 
 static void count(struct census *c, const struct describe *d, const struct task *t) {
     const struct task_status *st = &t->status;
-    bool newest = is_newest(d->s, t), loops = told_loops(t, d->now_ms);
-    bool known = !told_of_backup(t), ready = known && !loops && rule_ready(t);
+    bool newest = is_newest(d->s, t), loops = task_report_crash_loop(t, d->now_ms);
+    bool known = !task_report_of_backup(t), ready = known && !loops && rule_ready(t);
     if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up && known) c->running++;
     bool wanted = (rule_current(t) && !describe_is_gated(d, t->service)) || rule_is_left(t);
-    bool ended = told_ended(t);
+    bool ended = task_report_ended(t);
     bool counts = wanted && (newest || !rule_final(t)) && !is_surplus(t);
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
         c->ended++;
@@ -313,7 +314,7 @@ static int64_t watched_s(const struct describe *d, const struct service *svc) {
     int64_t until = INT64_MAX;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && rule_current(t)) (void) update_stands(t, d->now_ms, &until);
+        if (rule_lives(t) && rule_current(t)) (void) update_is_stable(t, d->now_ms, &until);
     }
     return until == INT64_MAX ? 0 : (until - d->now_ms + 999) / 1000;
 }
@@ -332,7 +333,7 @@ static void say_pace(const struct service *svc, unsigned outdated, struct err *w
 
 static const char *detail_of(struct describe *d, const struct service *svc, struct census *c) {
     struct err why = {0};
-    char deaf[TOLD_TEXT_MAX];
+    char deaf[TASK_REPORT_TEXT_MAX];
     bool gated = describe_is_gated(d, svc);
     const struct spec_service *wanted = gated ? update_target(svc) : rule_wanted(svc);
     if (wanted && (gated || c->ready < rule_active(svc))) {
@@ -349,7 +350,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -ETIMEDOUT, "the new container did not listen on port %u within %d s",
                 c->silent->more->silent_ports[0], UPDATE_SILENT_MS / 1000);
     if (!why.code && c->silent && update_is_under_way(svc))
-        err_say(&why, -EAGAIN, "%s", told_deaf(c->silent, deaf));
+        err_say(&why, -EAGAIN, "%s", task_report_port_wait(c->silent, deaf));
     int64_t watched = !why.code && c->outdated && update_is_under_way(svc) ? watched_s(d, svc) : 0;
     if (watched > 1)
         err_say(&why, -EAGAIN, "monitoring a new replica for %lld s before stopping the old one",
@@ -396,12 +397,12 @@ static bool note_image(struct describe *d, const struct service *svc, Orlop__Ser
 
 /* It runs, but. Of its replicas the first that is so: the others are as it is. */
 static bool fill_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
-    char silent[TOLD_TEXT_MAX];
+    char silent[TASK_REPORT_TEXT_MAX];
     out->notes = arena_alloc(&d->arena, (2 * out->n_ports + 2) * sizeof *out->notes);
     if (!out->notes) return false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_current(t) || !told_silent(t, d->now_ms, silent)) continue;
+        if (!rule_current(t) || !task_report_closed_ports(t, d->now_ms, silent)) continue;
         out->notes[out->n_notes] = arena_strdup(&d->arena, silent);
         if (!out->notes[out->n_notes++]) return false;
         break;
@@ -455,7 +456,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
         out->ports = wanted->def->ports;
         out->n_ports = wanted->def->n_ports;
     }
-    if (!job_words_status(&d->arena, svc, out)) return NULL;
+    if (!job_status_fill(&d->arena, svc, out)) return NULL;
     if (!fill_notes(d, svc, out)) return NULL;
     if (!out->detail || !out->update_text || (tasks && !fill_tasks(d, svc, out))) return NULL;
     return out;

@@ -141,7 +141,7 @@ static const char *entry_of(struct sched *s, struct bus_stream *stream,
                             Orlop__Entry *e, char key[static TENANT_FULL_MAX]) {
     static char nowhere[] = "";
     if (r->apply && r->apply->app) {
-        const char *here = route_here(s, stream);
+        const char *here = forward_local_node(s, stream);
         *apply = *r->apply;
         apply->origin = here ? (char *) (uintptr_t) here : nowhere;
         e->what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
@@ -216,7 +216,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         r = fill(&y, &s->state);
     }
     if (r == 0)
-        bus_answer_pb(stream, &y.m.base);
+        bus_respond_pb(stream, &y.m.base);
     else
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
     arena_fini(&y.d.arena);

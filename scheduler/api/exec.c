@@ -16,11 +16,11 @@
 const struct task *api__container(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);
     if (t && names_id_of(t, name)) return t;
-    const struct task *runs = t ? told_container(t->service, t->slot) : NULL;
+    const struct task *runs = t ? task_report_container(t->service, t->slot) : NULL;
     return runs ? runs : t;
 }
 
-const struct task *api__spoken_of(const struct state *s, const char *app, const char *name) {
+const struct task *api__status_task(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);
     return t && rule_final(t) ? api__container(s, app, name) : t;
 }
@@ -29,7 +29,7 @@ static int resolve(const struct state *s, const Orlop__ExecRequest *r, const str
                    struct err *err) {
     const char *name = *r->task ? r->task : r->service;
     const struct service *svc = *r->task ? NULL : state_service(s, r->app, name);
-    *ret = svc ? told_container(svc, r->slot) : api__container(s, r->app, name);
+    *ret = svc ? task_report_container(svc, r->slot) : api__container(s, r->app, name);
     if (!*ret && !svc) return names_unknown(s, r->app, name, err);
     if (*ret && r->slot && (*ret)->slot != r->slot)
         return err_say(err, -ENOENT, "%s is a single container and has no replica %u", name,
@@ -64,7 +64,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     }
     Orlop__ExecRequest out = *r;
     out.task = t->id;
-    route_one(s, stream, t->node->name, ORLOP__METHOD__EXEC, &out.base);
+    forward_to_node(s, stream, t->node->name, ORLOP__METHOD__EXEC, &out.base);
 }
 
 /* That of `orlop run`, or who was started so, starts when its client is there. */
@@ -88,7 +88,7 @@ void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMess
         return;
     }
     out.task = t->id;
-    route_one(s, stream, t->node->name, ORLOP__METHOD__ATTACH, &out.base);
+    forward_to_node(s, stream, t->node->name, ORLOP__METHOD__ATTACH, &out.base);
 }
 
 /* Of two in a slot the older one: it has shown that it listens. NULL: none is ready. */
@@ -117,5 +117,5 @@ void api__port_forward(struct sched *s, struct bus_stream *stream, const Protobu
         return;
     }
     out.task = t->id;
-    route_one(s, stream, t->node->name, ORLOP__METHOD__PORT_FORWARD, &out.base);
+    forward_to_node(s, stream, t->node->name, ORLOP__METHOD__PORT_FORWARD, &out.base);
 }

@@ -12,13 +12,13 @@ struct board_row {
     uint64_t change, pass, mark;
     uint8_t *bytes;
     size_t len;
-    enum board_kind kind;
+    enum feed_kind kind;
     bool gone;
     char key[];
 };
 
-void board_init(struct board *b) {
-    *b = (struct board){0};
+void feed_init(struct change_feed *b) {
+    *b = (struct change_feed){0};
     list_init(&b->order);
 }
 
@@ -28,23 +28,23 @@ static void drop_row(struct board_row *r) {
     mem_free(r);
 }
 
-void board_fini(struct board *b) {
+void feed_fini(struct change_feed *b) {
     list_each_safe (it, &b->order) drop_row(list_entry(it, struct board_row, link));
-    for (size_t i = 0; i < BOARD__KINDS; i++) map_fini(&b->rows[i]);
+    for (size_t i = 0; i < FEED__KINDS; i++) map_fini(&b->rows[i]);
 }
 
-bool board_keep(struct board *b, enum board_kind kind, const char *key, uint64_t mark) {
+bool feed_keep(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark) {
     struct board_row *r = map_get(&b->rows[kind], key);
     if (!r || r->gone || r->mark != mark) return false;
     r->pass = b->pass;
     return true;
 }
 
-static int write_row(struct board *b, struct board_row *r, const Orlop__Overview *m) {
+static int write_row(struct change_feed *b, struct board_row *r, const Orlop__Overview *m) {
     size_t len;
     auto_free uint8_t *bytes = pb_pack(&m->base, &len);
     if (!bytes) return -ENOMEM;
-    (void) mend_texts(m->base.descriptor, bytes, len);
+    (void) sanitize_strings(m->base.descriptor, bytes, len);
     r->pass = b->pass;
     if (r->bytes && len == r->len && memcmp(bytes, r->bytes, len) == 0) return 0;
     mem_free(r->bytes);
@@ -58,8 +58,8 @@ static int write_row(struct board *b, struct board_row *r, const Orlop__Overview
     return 0;
 }
 
-int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t mark,
-              const Orlop__Overview *row) {
+int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark,
+             const Orlop__Overview *row) {
     struct board_row *r = map_get(&b->rows[kind], key);
     if (!r) {
         size_t len = strlen(key) + 1;
@@ -76,9 +76,9 @@ int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t m
     return write_row(b, r, row);
 }
 
-static int write_gone(struct board *b, struct board_row *r) {
-    static const char *const names[BOARD__KINDS] = {"app", "service", "node", "container",
-                                                    "problem"};
+static int write_gone(struct change_feed *b, struct board_row *r) {
+    static const char *const names[FEED__KINDS] = {"app", "service", "node", "container",
+                                                   "problem"};
     Orlop__OverviewGone gone = ORLOP__OVERVIEW_GONE__INIT, *list = &gone;
     Orlop__Overview m = ORLOP__OVERVIEW__INIT;
     gone.kind = (char *) (uintptr_t) names[r->kind];
@@ -88,7 +88,7 @@ static int write_gone(struct board *b, struct board_row *r) {
     return write_row(b, r, &m);
 }
 
-int board_end_pass(struct board *b, uint64_t read) {
+int feed_end_pass(struct change_feed *b, uint64_t read) {
     int e = 0;
     list_each_safe (it, &b->order) {
         struct board_row *r = list_entry(it, struct board_row, link);
@@ -104,7 +104,7 @@ int board_end_pass(struct board *b, uint64_t read) {
     return e;
 }
 
-uint64_t board_read(const struct board *b, uint64_t read, size_t most, struct buf *to) {
+uint64_t feed_read(const struct change_feed *b, uint64_t read, size_t most, struct buf *to) {
     struct list *at =
         read ? b->order.next->prev : b->order.next; /* behind the last, or the first */
     while (at->prev != &b->order && list_entry(at->prev, struct board_row, link)->change > read)

@@ -12,34 +12,27 @@
 #include "proto/base/list.h"
 #include "proto/base/map.h"
 
-enum board_kind {
-    BOARD_APP,
-    BOARD_SERVICE,
-    BOARD_NODE,
-    BOARD_CONTAINER,
-    BOARD_PROBLEM,
-    BOARD__KINDS
-};
+enum feed_kind { FEED_APP, FEED_SERVICE, FEED_NODE, FEED_CONTAINER, FEED_PROBLEM, FEED__KINDS };
 
-struct board {
-    struct map rows[BOARD__KINDS];
+struct change_feed {
+    struct map rows[FEED__KINDS];
     struct list order;
     uint64_t last; /* the number of the last change */
     uint64_t pass;
     size_t n_gone;
 };
 
-void board_init(struct board *b);
-void board_fini(struct board *b);
+void feed_init(struct change_feed *b);
+void feed_fini(struct change_feed *b);
 
 /* Keeps the row and returns true if it was last put with the same MARK. */
-bool board_keep(struct board *b, enum board_kind kind, const char *key, uint64_t mark);
+bool feed_keep(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark);
 /* Stores ROW; it counts as a change only if its encoding differs. -ENOMEM. */
-must_use int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t mark,
-                       const Orlop__Overview *row);
+must_use int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark,
+                      const Orlop__Overview *row);
 /* READ is the position of the slowest reader. -ENOMEM. */
-must_use int board_end_pass(struct board *b, uint64_t read);
+must_use int feed_end_pass(struct change_feed *b, uint64_t read);
 /* Appends the rows after position READ until TO has MOST bytes. Returns the new position. */
-uint64_t board_read(const struct board *b, uint64_t read, size_t most, struct buf *to);
+uint64_t feed_read(const struct change_feed *b, uint64_t read, size_t most, struct buf *to);
 
 #endif

@@ -58,7 +58,7 @@ void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
 /* Resolves the container NAME relative to APP. During a replacement, two tasks share a name. */
 const struct task *api__container(const struct state *s, const char *app, const char *name);
 /* The same for status queries: picks the newest task, but prefers a running one to a finished one. */
-const struct task *api__spoken_of(const struct state *s, const char *app, const char *name);
+const struct task *api__status_task(const struct state *s, const char *app, const char *name);
 void api__image_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

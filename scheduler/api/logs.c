@@ -334,7 +334,7 @@ static void client_writable(void *ctx, struct bus_stream *stream) {
 static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
     if (!t->node || (l->in_app && !str_eq(t->service->app->name, r->app))) return false;
-    if (r->n_services) return names_mean(&l->sched->state, r->app, &l->names, t);
+    if (r->n_services) return names_match(&l->sched->state, r->app, &l->names, t);
     return !t->service->oneoff || jobs_run_of(t->service);
 }
 

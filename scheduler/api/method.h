@@ -12,7 +12,7 @@ enum method_effect {
      * sends after the request is not buffered meanwhile. */
     METHOD_READS = 1,
     /* A read without that confirmation, of node data or this scheduler's local data. */
-    METHOD_LOOKS,
+    METHOD_READS_LOCAL,
     /* May change the state or a node. Counts as several requests in a tenant's rate limit (request_limit.h). */
     METHOD_WRITES,
 };

@@ -127,6 +127,6 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
     else if (*r->name && !m.n_networks)
         bus_fail(stream, -ENOENT, "network %.200s not found", r->name);
     else
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     arena_fini(&a);
 }

@@ -34,13 +34,13 @@ static bool is_drain_blocked(struct service *svc, struct map *moving, struct err
 /* Why T does not leave its node, which is drained; "": it is on its way. */
 static void explain_stay(const struct state *s, const struct task *t, struct map *moving,
                          struct err *ret) {
-    char what[STAY_TEXT_MAX], name[STATE_NAME_MAX], hint[MOVE_HINT_MAX];
+    char what[LOCALITY_TEXT_MAX], name[STATE_NAME_MAX], hint[MOVE_HINT_MAX];
     const struct task *next = rule_newest(s, t->service, t->slot);
     struct err why = {0};
     *ret = (struct err){0};
     state_task_name(t, name);
     if (rule_final(next) && !rule_current(next)) next = t; /* that was an update's, which failed */
-    if (stay_ties(t, what))
+    if (locality_is_pinned(t, what))
         err_say(ret, -EBUSY, "%s stays: %s is here%s", name, what, move_hint(t, hint));
     else if (next != t && rule_final(next))
         err_say(ret, -EBUSY, "%s stays: its replacement has failed%s%s", name,
@@ -94,10 +94,10 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     struct agents_info soft = agents_info_of(s->agents, n->name);
     orlop__node_info__init(m);
     m->name = n->name;
-    m->state = (char *) (uintptr_t) (cluster_is_headless(v) ? "unknown"
-                                     : n->up                ? "up"
-                                     : n->returning_idx     ? "returning"
-                                                            : "down");
+    m->state = (char *) (uintptr_t) (cluster_lacks_quorum(v) ? "unknown"
+                                     : n->up                 ? "up"
+                                     : n->returning_idx      ? "returning"
+                                                             : "down");
     m->inventory = n->inventory;
     m->cpu_reserved_millis = n->cpu_reserved_millis;
     m->memory_reserved_bytes = n->memory_reserved_bytes;
@@ -119,7 +119,7 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     m->scheduler = (char *) (uintptr_t) cluster_role_on(s, v, n->name);
     int r = add_stays(&s->state, n, a, m);
     if (!r) r = add_notes(&s->state, n, a, m);
-    return r < 0 ? r : snapshot_labels(a, n, &m->labels, &m->n_labels);
+    return r < 0 ? r : state_encode_labels(a, n, &m->labels, &m->n_labels);
 }
 
 void api__node_label(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -153,7 +153,7 @@ void api__node_rebalance(struct sched *s, struct bus_stream *stream, const Proto
         Orlop__NodeRebalanceAnswer m = ORLOP__NODE_REBALANCE_ANSWER__INIT;
         m.moves = r.moves;
         m.n_moves = r.n_moves;
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     } else {
         api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_REBALANCE, &r.base, r.request);
     }
@@ -169,9 +169,9 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     struct store_view v = {0};
     char note[256];
     Orlop__Placing placing;
-    placing_put(&s->state.placing, &placing);
+    place_policy_put(&s->state.placing, &placing);
     m.placing = &placing;
-    store_look(s->store, &v);
+    store_get_view(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, note, sizeof note);
     Orlop__NodeInfo *infos = arena_alloc(&a, (n + 1) * sizeof *infos);
     m.nodes = arena_alloc(&a, (n + 1) * sizeof *m.nodes);
@@ -184,7 +184,7 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     if (r < 0)
         bus_fail(stream, r, "out of memory");
     else
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     arena_fini(&a);
 }
 
@@ -214,11 +214,11 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     Orlop__NodeInfo info;
     struct store_view v = {0};
     struct arena a;
-    store_look(s->store, &v);
+    store_get_view(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
     if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
-        bus_answer_pb(stream, &info.base);
+        bus_respond_pb(stream, &info.base);
     arena_fini(&a);
 }

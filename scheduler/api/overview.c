@@ -30,7 +30,7 @@ struct overview {
     struct sched *sched;
     struct sched_waiter waiter;
     uv_timer_t timer;
-    struct board board;
+    struct change_feed board;
     struct list readers;
     int64_t rests_until_ms;
     uint64_t idx;                /* of the state at the last pass */
@@ -39,7 +39,7 @@ struct overview {
 
 struct overview_reader {
     struct list link;
-    struct held_place place;
+    struct watch_slot place;
     struct overview *of;
     struct bus_stream *stream;
     uint64_t read;
@@ -88,25 +88,25 @@ static uint64_t mark_of_container(const struct task *t, const Orlop__OverviewCon
     return str_hash(parts, sizeof parts);
 }
 
-static int put_container(struct board *b, struct describe *d, const struct task *t) {
+static int put_container(struct change_feed *b, struct describe *d, const struct task *t) {
     Orlop__OverviewContainer m, *list = &m;
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
-    char name[STATE_NAME_MAX], unknown[TOLD_TEXT_MAX];
+    char name[STATE_NAME_MAX], unknown[TASK_REPORT_TEXT_MAX];
     struct err trouble;
     if (rule_final(t) && (t->forget || rule_container(d->s, t->service, t->slot) != t)) return 0;
     tell_container(d->s, t, &m);
     describe_trouble(d, t, &trouble);
     if (!m.stopped) m.trouble = trouble.text;
-    m.unknown = told_unknown(t, d->now_ms, unknown);
+    m.unknown = task_report_unknown(t, d->now_ms, unknown);
     uint64_t mark = mark_of_container(t, &m);
-    if (board_keep(b, BOARD_CONTAINER, t->id, mark)) return 0;
+    if (feed_keep(b, FEED_CONTAINER, t->id, mark)) return 0;
     m.name = (char *) (uintptr_t) state_task_name(t, name);
     row.containers = &list;
     row.n_containers = 1;
-    return board_put(b, BOARD_CONTAINER, t->id, mark, &row);
+    return feed_put(b, FEED_CONTAINER, t->id, mark, &row);
 }
 
-static int put_service(struct board *b, struct describe *d, const struct service *svc) {
+static int put_service(struct change_feed *b, struct describe *d, const struct service *svc) {
     Orlop__OverviewService m = ORLOP__OVERVIEW_SERVICE__INIT, *list = &m;
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     const struct spec_service *wanted = rule_wanted(svc);
@@ -118,17 +118,17 @@ static int put_service(struct board *b, struct describe *d, const struct service
     snprintf(key, sizeof key, "%s/%s", m.app, svc->name);
     row.services = &list;
     row.n_services = 1;
-    return board_put(b, BOARD_SERVICE, key, 0, &row);
+    return feed_put(b, FEED_SERVICE, key, 0, &row);
 }
 
-static int put_app(struct board *b, struct describe *d, const struct app *a) {
+static int put_app(struct change_feed *b, struct describe *d, const struct app *a) {
     if (leftovers_only(a)) return 0;
     Orlop__AppSummary *m = api__app_summary(d, a);
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     void *value;
     row.apps = &m;
     row.n_apps = 1;
-    int r = m ? board_put(b, BOARD_APP, m->name, 0, &row) : -ENOMEM;
+    int r = m ? feed_put(b, FEED_APP, m->name, 0, &row) : -ENOMEM;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (!svc->oneoff) r = put_service(b, d, svc);
@@ -138,19 +138,19 @@ static int put_app(struct board *b, struct describe *d, const struct app *a) {
     return r;
 }
 
-static int put_nodes(struct board *b, struct sched *s, struct arena *a) {
+static int put_nodes(struct change_feed *b, struct sched *s, struct arena *a) {
     Orlop__NodeInfo m, *list = &m;
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     struct store_view v = {0};
     void *value;
     int r = 0;
-    store_look(s->store, &v);
+    store_get_view(s->store, &v);
     row.nodes = &list;
     row.n_nodes = 1;
     for (size_t i = 0; !r && map_next(&s->state.nodes, &i, NULL, &value);) {
         r = api__node_info(s, &v, value, a, &m);
         m.acked_idx = 0; /* else each entry would change every node */
-        if (!r) r = board_put(b, BOARD_NODE, m.name, 0, &row);
+        if (!r) r = feed_put(b, FEED_NODE, m.name, 0, &row);
     }
     return r;
 }
@@ -164,7 +164,7 @@ static int put_problems(struct overview *o) {
         if (!str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
         row.problems = (Orlop__Problem **) (uintptr_t) &m;
         row.n_problems = 1;
-        r = board_put(&o->board, BOARD_PROBLEM, problem_key(m, key), 0, &row);
+        r = feed_put(&o->board, FEED_PROBLEM, problem_key(m, key), 0, &row);
     }
     return r;
 }
@@ -191,19 +191,19 @@ static int make_pass(struct overview *o) {
     if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;
-    return r < 0 ? r : board_end_pass(&o->board, read_by_all(o));
+    return r < 0 ? r : feed_end_pass(&o->board, read_by_all(o));
 }
 
 /* --- readers --------------------------------------------------------------------------------- */
 
 static int send_rows(struct overview_reader *r) {
-    const struct board *b = &r->of->board;
+    const struct change_feed *b = &r->of->board;
     Orlop__Overview last = ORLOP__OVERVIEW__INIT;
     uint8_t more[8];
     struct buf piece;
     if (r->waits) return -EAGAIN;
     buf_init(&piece, BUS_FRAME_MAX);
-    uint64_t read = board_read(b, r->read, OVERVIEW_PIECE, &piece);
+    uint64_t read = feed_read(b, r->read, OVERVIEW_PIECE, &piece);
     last.more = read != b->last;
     (void) buf_add(&piece, more, orlop__overview__pack(&last, more));
     int e = buf_error(&piece) ? buf_error(&piece) : bus_send(r->stream, buf_str(&piece), piece.len);
@@ -227,7 +227,7 @@ static void dismiss(struct overview_reader *r) {
 
 static void serve_reader(void *ctx, struct bus_stream *stream) {
     struct overview_reader *r = ctx;
-    const struct board *b = &r->of->board;
+    const struct change_feed *b = &r->of->board;
     int e = 0;
     while (!e && (!r->greeted || r->read != b->last)) e = send_rows(r);
     if (!e && !r->follow) dismiss(r);
@@ -244,11 +244,11 @@ static void on_reader_room(void *ctx, struct bus_stream *stream) {
 static void on_rested(uv_timer_t *t) {
     struct overview *o = t->data;
     o->rests_until_ms = 0;
-    turns_look_at(o->sched, &o->waiter);
+    fairness_run_waiter(o->sched, &o->waiter);
 }
 
 static void refresh(struct overview *o) {
-    int64_t began_ns = times_cpu_ns();
+    int64_t began_ns = cpu_budget_now_ns();
     int e = o->sched->ready ? make_pass(o) : 0;
     list_each_safe (it, &o->readers) {
         struct overview_reader *r = list_entry(it, struct overview_reader, link);
@@ -258,7 +258,7 @@ static void refresh(struct overview *o) {
             serve_reader(r, r->stream);
     }
     if (list_empty(&o->readers)) return; /* it is being closed */
-    int64_t rest_ms = (times_cpu_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
+    int64_t rest_ms = (cpu_budget_now_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
     if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
     o->rests_until_ms = clock_mono_ms() + rest_ms;
     (void) uv_timer_start(&o->timer, on_rested, (uint64_t) rest_ms + OVERVIEW_QUIET_MS, 0);
@@ -275,7 +275,7 @@ static void on_news(struct sched_waiter *w) {
 
 static void on_overview_closed(uv_handle_t *h) {
     struct overview *o = h->data;
-    board_fini(&o->board);
+    feed_fini(&o->board);
     mem_free(o);
 }
 
@@ -283,7 +283,7 @@ static void reader_closed(void *ctx, struct bus_stream *stream, const struct err
     struct overview_reader *r = ctx;
     struct overview *o = r->of;
     (void) stream, (void) err;
-    held_leave(&r->place);
+    watch_limit_leave(&r->place);
     list_del(&r->link);
     mem_free(r);
     if (!list_empty(&o->readers)) return;
@@ -304,7 +304,7 @@ static struct overview *overview_of(struct sched *s, const char *whose) {
     }
     o->sched = s;
     snprintf(o->whose, sizeof o->whose, "%s", whose);
-    board_init(&o->board);
+    feed_init(&o->board);
     list_init(&o->readers);
     (void) uv_timer_init(s->loop, &o->timer); /* cannot fail */
     o->timer.data = o;
@@ -319,10 +319,10 @@ void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     char whose[TENANT_FULL_MAX];
     struct err why = {0};
     struct overview_reader *r = mem_zalloc(sizeof *r);
-    int e = r ? held_enter(s, &r->place, tenant_full(q->tenant, "", whose), &why) : -ENOMEM;
+    int e = r ? watch_limit_enter(s, &r->place, tenant_full(q->tenant, "", whose), &why) : -ENOMEM;
     struct overview *o = e == 0 ? overview_of(s, whose) : NULL;
     if (!o) {
-        if (r) held_leave(&r->place);
+        if (r) watch_limit_leave(&r->place);
         mem_free(r);
         bus_fail(stream, e ? e : -ENOMEM, "%s", why.code ? why.text : "out of memory");
         return;

@@ -84,10 +84,10 @@ bool describe_taken_ports(struct describe *d, const struct service *svc, char **
         bool udp = p->protocol == ORLOP__PORT__PROTOCOL__UDP;
         const char *node = NULL;
         char more[32] = "";
-        size_t n =
-            p->published && !p->host
-                ? agents_who_take(d->agents, udp ? IPPROTO_UDP : IPPROTO_TCP, p->published, &node)
-                : 0;
+        size_t n = p->published && !p->host
+                       ? agents_port_conflicts(d->agents, udp ? IPPROTO_UDP : IPPROTO_TCP,
+                                               p->published, &node)
+                       : 0;
         if (n == 0) continue;
         if (n > 1) snprintf(more, sizeof more, " and %zu more", n - 1);
         char *line = describe_printf(

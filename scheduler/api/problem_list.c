@@ -37,7 +37,7 @@ static void trouble_fact(void *d, const struct task *t, struct err *ret) {
 }
 
 struct app_facts problem_list_facts(struct describe *d) {
-    return (struct app_facts){service_fact, route_fact, trouble_fact, told_loops, d};
+    return (struct app_facts){service_fact, route_fact, trouble_fact, task_report_crash_loop, d};
 }
 
 static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
@@ -62,7 +62,7 @@ static bool is_visible(const char *tenant, const char *owner) {
 
 /* Refreshes apps from position AT for one time slice. Returns where to continue, or 0 at the end. */
 static size_t refresh_apps(struct sched *s, const char *tenant, size_t at) {
-    int64_t until_ns = times_cpu_ns() + SCAN_SLICE_NS;
+    int64_t until_ns = cpu_budget_now_ns() + SCAN_SLICE_NS;
     struct describe d;
     bool expired = false;
     void *value;
@@ -71,7 +71,7 @@ static size_t refresh_apps(struct sched *s, const char *tenant, size_t at) {
         const struct app *a = value;
         if (!is_visible(tenant, a->spec->app->tenant)) continue;
         refresh_with(s, &d, a);
-        expired = times_cpu_ns() >= until_ns;
+        expired = cpu_budget_now_ns() >= until_ns;
     }
     arena_fini(&d.arena);
     return expired ? at : 0;
@@ -87,9 +87,9 @@ static void scan_apps(struct sched *s) {
         scan->idx = s->state.applied_idx;
         scan->started_ms = now_ms;
     }
-    int64_t began_ns = times_cpu_ns();
+    int64_t began_ns = cpu_budget_now_ns();
     scan->next_app = refresh_apps(s, "", scan->next_app);
-    scan->paused_until_ms = now_ms + (times_cpu_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
+    scan->paused_until_ms = now_ms + (cpu_budget_now_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
 }
 
 void problem_list_tick(struct sched *s) {
@@ -165,6 +165,6 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     if (fill_problems(s, q->tenant, &m) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     mem_free(m.problems);
 }

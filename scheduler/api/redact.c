@@ -10,16 +10,17 @@ static const ProtobufCFieldDescriptor *mark_of(const ProtobufCMessageDescriptor 
     return protobuf_c_message_descriptor_get_field_by_name(desc, "without_values");
 }
 
-void blank_ask(ProtobufCMessage *m) {
+void redact_request(ProtobufCMessage *m) {
     const ProtobufCFieldDescriptor *f = mark_of(m->descriptor);
     if (f) *(protobuf_c_boolean *) (void *) ((char *) m + f->offset) = 1;
 }
 
-int blank_mark(struct arena *a, const ProtobufCMessageDescriptor *desc, struct scope *q) {
+int redact_encoded_request(struct arena *a, const ProtobufCMessageDescriptor *desc,
+                           struct scope *q) {
     if (!mark_of(desc)) return 0;
     ProtobufCMessage *m = arena_unpack(a, desc, q->body, q->len);
     if (!m) return -EBADMSG;
-    blank_ask(m);
+    redact_request(m);
     size_t len = protobuf_c_message_get_packed_size(m);
     uint8_t *body = arena_alloc(a, len);
     if (!body) return -ENOMEM;
@@ -33,21 +34,21 @@ static void blank_words(char **words, size_t from, size_t n) {
     for (size_t i = from; i < n; i++) words[i] = nothing;
 }
 
-void blank_options(Orlop__KeyValue **list, size_t n) {
+void redact_options(Orlop__KeyValue **list, size_t n) {
     for (size_t i = 0; i < n; i++) list[i]->value = nothing;
 }
 
 static void blank_hooks(Orlop__Hook **list, size_t n) {
     for (size_t i = 0; i < n; i++) {
         blank_words(list[i]->command, 1, list[i]->n_command);
-        blank_options(list[i]->environment, list[i]->n_environment);
+        redact_options(list[i]->environment, list[i]->n_environment);
     }
 }
 
-Orlop__Service *blank_service(struct arena *a, const Orlop__Service *def) {
+Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     Orlop__Service *s = arena_copy(a, &def->base);
     if (!s) return NULL;
-    blank_options(s->environment, s->n_environment);
+    redact_options(s->environment, s->n_environment);
     blank_words(s->entrypoint, 1, s->n_entrypoint);
     blank_words(s->command, 0, s->n_command); /* the image's program may come first */
     if (s->healthcheck) blank_words(s->healthcheck->test, 1, s->healthcheck->n_test);
@@ -70,11 +71,11 @@ static Orlop__Content *blank_content(struct arena *a, const Orlop__Content *c) {
 
 static Orlop__Volume *blank_volume(struct arena *a, const Orlop__Volume *v) {
     Orlop__Volume *ret = arena_copy(a, &v->base);
-    if (ret) blank_options(ret->options, ret->n_options);
+    if (ret) redact_options(ret->options, ret->n_options);
     return ret;
 }
 
-bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
+bool redact_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
     *ret = *app;
     ret->n_logins = 0;
     ret->services = arena_alloc(a, (app->n_services + 1) * sizeof(void *));
@@ -83,7 +84,7 @@ bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
     ret->configs = arena_alloc(a, (app->n_configs + 1) * sizeof(void *));
     bool ok = ret->services && ret->volumes && ret->secrets && ret->configs;
     for (size_t i = 0; ok && i < app->n_services; i++)
-        ok = (ret->services[i] = blank_service(a, app->services[i])) != NULL;
+        ok = (ret->services[i] = redact_service(a, app->services[i])) != NULL;
     for (size_t i = 0; ok && i < app->n_volumes; i++)
         ok = (ret->volumes[i] = blank_volume(a, app->volumes[i])) != NULL;
     for (size_t i = 0; ok && i < app->n_secrets; i++)
@@ -93,7 +94,7 @@ bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
     return ok;
 }
 
-char *blank_command(struct arena *a, const char *command) {
+char *redact_command(struct arena *a, const char *command) {
     size_t n = strcspn(command, " ");
     if (*command == '-' || memchr(command, '=', n)) n = 0; /* the image has the program */
     char *ret = arena_alloc(a, n + 1);

@@ -9,17 +9,18 @@
 #include "scope.h"
 
 /* Sets `without_values` in request M, if it has that field. */
-void blank_ask(ProtobufCMessage *m);
+void redact_request(ProtobufCMessage *m);
 /* The same for the encoded request Q of type DESC. -EBADMSG, -ENOMEM. */
-must_use int blank_mark(struct arena *a, const ProtobufCMessageDescriptor *desc, struct scope *q);
+must_use int redact_encoded_request(struct arena *a, const ProtobufCMessageDescriptor *desc,
+                                    struct scope *q);
 
 /* Returns a redacted copy of DEF in A, or NULL if out of memory. */
-Orlop__Service *blank_service(struct arena *a, const Orlop__Service *def);
+Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def);
 /* Redacts APP into *RET, also dropping registry credentials and the data of secrets and configs. False: out of
  * memory. */
-must_use bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret);
+must_use bool redact_app(const Orlop__App *app, struct arena *a, Orlop__App *ret);
 /* Returns COMMAND without its arguments, or NULL if out of memory. */
-char *blank_command(struct arena *a, const char *command);
-void blank_options(Orlop__KeyValue **list, size_t n);
+char *redact_command(struct arena *a, const char *command);
+void redact_options(Orlop__KeyValue **list, size_t n);
 
 #endif

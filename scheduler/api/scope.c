@@ -154,7 +154,7 @@ int64_t scope_since_ms(const struct sched *s, const char *app) {
     return t ? t->created_unix_ms + 1 : 0;
 }
 
-int scope_pass_on(struct arena *a, struct scope *ret) {
+int scope_wrap(struct arena *a, struct scope *ret) {
     if (!*ret->tenant) return 0;
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
     m.tenant = ret->tenant;

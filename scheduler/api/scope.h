@@ -30,6 +30,6 @@ must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena 
  * restriction. */
 int64_t scope_since_ms(const struct sched *s, const char *app);
 /* Wraps the request for forwarding to the leader. */
-must_use int scope_pass_on(struct arena *a, struct scope *ret);
+must_use int scope_wrap(struct arena *a, struct scope *ret);
 
 #endif

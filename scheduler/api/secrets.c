@@ -28,7 +28,7 @@ static void compare(const struct state *s, struct bus_stream *stream,
                     const Orlop__ContentCreateRequest *r) {
     static const Orlop__WriteAnswer same = ORLOP__WRITE_ANSWER__INIT;
     const Orlop__StoredContent *m = r->content;
-    const struct stored_content *c = contents_find(s, r->tenant, m->config, m->name);
+    const struct stored_content *c = secret_store_find(s, r->tenant, m->config, m->name);
     const char *kind = m->config ? "config" : "secret";
     if (!c)
         bus_fail(stream, -ENOENT, "no such %s: %.255s", kind, m->name);
@@ -38,7 +38,7 @@ static void compare(const struct state *s, struct bus_stream *stream,
                  "another name",
                  kind, m->name);
     else
-        bus_answer_pb(stream, &same.base);
+        bus_respond_pb(stream, &same.base);
 }
 
 void api__content_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -68,7 +68,7 @@ static Orlop__ContentInfo *describe(const struct state *s, struct arena *a,
     m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
     void *value;
     for (size_t i = 0; m->apps && map_next(&s->apps, &i, NULL, &value);)
-        if (contents_is_used(value, c->tenant, c->config, c->name))
+        if (secret_store_is_used(value, c->tenant, c->config, c->name))
             m->apps[m->n_apps++] =
                 (char *) (uintptr_t) tenant_bare(((const struct app *) value)->name);
     return m->apps && m->kind ? m : NULL;
@@ -76,8 +76,8 @@ static Orlop__ContentInfo *describe(const struct state *s, struct arena *a,
 
 void api__content_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ContentListRequest *r = (const void *) req;
-    if (*r->name && !contents_find(&s->state, r->tenant, false, r->name) &&
-        !contents_find(&s->state, r->tenant, true, r->name)) {
+    if (*r->name && !secret_store_find(&s->state, r->tenant, false, r->name) &&
+        !secret_store_find(&s->state, r->tenant, true, r->name)) {
         bus_fail(stream, -ENOENT, "no such secret or config: %s", r->name);
         return;
     }
@@ -94,7 +94,7 @@ void api__content_list(struct sched *s, struct bus_stream *stream, const Protobu
         ok = m.contents[m.n_contents++] != NULL;
     }
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);

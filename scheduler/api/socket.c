@@ -89,7 +89,7 @@ static void answer_none(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__Empty none = ORLOP__EMPTY__INIT; /* which reads as any list */
     (void) s;
     (void) req;
-    bus_answer_pb(stream, &none.base);
+    bus_respond_pb(stream, &none.base);
 }
 
 static void answer_absent(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -98,12 +98,12 @@ static void answer_absent(struct sched *s, struct bus_stream *stream, const Prot
     bus_fail(stream, -ENOENT, "no such object");
 }
 
-const struct method *socket_unseen(uint32_t method) {
-    static const struct method none = {.effect = METHOD_LOOKS,
+const struct method *socket_stub_method(uint32_t method) {
+    static const struct method none = {.effect = METHOD_READS_LOCAL,
                                        .by = BY_THIS,
                                        .request = &orlop__empty__descriptor,
                                        .handler = answer_none},
-                               absent = {.effect = METHOD_LOOKS,
+                               absent = {.effect = METHOD_READS_LOCAL,
                                          .by = BY_THIS,
                                          .request = &orlop__empty__descriptor,
                                          .handler = answer_absent};
@@ -129,18 +129,18 @@ static int find_method(const struct sched *s, const struct task *t, struct scope
     const struct method *m = method_find(s->methods, q->method);
     if (!m) return err_say(why, -ENOSYS, "the scheduler does not support method %u", q->method);
     int r = check_method(t, m, why);
-    if (r < 0 && (*ret = socket_unseen(q->method))) {
+    if (r < 0 && (*ret = socket_stub_method(q->method))) {
         *why = (struct err){0};
         return 0;
     }
-    if (r == 0 && !sees_values && (r = blank_mark(a, m->request, q)) < 0)
+    if (r == 0 && !sees_values && (r = redact_encoded_request(a, m->request, q)) < 0)
         return err_say(why, r, "malformed request");
     *ret = m;
     return r;
 }
 
-int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
-                  struct scope *q, struct arena *a, const struct method **ret, struct err *why) {
+int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
+                     struct scope *q, struct arena *a, const struct method **ret, struct err *why) {
     int r = roles_check(s, peer, NEED_NODE, why);
     if (r < 0) return r;
     if (!s->ready) return err_say(why, -EAGAIN, "the leader has changed; retry");
@@ -167,7 +167,7 @@ int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_p
 
 /* It knows its own values. A name that is waited for may come to mean another. */
 static void show_own(const struct state *s, const struct task *own, Orlop__TaskInspectRequest *r) {
-    const struct task *t = r->hold_ms ? NULL : api__spoken_of(s, r->app, r->task);
+    const struct task *t = r->hold_ms ? NULL : api__status_task(s, r->app, r->task);
     if (!t || t->def != own->def) return;
     r->task = t->id;
     r->without_values = false;

@@ -15,16 +15,16 @@ enum { SOCKET_LATE_MS = 60000 }; /* access after a stopping container's grace pe
 
 /* Unwraps Q, a FOR_TASK request from PEER, and sets *RET to its method. STREAM fails when the container exits.
  * -EPERM, -ENOSYS, -EBADMSG, -EAGAIN. */
-must_use int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
-                           struct scope *q, struct arena *a, const struct method **ret,
-                           struct err *why);
+must_use int socket_authorize(struct sched *s, struct bus_stream *stream,
+                              const struct bus_peer *peer, struct scope *q, struct arena *a,
+                              const struct method **ret, struct err *why);
 /* Resolves and restricts the names in REQ. Call after scope_fill, just before the handler. */
 must_use int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
                            struct arena *a, struct err *why);
 
 /* Docker clients query nodes and images first. Returns a stub that reports none, for callers that may not see them;
  * NULL for other methods. */
-const struct method *socket_unseen(uint32_t method);
+const struct method *socket_stub_method(uint32_t method);
 
 /* socket_app.c, for APP. OWN is the calling task. */
 bool socket__app_may(uint32_t method);

@@ -57,7 +57,7 @@ static bool sees_way_out(const struct task *t) {
     if (!t->node) return false;
     list_each (it, &t->node->tasks) {
         const struct task *o = list_entry(it, struct task, node_link);
-        const char *joined = join_container(o->def->def->pid_mode);
+        const char *joined = shared_ns_container(o->def->def->pid_mode);
         if (rule_final(o)) continue;
         if (joined && str_eq(joined, task_container(t, id))) return true;
         if (o->service->app == t->service->app &&
@@ -184,7 +184,7 @@ static int list_volumes(const struct asker *k, void *req) {
 static int inspect(const struct asker *k, void *req) {
     Orlop__TaskInspectRequest *r = req;
     char id[STATE_CONTAINER_MAX];
-    const struct task *t = api__spoken_of(k->state, k->app, r->task);
+    const struct task *t = api__status_task(k->state, k->app, r->task);
     if (!is_own(k, t)) return absent(k, r->task);
     r->app = k->app;
     r->without_values = r->hold_ms || check_inside(k, t->spec->app, t->def->def, NULL) < 0;

@@ -158,7 +158,7 @@ static void look_fini(struct look *l) {
 static void answer(struct sched *s, struct bus_stream *stream, char *app, struct asker asker) {
     struct look l;
     if (look(&l, s, app, true, asker))
-        bus_answer_pb(stream, &l.m.base);
+        bus_respond_pb(stream, &l.m.base);
     else
         describe_fail(&l.d, stream);
     look_fini(&l);
@@ -168,7 +168,7 @@ static void answer(struct sched *s, struct bus_stream *stream, char *app, struct
 
 struct held {
     struct sched_waiter waiter;
-    struct held_place place;
+    struct watch_slot place;
     struct sched *sched;
     struct bus_stream *stream;
     uv_timer_t timer;
@@ -212,14 +212,14 @@ static void held_turn(struct sched_waiter *w) {
 static void on_deadline(uv_timer_t *t) {
     struct held *h = t->data;
     h->due = true;
-    turns_look_at(h->sched, &h->waiter);
+    fairness_run_waiter(h->sched, &h->waiter);
 }
 
 static void on_quiet(uv_timer_t *t) {
     struct held *h = t->data;
     h->any = true;
     ensure(uv_timer_start(t, on_deadline, h->rest_ms, 0) == 0);
-    turns_look_at(h->sched, &h->waiter);
+    fairness_run_waiter(h->sched, &h->waiter);
 }
 
 static void timer_closed(uv_handle_t *t) {
@@ -231,7 +231,7 @@ static void held_closed(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     sched_drop_waiter(&h->waiter);
-    held_leave(&h->place);
+    watch_limit_leave(&h->place);
     uv_close((uv_handle_t *) &h->timer, timer_closed);
 }
 
@@ -249,7 +249,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppSta
         return;
     }
     struct err why = {0};
-    int e = held_enter(s, &h->place, r->app, &why);
+    int e = watch_limit_enter(s, &h->place, r->app, &why);
     if (e < 0) {
         mem_free(h);
         bus_fail(stream, e, "%s", why.text);

@@ -23,34 +23,35 @@ static const char *span(int64_t ms, char ret[static SPAN_MAX]) {
     return ret;
 }
 
-bool told_down(const struct node *n, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+bool task_report_down(const struct node *n, int64_t now_ms, char ret[static TASK_REPORT_TEXT_MAX]) {
     char since[SPAN_MAX];
     *ret = 0;
     if (n->up) return false;
     if (n->returning_idx)
-        snprintf(ret, TOLD_TEXT_MAX, "%s is reconnecting", n->name);
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is reconnecting", n->name);
     else if (n->down_ms && now_ms >= n->down_ms)
-        snprintf(ret, TOLD_TEXT_MAX, "%s has been down for %s", n->name,
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s has been down for %s", n->name,
                  span(now_ms - n->down_ms, since));
     else
-        snprintf(ret, TOLD_TEXT_MAX, "%s is down", n->name);
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is down", n->name);
     return true;
 }
 
-bool told_of_backup(const struct task *t) {
+bool task_report_of_backup(const struct task *t) {
     const struct state *s = t->service->app->state;
     return s->restored && t->node && !rule_final(t) && t->node->synced_inc != s->inc;
 }
 
-bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+bool task_report_unknown(const struct task *t, int64_t now_ms,
+                         char ret[static TASK_REPORT_TEXT_MAX]) {
     *ret = 0;
-    if (t->node && !rule_final(t) && told_down(t->node, now_ms, ret)) return true;
-    if (!t->node || !told_of_backup(t)) return false;
-    snprintf(ret, TOLD_TEXT_MAX, "%s has not reported since the restore", t->node->name);
+    if (t->node && !rule_final(t) && task_report_down(t->node, now_ms, ret)) return true;
+    if (!t->node || !task_report_of_backup(t)) return false;
+    snprintf(ret, TASK_REPORT_TEXT_MAX, "%s has not reported since the restore", t->node->name);
     return true;
 }
 
-bool told_ended(const struct task *t) {
+bool task_report_ended(const struct task *t) {
     return t->status.state == ORLOP__TASK_STATE__COMPLETE && !rule_is_oneshot(t->service);
 }
 
@@ -72,8 +73,8 @@ static size_t list_heard(const struct task *t, char *ret, size_t size) {
     return found;
 }
 
-bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
-                    char ret[static TOLD_TEXT_MAX]) {
+bool task_report_closed_port(const struct task *t, uint32_t port, int64_t now_ms,
+                             char ret[static TASK_REPORT_TEXT_MAX]) {
     const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX], heard[LIMIT_STATUS_PORTS * 8];
     *ret = 0;
@@ -81,41 +82,46 @@ bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
         return false;
     size_t n = list_heard(t, heard, sizeof heard);
     bool loopback = has(t->more->heard_ports, t->more->n_heard_ports, port);
-    if (now_ms - t->ready_ms < (n || loopback ? TOLD_ELSEWHERE_MS : TOLD_NOWHERE_MS)) return false;
+    if (now_ms - t->ready_ms < (n || loopback ? TASK_REPORT_ELSEWHERE_MS : TASK_REPORT_NOWHERE_MS))
+        return false;
     state_task_name(t, name);
     if (loopback)
-        snprintf(ret, TOLD_TEXT_MAX,
+        snprintf(ret, TASK_REPORT_TEXT_MAX,
                  "%s listens on %u only on its loopback interface, which is unreachable from "
                  "outside; make it listen on 0.0.0.0",
                  name, port);
     else
-        snprintf(ret, TOLD_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
                  n ? "; it listens on " : "", heard);
     return true;
 }
 
-bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
-    return told_silent_on(t, t->status.n_silent_ports ? t->more->silent_ports[0] : 0, now_ms, ret);
+bool task_report_closed_ports(const struct task *t, int64_t now_ms,
+                              char ret[static TASK_REPORT_TEXT_MAX]) {
+    return task_report_closed_port(t, t->status.n_silent_ports ? t->more->silent_ports[0] : 0,
+                                   now_ms, ret);
 }
 
-const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]) {
+const char *task_report_port_wait(const struct task *t, char ret[static TASK_REPORT_TEXT_MAX]) {
     char heard[LIMIT_STATUS_PORTS * 8];
     size_t n = list_heard(t, heard, sizeof heard);
-    int len = snprintf(ret, TOLD_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
-                       t->more->silent_ports[0], n ? "; it listens on " : "", heard);
+    int len =
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
+                 t->more->silent_ports[0], n ? "; it listens on " : "", heard);
     if (update_is_silent(t))
-        snprintf(ret + len, TOLD_TEXT_MAX - (size_t) len,
+        snprintf(ret + len, TASK_REPORT_TEXT_MAX - (size_t) len,
                  "; the update fails if this lasts for %d s", UPDATE_SILENT_MS / 1000);
     return ret;
 }
 
-bool told_loops(const struct task *t, int64_t now_ms) {
-    if (rule_final(t) || t->status.failures < TOLD_FAILURES) return false;
+bool task_report_crash_loop(const struct task *t, int64_t now_ms) {
+    if (rule_final(t) || t->status.failures < TASK_REPORT_FAILURES) return false;
     return t->status.state != ORLOP__TASK_STATE__RUNNING || !t->ready_ms ||
-           now_ms - t->ready_ms < TOLD_STANDS_MS;
+           now_ms - t->ready_ms < TASK_REPORT_STABLE_MS;
 }
 
-bool told_restarts(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+bool task_report_restarts(const struct task *t, int64_t now_ms,
+                          char ret[static TASK_REPORT_TEXT_MAX]) {
     const struct task_status *st = &t->status;
     char up[SPAN_MAX + 16] = "", since[SPAN_MAX];
     *ret = 0;
@@ -124,13 +130,13 @@ bool told_restarts(const struct task *t, int64_t now_ms, char ret[static TOLD_TE
         int64_t ms = now_ms - st->started_unix_ms; /* by its node's clock */
         snprintf(up, sizeof up, "up for %s; ", span(ms > 0 ? ms : 0, since));
     }
-    snprintf(ret, TOLD_TEXT_MAX, "%srestarted %u time%s in %s%s%s", up, st->restarts,
+    snprintf(ret, TASK_REPORT_TEXT_MAX, "%srestarted %u time%s in %s%s%s", up, st->restarts,
              st->restarts == 1 ? "" : "s", span(now_ms - t->created_ms, since),
              *t->more->last_end ? ", last: " : "", t->more->last_end);
     return true;
 }
 
-const struct task *told_container(const struct service *svc, uint32_t slot) {
+const struct task *task_report_container(const struct service *svc, uint32_t slot) {
     const struct task *best = NULL;
     list_each (it, &svc->tasks) { /* oldest first */
         const struct task *t = list_entry(it, struct task, service_link);
@@ -141,7 +147,7 @@ const struct task *told_container(const struct service *svc, uint32_t slot) {
     return best;
 }
 
-const char *told_role(const struct task *t) {
+const char *task_report_role(const struct task *t) {
     const struct task *other = rule_final(t) ? NULL : rule_beside(t->service, t->slot, t);
     if (!other) return "";
     if (t->want != ORLOP__WANT__WANT_RUN) return "stopping";

@@ -63,7 +63,7 @@ void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     for (size_t i = 0; ok && (t = identities_next(table, &i));)
         ok = (m.tokens[m.n_tokens++] = describe(&s->state, &a, t)) != NULL;
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);

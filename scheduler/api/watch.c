@@ -18,7 +18,7 @@ enum { ABSENT = 1 }; /* seen_mark of who waits for it to come */
 
 struct held {
     struct sched_waiter waiter;
-    struct held_place place;
+    struct watch_slot place;
     struct sched *sched;
     struct bus_stream *stream;
     uv_timer_t timer;
@@ -39,7 +39,7 @@ static uint64_t mark_of(const struct task *t) {
 
 static void answer(struct sched *s, struct bus_stream *stream, const char *app, const char *name,
                    bool without_values) {
-    const struct task *t = api__spoken_of(&s->state, app, name);
+    const struct task *t = api__status_task(&s->state, app, name);
     if (!t) {
         bus_fail(stream, -ENOENT, "no such container: %s", name);
         return;
@@ -50,14 +50,14 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
     d.last_good = true; /* clients follow a start or a restart with this */
     Orlop__TaskInspectAnswer m = ORLOP__TASK_INSPECT_ANSWER__INIT;
     m.info = describe_task(&d, t);
-    m.spec = without_values ? blank_service(&d.arena, t->def->def)
+    m.spec = without_values ? redact_service(&d.arena, t->def->def)
                             : (Orlop__Service *) (uintptr_t) t->def->def;
     m.mark = mark_of(t);
     struct blockers blockers = {.d = &d};
     if (m.info) m.info->blocker = blocker_of_task(&blockers, t);
     blockers_fini(&blockers);
     if (m.info && m.spec)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&d.arena);
@@ -73,14 +73,14 @@ static void tell(struct held *h) {
 static void held_turn(struct sched_waiter *w) {
     struct held *h = container_of(w, struct held, waiter);
     if (h->told) return;
-    const struct task *t = api__spoken_of(&h->sched->state, h->app, h->name);
+    const struct task *t = api__status_task(&h->sched->state, h->app, h->name);
     if (h->due || !h->sched->ready || (t ? mark_of(t) : ABSENT) != h->seen) tell(h);
 }
 
 static void on_deadline(uv_timer_t *t) {
     struct held *h = t->data;
     h->due = true;
-    turns_look_at(h->sched, &h->waiter);
+    fairness_run_waiter(h->sched, &h->waiter);
 }
 
 static void timer_closed(uv_handle_t *t) {
@@ -92,7 +92,7 @@ static void held_closed(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     sched_drop_waiter(&h->waiter);
-    held_leave(&h->place);
+    watch_limit_leave(&h->place);
     uv_close((uv_handle_t *) &h->timer, timer_closed);
 }
 
@@ -105,7 +105,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
         return;
     }
     struct err why = {0};
-    int e = held_enter(s, &h->place, r->app, &why);
+    int e = watch_limit_enter(s, &h->place, r->app, &why);
     if (e < 0) {
         mem_free(h);
         bus_fail(stream, e, "%s", why.text);

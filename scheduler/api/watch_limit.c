@@ -6,27 +6,28 @@
 #include "api.h"
 #include "scheduler/features/tenants/state/shares.h"
 
-int held_enter(struct sched *s, struct held_place *p, const char *app, struct err *why) {
+int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;
     (void) tenant_beside(sched_payer(s, app), "", p->tenant);
     list_each (it, &s->held) {
-        const struct held_place *other = list_entry(it, struct held_place, link);
+        const struct watch_slot *other = list_entry(it, struct watch_slot, link);
         all++;
         tenants += *other->tenant != 0;
         own += *other->tenant && tenant_same(other->tenant, p->tenant);
     }
-    if (all >= API_HELD_MAX)
+    if (all >= API_WATCHES_MAX)
         return err_say(why, -EAGAIN, "too many open watches (%zu); retry", all);
-    if (*p->tenant && (own >= shares_one(API_HELD_MAX) || tenants >= shares_all(API_HELD_MAX)))
+    if (*p->tenant &&
+        (own >= shares_one(API_WATCHES_MAX) || tenants >= shares_all(API_WATCHES_MAX)))
         return err_say(why, -EAGAIN,
                        "too many open watches (%zu) for tenant %.*s; the limit is %zu per tenant, "
                        "%zu for all tenants; retry",
-                       own, (int) tenant_len(app) - 1, app, shares_one(API_HELD_MAX),
-                       shares_all(API_HELD_MAX));
+                       own, (int) tenant_len(app) - 1, app, shares_one(API_WATCHES_MAX),
+                       shares_all(API_WATCHES_MAX));
     list_add_tail(&s->held, &p->link);
     return 0;
 }
 
-void held_leave(struct held_place *p) {
+void watch_limit_leave(struct watch_slot *p) {
     list_del(&p->link);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Limits open watches (long-polling requests), because the loop checks each of them in every iteration: API_HELD_MAX
+/* Limits open watches (long-polling requests), because the loop checks each of them in every iteration: API_WATCHES_MAX
  * in total, with shares for each tenant and for all tenants (shares.h). Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_WATCH_LIMIT_H
 #define ORLOP_SCHEDULER_API_WATCH_LIMIT_H
@@ -7,13 +7,14 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/sched.h"
 
-struct held_place {
+struct watch_slot {
     struct list link;
     char tenant[TENANT_FULL_MAX]; /* "<tenant>@" that is charged; "": none */
 };
 
 /* Registers a watch on APP, a full name. -EAGAIN: too many are open. */
-must_use int held_enter(struct sched *s, struct held_place *p, const char *app, struct err *why);
-void held_leave(struct held_place *p);
+must_use int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app,
+                               struct err *why);
+void watch_limit_leave(struct watch_slot *p);
 
 #endif

@@ -39,7 +39,7 @@ struct why {
     struct sched *sched;
     struct describe d;
     const struct snapshots *snapshots;
-    const struct figures *figures; /* NULL: there are none */
+    const struct samples *figures; /* NULL: there are none */
     char *lines[LINES_MAX];
     size_t n;
     bool healthy;
@@ -70,8 +70,8 @@ static void add_log(struct why *w, const struct task *t, int64_t ended_unix_ms) 
 
 /* However it is now. */
 static void explain_restarts(struct why *w, const struct task *t, const char *name) {
-    char text[TOLD_TEXT_MAX];
-    if (!told_restarts(t, w->d.now_ms, text)) return;
+    char text[TASK_REPORT_TEXT_MAX];
+    if (!task_report_restarts(t, w->d.now_ms, text)) return;
     char *line = describe_printf(&w->d, "%s: %s", name, text);
     if (!line) return;
     if (!w->n || !str_eq(w->lines[w->n - 1], line)) say(w, line); /* it may be its trouble */
@@ -133,10 +133,10 @@ static void explain_run(struct why *w, const Orlop__JobRun *m, const struct task
 
 /* Nobody can tell a node that is switched off from one whose disk is gone: people have to. */
 static void explain_lost_disk(struct why *w, const struct task *t, const char *name) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     if (!t->node || t->node->up || t->node->returning_idx || rule_final(t)) return;
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
-    if (!stay_ties(t, what) || !str_starts(what, "volume ")) return;
+    if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
     say(w, describe_printf(&w->d,
                            "%s: waiting for that node. If its disk is lost, `orlop app rollback "
                            "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
@@ -339,13 +339,13 @@ static void explain_job(struct why *w, const struct service *job) {
 }
 
 static void explain_scale(struct why *w, const struct service *svc) {
-    char text[SCALING_TEXT_MAX];
+    char text[AUTOSCALER_TEXT_MAX];
     if (svc->scale.text)
         say(w, describe_printf(&w->d, "%s: scaled %lld s ago %s", svc->name,
                                (long long) (w->d.now_ms - svc->scale.step_ms) / 1000,
                                svc->scale.text));
     if (!w->figures) return;
-    scaling_tell(w->figures, svc, w->d.now_ms, text);
+    autoscaler_describe(w->figures, svc, w->d.now_ms, text);
     say(w, describe_printf(&w->d, "%s: %s", svc->name, text));
 }
 
@@ -487,7 +487,7 @@ static void explain_node_problems(struct why *w, const struct app *a, const stru
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct state *s = w->d.s;
     const struct service *svc = *r->app ? state_service(s, r->app, r->subject) : NULL;
-    const struct task *t = api__spoken_of(s, r->app, r->subject);
+    const struct task *t = api__status_task(s, r->app, r->subject);
     char full[TENANT_FULL_MAX];
     const struct app *a =
         state_app(s, *r->subject ? tenant_beside(r->app, r->subject, full) : r->app);
@@ -532,7 +532,7 @@ void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage
         m.healthy = w.healthy;
         m.logs = w.logs;
         m.n_logs = w.n_logs;
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     } else if (!*r->subject) {
         bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(r->app));
     } else {

@@ -58,13 +58,14 @@ static bool done(const struct write_call *w) {
 
 static void write_applied(void *ctx, int status, uint64_t idx) {
     struct write_call *w = ctx;
-    struct times_work work;
+    struct cpu_budget_work work;
     (void) idx;
     w->proposed = false;
-    times_arrived(w->sched, w->whose);
+    cpu_budget_write_end(w->sched, w->whose);
     /* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
-    if (status == 0) times_take(w->sched, w->whose, TIMES_REQUESTS, w->sched->applied_ns);
-    times_begin(&work, w->whose); /* its warnings take searches */
+    if (status == 0)
+        cpu_budget_charge(w->sched, w->whose, CPU_BUDGET_REQUESTS, w->sched->applied_ns);
+    cpu_budget_begin(&work, w->whose); /* its warnings take searches */
     if (w->stream && (status == 0 || done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)
@@ -72,8 +73,8 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
                  "the disk with the scheduler's log is full; nothing was changed. Stops and "
                  "removals still work; `orlop system df` shows what uses the space");
     else if (w->stream) /* it is done once, whoever is asked again */
-        bus_fail(w->stream, -EAGAIN, UNSURE_TEXT);
-    times_end(w->sched, &work, TIMES_REQUESTS);
+        bus_fail(w->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
+    cpu_budget_end(w->sched, &work, CPU_BUDGET_REQUESTS);
     write_free(w);
 }
 
@@ -87,14 +88,14 @@ static int propose(struct write_call *w, Orlop__Entry__WhatCase what, const Prot
     const char *tenant = apply_tenant_of(&e, buf);
     /* An entry names its tenant by name alone, and the backup may have another one of that name, or none. */
     if (*tenant && s->restoring) return err_say(why, -EAGAIN, "a backup is being restored; retry");
-    if (!times_depart(s, tenant_full(tenant, "", w->whose)))
+    if (!cpu_budget_write_begin(s, tenant_full(tenant, "", w->whose)))
         return err_say(why, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
-                       TIMES_CHANGES_MAX, tenant);
+                       CPU_BUDGET_CHANGES_MAX, tenant);
     int r = apply_admits(&s->state, what, req, why);
     if (!r && (r = sched_propose(s, list, 1, write_applied, w)) < 0)
         (void) err_say(why, r, "the scheduler cannot accept changes now; nothing was changed");
     w->proposed = r == 0;
-    if (r < 0) times_arrived(s, w->whose);
+    if (r < 0) cpu_budget_write_end(s, w->whose);
     return r;
 }
 

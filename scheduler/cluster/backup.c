@@ -50,7 +50,7 @@ static int make(const struct state *s, struct backup *b) {
     struct snapshot_frame frame;
     auto_free uint8_t *state = NULL;
     size_t len;
-    int r = snapshot_encode(s, &state, &len);
+    int r = state_encode(s, &state, &len);
     if (r < 0) return r;
     b->len = sizeof head + sizeof frame + len;
     b->data = mem_alloc(b->len);
@@ -117,7 +117,7 @@ static void restore_applied(void *ctx, int status, uint64_t idx) {
     v.idx = idx;
     m.version = &v;
     if (r->stream && status == 0 && s->inc > r->inc)
-        bus_answer_pb(r->stream, &m.base);
+        bus_respond_pb(r->stream, &m.base);
     else if (r->stream)
         bus_fail(r->stream, status < 0 ? status : -EBADMSG,
                  status < 0
@@ -146,7 +146,7 @@ static int check_data_is_kept(const struct state *s, const ProtobufCBinaryData *
     auto_free struct state *backup = mem_zalloc(sizeof *backup);
     if (!backup) return err_set(why, -ENOMEM, "restore");
     state_init(backup);
-    int r = snapshot_decode_as_of(backup, s->applied_idx, data->data, data->len, why);
+    int r = state_decode_as_of(backup, s->applied_idx, data->data, data->len, why);
     if (!r) r = only_copy_check_restore(s, backup, why);
     state_fini(backup);
     return r == -ENOMEM ? err_set(why, r, "restore") : r;

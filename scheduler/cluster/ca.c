@@ -80,14 +80,14 @@ static void answer_cluster(struct sched *s, struct bus_stream *stream, bool was_
     int r = cert_pin(identities_ca(&s->state)->cert, pin, &err);
     m.pin = (ProtobufCBinaryData){sizeof pin, pin};
     m.was_there = was_there;
-    const Orlop__Members *members = book_members(s->cluster, &a);
+    const Orlop__Members *members = member_list_get(s->cluster, &a);
     if (!r && !members) r = -ENOMEM;
     if (!r) r = fill_cas(&s->state, &a, &m);
     if (!r) r = fill_principals(&s->state, &a, &m);
     if (!r) {
         m.members = members->members;
         m.n_members = members->n_members;
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     } else {
         bus_fail(stream, r, "%s", err.text[0] ? err.text : "out of memory");
     }
@@ -122,7 +122,7 @@ static int new_ca_init(struct new_ca *c, const Orlop__StoredCa *old, int64_t now
     *c = (struct new_ca){.m = ORLOP__STORED_CA__INIT};
     int r = cert_new_key(&c->key, err);
     if (!r) r = cert_new_ca(c->key, &c->cert, err);
-    if (!r) r = cert_look(c->cert, &c->info, err);
+    if (!r) r = cert_inspect(c->cert, &c->info, err);
     if (!r && old) r = cert_cross_sign(c->cert, old->cert, old->key, &c->joined, err);
     if (r < 0) return r;
     c->m.name = c->info.name;
@@ -350,7 +350,7 @@ static bool is_judged(void *ctx, const struct bus_peer *p) {
 }
 
 void ca_hang_up_unknown(struct cluster *c) {
-    bus_hang_up_others(c->sched->bus, is_judged, c->sched);
+    bus_disconnect_unless(c->sched->bus, is_judged, c->sched);
 }
 
 static void renew_own(struct cluster *c, const Orlop__StoredPrincipal *self) {

@@ -39,7 +39,7 @@ static void on_clock_set(void *ctx, int status, uint64_t idx) {
     sched_plan_all(s); /* their wake-up times are in the old time */
 }
 
-void timekeeper_tick(struct sched *s) {
+void clock_sync_tick(struct sched *s) {
     Orlop__EntryClockSet e = ORLOP__ENTRY_CLOCK_SET__INIT;
     if (s->setting_clock || s->state.rules < RULES_CLOCK_HEALS) return;
     int64_t cluster_ms = sched_now_ms(s);

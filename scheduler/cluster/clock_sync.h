@@ -8,6 +8,6 @@
 #include "scheduler/core/sched.h"
 
 /* Once a second on the leader. `s->setting_clock` is true while a correction is in the log. */
-void timekeeper_tick(struct sched *s);
+void clock_sync_tick(struct sched *s);
 
 #endif

@@ -21,7 +21,7 @@
 
 static void on_turn(struct sched_waiter *w) {
     struct cluster *c = container_of(w, struct cluster, waiter);
-    copies_look(&c->copies);
+    image_copies_scan(&c->copies);
     if (!c->identity || c->closing) return;
     cluster__follow_table(c);
     peers_follow(c);
@@ -34,32 +34,32 @@ static void on_minute(uv_timer_t *t) {
     struct cluster *c = t->data;
     if (c->renewed) ca_hang_up_unknown(c); /* those whose handshake was under way then */
     c->renewed = false;
-    if (bystander_is(&c->sched->paths))
+    if (worker_stub_needed(&c->sched->paths))
         (void) kill(getpid(), SIGTERM);
     else
         ca_turn(c);
 }
 
 static void on_peer_beat(struct cluster *c, const struct member *other, struct bus_conn *conn) {
-    if (book_is_joining(c) || members_have_moved(c)) members_greet(c, other, conn);
+    if (member_list_is_joining(c) || members_have_moved(c)) members_greet(c, other, conn);
 }
 
 static const struct cluster_ops ops = {
     .peer_up = members_greet, .peer_beat = on_peer_beat, .beat = members_turn, .minute = on_minute};
 
 static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
-    return book_members(ctx, a);
+    return member_list_get(ctx, a);
 }
 
 /* The book is ahead of the state while the log is replayed: after a join, and after a restart until there is a leader. */
 static bool joined_later(const struct sched *s, const char *name) {
-    const struct member *m = book_find(s->cluster, 0, name);
+    const struct member *m = member_list_find(s->cluster, 0, name);
     return m && m->id >= s->state.next_member;
 }
 
 bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
                         char text[static ERR_TEXT_MAX]) {
-    return copies_lack(&c->copies, svc, digest, text);
+    return image_copies_lack(&c->copies, svc, digest, text);
 }
 
 /* --- life ------------------------------------------------------------------------------------ */
@@ -83,7 +83,7 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     uv_timer_init(s->loop, &c->beat);
     uv_timer_init(s->loop, &c->minute);
     c->beat.data = c->minute.data = c;
-    copies_init(&c->copies, s);
+    image_copies_init(&c->copies, s);
     list_init(&c->searches);
     c->waiter.turn = on_turn;
     sched_add_waiter(s, &c->waiter);
@@ -97,8 +97,8 @@ void cluster_close(struct cluster *c) {
     if (c->closing) return;
     c->closing = true;
     sched_drop_waiter(&c->waiter);
-    copies_close(&c->copies);
-    spread_close(c);
+    image_copies_close(&c->copies);
+    distribute_close(c);
     peers_close(c);
     uv_close((uv_handle_t *) &c->beat, NULL);
     uv_close((uv_handle_t *) &c->minute, NULL);
@@ -106,16 +106,16 @@ void cluster_close(struct cluster *c) {
 
 void cluster_free(struct cluster *c) {
     if (!c) return;
-    copies_fini(&c->copies);
+    image_copies_fini(&c->copies);
     identity_free(c->identity);
     map_fini(&c->notes);
-    pace_fini(&c->renewals);
-    pace_fini(&c->strangers);
+    cert_limit_fini(&c->renewals);
+    cert_limit_fini(&c->strangers);
     mem_free(c);
 }
 
 bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), void *ctx) {
-    const struct member *self = book_find(c, 0, book_name(c));
+    const struct member *self = member_list_find(c, 0, member_list_self(c));
     bool scheduler = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
     if (!scheduler || !self || self->id || c->n_book < 2) return false;
     snprintf(c->log_dir, sizeof c->log_dir, "%s", dir);
@@ -133,7 +133,7 @@ void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     const struct cluster *c = s->cluster;
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     const char *name = peer.name;
-    const struct member *m = book_find(c, 0, name);
+    const struct member *m = member_list_find(c, 0, name);
     if (!c->sched->store)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
     else if (m && m->id == open->from)

@@ -25,7 +25,7 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
 /* There is no leader, and no quorum to elect one. */
 bool cluster_lacks_leader(const struct cluster *c);
 /* Whether the leader's release supports FOR_MEMBER. */
-bool cluster_leader_hears_askers(const struct cluster *c);
+bool cluster_leader_checks_callers(const struct cluster *c);
 
 /* RAFT: accepts a Raft stream from another scheduler. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
@@ -40,7 +40,7 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
 /* The Raft role of NODE's scheduler (NodeInfo.scheduler); "" for a worker node. */
 const char *cluster_role_on(const struct sched *s, const struct store_view *v, const char *node);
 /* Whether V has neither a leader nor a reachable quorum. */
-bool cluster_is_headless(const struct store_view *v);
+bool cluster_lacks_quorum(const struct store_view *v);
 /* Writes a warning about quorum or fault tolerance to BUF; "" if there is none. */
 const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 

@@ -22,7 +22,7 @@ static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
             "this node is no longer a scheduler of its cluster; rejoin with 'orlop join --again'");
     else if (voters < 2 || !c->identity)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
-    else if (!cluster_is_headless(v))
+    else if (!cluster_lacks_quorum(v))
         bus_fail(stream, -EAGAIN,
                  "the cluster has no leader yet: %u of %u schedulers are electing one", heard,
                  voters);
@@ -37,15 +37,15 @@ static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
 bool cluster_lacks_leader(const struct cluster *c) {
     struct store_view v = {0};
     if (c->removed || !c->identity || !c->sched->store) return false;
-    store_look(c->sched->store, &v);
-    return cluster_is_headless(&v);
+    store_get_view(c->sched->store, &v);
+    return cluster_lacks_quorum(&v);
 }
 
 /* The log says so unless it is far behind, and the leader itself unless its greeting is still under way. */
-bool cluster_leader_hears_askers(const struct cluster *c) {
+bool cluster_leader_checks_callers(const struct cluster *c) {
     struct store_view v = {0};
-    if (c->sched->store) store_look(c->sched->store, &v);
-    return c->sched->state.rules >= RULES_ASKERS || peers_hears_askers(c, v.leader);
+    if (c->sched->store) store_get_view(c->sched->store, &v);
+    return c->sched->state.rules >= RULES_ASKERS || peers_checks_callers(c, v.leader);
 }
 
 /* What needs no role counts for nobody's share, and the way to the leader is everybody's: so each address has a pace.
@@ -58,10 +58,10 @@ static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t me
     bool needs_role = method != ORLOP__METHOD__JOIN && method != ORLOP__METHOD__TOKEN_SHOW &&
                       method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END;
     if (needs_role || peer.bears || peer.uid != (uid_t) -1) return true;
-    if (len > BUS_STRANGER_MAX) return false;
+    if (len > BUS_ANON_FRAME_MAX) return false;
     if (method == ORLOP__METHOD__JOIN && join_is_invited(c->sched, body, len)) return true;
     memset(ip.v6 + sizeof ip.v6 / 2, 0, sizeof ip.v6 / 2);
-    return pace_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
+    return cert_limit_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
 }
 
 /* Tenants and nodes pay for their bytes. A viewer has no share: with its largest request the queue stays below what the bus takes. */
@@ -75,7 +75,7 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     static const struct bus_stream_ops nobody = {0};
     struct store_view v = {0};
     struct bus_stream *out;
-    if (c->sched->store) store_look(c->sched->store, &v);
+    if (c->sched->store) store_get_view(c->sched->store, &v);
     /* It would be the second time: who asked us took us for the leader. */
     if (bus_conn_peer(bus_stream_conn(stream)).role == ROLE_SCHEDULER) {
         bus_fail(stream, -EAGAIN, "this scheduler is not the leader");

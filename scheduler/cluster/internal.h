@@ -52,7 +52,7 @@ struct cluster {
     uv_timer_t beat;   /* runs while there are peers */
     uv_timer_t minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
-    struct copies copies;
+    struct image_copies copies;
     struct list searches; /* image_relay.c */
     struct map spreading; /* digest -> struct spread_image */
     uint64_t leader;      /* at the last check */
@@ -67,8 +67,8 @@ struct cluster {
     size_t asked_peer;
 
     struct map notes; /* renew.c: pending proposals */
-    struct pace renewals;
-    struct pace strangers; /* unauthenticated requests: join.c, forward.c */
+    struct cert_limit renewals;
+    struct cert_limit strangers; /* unauthenticated requests: join.c, forward.c */
 
     struct { /* on the leader: the next log encryption key */
         uint8_t key[SEAL_KEY_LEN];

@@ -80,7 +80,7 @@ static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
     struct err err = {0};
     arena_init(&a, 1 << 20);
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
-    m.members = (Orlop__Members *) (uintptr_t) book_members(s->cluster, &a);
+    m.members = (Orlop__Members *) (uintptr_t) member_list_get(s->cluster, &a);
     int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "respond to a join request");
     if (!r) r = sign_issue(&s->state, p, c->request, &cert, &err);
     if (!r && role_of_name(p->role) == ROLE_SCHEDULER) {
@@ -97,7 +97,7 @@ static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
     pools_put(&s->state.pools, &pools);
     if (s->state.pools.chosen) m.pools = &pools;
     if (r == 0)
-        bus_answer_pb(c->stream, &m.base);
+        bus_respond_pb(c->stream, &m.base);
     else
         bus_fail(c->stream, r, "%s", err.text);
     explicit_bzero(key, sizeof key);
@@ -185,7 +185,7 @@ bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
     uint8_t hash[TOKEN_HASH_LEN];
     const Orlop__StoredToken *t;
     struct arena a;
-    arena_init(&a, 2 * BUS_STRANGER_MAX);
+    arena_init(&a, 2 * BUS_ANON_FRAME_MAX);
     const Orlop__JoinRequest *q = arena_unpack(&a, &orlop__join_request__descriptor, body, len);
     bool invited = q && q->secret.len == TOKEN_SECRET_LEN &&
                    find_token(s, q->secret.data, hash, &t, NULL) == 0 && !*t->tenant;
@@ -198,7 +198,7 @@ static bool has_turn(struct sched *s, const Orlop__StoredToken *t, bool over) {
     char id[TOKEN_ID_MAX], who[TENANT_NAME_MAX + TOKEN_ID_MAX + 1];
     if (!over && !*t->tenant) return true;
     snprintf(who, sizeof who, "%s %s", t->tenant, *t->tenant ? "" : token_id(t->hash.data, id));
-    return pace_admits(&s->cluster->strangers, who, clock_mono_ns());
+    return cert_limit_admits(&s->cluster->strangers, who, clock_mono_ns());
 }
 
 void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

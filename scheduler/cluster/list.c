@@ -12,7 +12,7 @@ enum { ANSWER_BYTES = 1 << 20 };
 
 static int fill(const struct cluster *c, const struct store_view *v, struct arena *a,
                 Orlop__MemberListAnswer *ret) {
-    const Orlop__Members *m = book_members(c, a);
+    const Orlop__Members *m = member_list_get(c, a);
     Orlop__MemberInfo *infos = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *infos);
     ret->members = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *ret->members);
     if (!m || !infos || !ret->members) return -ENOMEM;
@@ -37,12 +37,12 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     char text[256];
     (void) req;
     arena_init(&a, ANSWER_BYTES);
-    if (s->store) store_look(s->store, &v);
+    if (s->store) store_get_view(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, text, sizeof text);
     if (fill(s->cluster, &v, &a, &m) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     arena_fini(&a);
 }
 
@@ -76,11 +76,11 @@ static void removal_applied(void *ctx, int status, uint64_t idx) {
     v.idx = idx;
     m.version = &v;
     if (r->stream && status < 0)
-        bus_fail(r->stream, -EAGAIN, UNSURE_TEXT);
+        bus_fail(r->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
     else if (r->stream && state_member(&r->sched->state, r->id))
         bus_fail(r->stream, -EBUSY, "cannot remove the only scheduler; add another one first");
     else if (r->stream)
-        bus_answer_pb(r->stream, &m.base);
+        bus_respond_pb(r->stream, &m.base);
     removal_free(r);
 }
 

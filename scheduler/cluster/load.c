@@ -20,14 +20,14 @@ void cluster__follow_table(struct cluster *c) {
     memcpy(c->book, s->members, sizeof c->book);
     c->n_book = s->n_members;
     c->book_idx = s->members_idx;
-    book_save(c);
+    member_list_save(c);
     peers_sync(c);
-    agents_tell_members(c->sched->agents);
+    agents_send_members(c->sched->agents);
 }
 
 static int open_port(struct cluster *c, struct err *err) {
     char url[32];
-    const struct member *self = book_find(c, 0, book_name(c));
+    const struct member *self = member_list_find(c, 0, member_list_self(c));
     if (!self || !*self->address) return 0;
     snprintf(c->address, sizeof c->address, "%s", self->address);
     if (c->listener) return 0;
@@ -53,7 +53,7 @@ int cluster_load(struct cluster *c, struct err *err) {
     c->identity = id;
     if (identity_info(id)->role != ROLE_SCHEDULER) return 0;
     (void) uv_timer_start(&c->minute, c->ops->minute, MINUTE_MS, MINUTE_MS); /* has a callback */
-    book_load(c);
+    member_list_load(c);
     r = open_port(c, err);
     if (r == 0) peers_sync(c);
     return r;

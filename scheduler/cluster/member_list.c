@@ -10,22 +10,22 @@
 
 enum { BOOK_BUDGET = 1 << 20 };
 
-const char *book_name(const struct cluster *c) {
+const char *member_list_self(const struct cluster *c) {
     return c->identity ? identity_info(c->identity)->name : "";
 }
 
-const struct member *book_find(const struct cluster *c, uint64_t id, const char *node) {
+const struct member *member_list_find(const struct cluster *c, uint64_t id, const char *node) {
     for (size_t i = 0; i < c->n_book; i++)
         if ((id && c->book[i].id == id) || (node && str_eq(c->book[i].node, node)))
             return &c->book[i];
     return NULL;
 }
 
-bool book_is_joining(const struct cluster *c) {
+bool member_list_is_joining(const struct cluster *c) {
     return *c->log_dir != 0;
 }
 
-const Orlop__Members *book_members(const struct cluster *c, struct arena *a) {
+const Orlop__Members *member_list_get(const struct cluster *c, struct arena *a) {
     Orlop__Members *m = arena_alloc(a, sizeof *m);
     Orlop__Member *all = arena_alloc(a, (c->n_book + 1) * sizeof *all);
     Orlop__Member **list = arena_alloc(a, (c->n_book + 1) * sizeof *list);
@@ -42,17 +42,17 @@ const Orlop__Members *book_members(const struct cluster *c, struct arena *a) {
     m->members = list;
     m->n_members = c->n_book;
     struct store_view v = {0};
-    if (c->sched->store) store_look(c->sched->store, &v);
-    const struct member *leader = v.leader ? book_find(c, v.leader, NULL) : NULL;
+    if (c->sched->store) store_get_view(c->sched->store, &v);
+    const struct member *leader = v.leader ? member_list_find(c, v.leader, NULL) : NULL;
     if (leader) m->leader = (char *) (uintptr_t) leader->node;
     return m;
 }
 
-void book_save(const struct cluster *c) {
+void member_list_save(const struct cluster *c) {
     struct arena a;
     struct err err = {0};
     arena_init(&a, BOOK_BUDGET);
-    const Orlop__Members *m = book_members(c, &a);
+    const Orlop__Members *m = member_list_get(c, &a);
     if (!m || members_save(c->dir, m, &err) < 0)
         log_warn("cluster.members", "error=\"%s\"", m ? err.text : "out of memory");
     arena_fini(&a);
@@ -66,19 +66,19 @@ static void add_to_book(struct cluster *c, const Orlop__Member *m) {
     snprintf(b->address, sizeof b->address, "%s", m->address);
 }
 
-void book_take(struct cluster *c, const Orlop__Members *m) {
+void member_list_set(struct cluster *c, const Orlop__Members *m) {
     c->n_book = 0;
     c->book_idx = m->idx;
     for (size_t i = 0; i < m->n_members; i++) add_to_book(c, m->members[i]);
 }
 
-void book_load(struct cluster *c) {
+void member_list_load(struct cluster *c) {
     struct arena a;
     const Orlop__Members *m;
     struct err err = {0};
     arena_init(&a, BOOK_BUDGET);
     int r = members_load(c->dir, &a, &m, &err);
-    if (r == 0 && m->idx >= c->book_idx) book_take(c, m);
+    if (r == 0 && m->idx >= c->book_idx) member_list_set(c, m);
     if (r < 0 && r != -ENOENT) log_warn("cluster.members", "error=\"%s\"", err.text);
     arena_fini(&a);
 }

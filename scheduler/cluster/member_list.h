@@ -6,15 +6,15 @@
 
 #include "internal.h"
 
-const char *book_name(const struct cluster *c); /* of this node */
-const struct member *book_find(const struct cluster *c, uint64_t id, const char *node);
-bool book_is_joining(const struct cluster *c);
-void book_take(struct cluster *c, const Orlop__Members *m);
+const char *member_list_self(const struct cluster *c); /* of this node */
+const struct member *member_list_find(const struct cluster *c, uint64_t id, const char *node);
+bool member_list_is_joining(const struct cluster *c);
+void member_list_set(struct cluster *c, const Orlop__Members *m);
 /* Returns the list, allocated in A. NULL: out of memory. */
-must_use const Orlop__Members *book_members(const struct cluster *c, struct arena *a);
+must_use const Orlop__Members *member_list_get(const struct cluster *c, struct arena *a);
 
 /* Read and write STATE/cluster/members. Failures are logged and leave the list unchanged. */
-void book_load(struct cluster *c);
-void book_save(const struct cluster *c);
+void member_list_load(struct cluster *c);
+void member_list_save(const struct cluster *c);
 
 #endif

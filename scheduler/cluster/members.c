@@ -88,7 +88,7 @@ static void propose_self(struct cluster *c) {
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     if (c->proposing || !*c->address) return;
     m.id = store_id(c->sched->store);
-    m.node = (char *) (uintptr_t) book_name(c);
+    m.node = (char *) (uintptr_t) member_list_self(c);
     m.address = c->address;
     e.member = &m;
     c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, on_proposed, c) == 0;
@@ -101,7 +101,7 @@ void members_turn(struct cluster *c) {
         propose_self(c);
         return;
     }
-    store_look(c->sched->store, &v);
+    store_get_view(c->sched->store, &v);
     if (!v.leading || v.changing) return;
     struct step step = next_step(&c->sched->state, &v);
     if (step.what) take_step(c, &step);
@@ -134,8 +134,8 @@ static void welcome(struct cluster *c, struct bus_stream *stream, const struct m
     arena_init(&a, 1 << 20);
     w.id = m->id;
     w.hears_askers = true;
-    w.members = (Orlop__Members *) (uintptr_t) book_members(c, &a);
-    bus_answer_pb(stream, &w.base);
+    w.members = (Orlop__Members *) (uintptr_t) member_list_get(c, &a);
+    bus_respond_pb(stream, &w.base);
     arena_fini(&a);
 }
 
@@ -235,7 +235,7 @@ static void take_number(struct cluster *c, const Orlop__MemberWelcome *w) {
     }
     log_info("cluster.join", "member=%lu", (unsigned long) w->id);
     *c->log_dir = 0;
-    book_take(c, w->members);
+    member_list_set(c, w->members);
     peers_sync(c);
     c->joined(c->joined_ctx);
     peers_connect(c);
@@ -246,8 +246,8 @@ static void greeted(void *ctx, struct bus_stream *stream, const uint8_t *data, s
     struct arena a;
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
-    if (w && w->hears_askers) peers_note_hears_askers(c, bus_stream_conn(stream));
-    if (w && w->id && w->members && book_is_joining(c) && !c->closing) take_number(c, w);
+    if (w && w->hears_askers) peers_set_checks_callers(c, bus_stream_conn(stream));
+    if (w && w->id && w->members && member_list_is_joining(c) && !c->closing) take_number(c, w);
     arena_fini(&a);
 }
 
@@ -262,7 +262,7 @@ static bool is_led(const struct store_view *v) {
 static void stand_back(struct cluster *c, const char *why) {
     struct store_view v = {0};
     if (!c->sched->store || c->removed) return;
-    store_look(c->sched->store, &v);
+    store_get_view(c->sched->store, &v);
     log_error("cluster.removed", "why=\"%s\" next=\"%s\"", why,
               is_led(&v) ? "ignore it, as this scheduler has a leader"
                          : "this scheduler stops participating");
@@ -289,7 +289,7 @@ static void look_where_we_are(struct cluster *c, const struct member *other) {
     const char *port;
     host_of(c->address, host, &port);
     host_of(other->address, there, NULL);
-    if (host_is_here(host) || !host_towards(there, &here)) return;
+    if (host_is_local(host) || !host_source_ip(there, &here)) return;
     snprintf(moved, sizeof moved, host_is_v6(&here) ? "[%s]%s" : "%s%s", host_from_ip(&here, text),
              port);
     log_info("cluster.moved", "from=\"%s\" to=\"%s\"", c->address, moved);
@@ -297,7 +297,7 @@ static void look_where_we_are(struct cluster *c, const struct member *other) {
 }
 
 bool members_have_moved(const struct cluster *c) {
-    const struct member *self = book_find(c, 0, book_name(c));
+    const struct member *self = member_list_find(c, 0, member_list_self(c));
     return self && !str_eq(self->address, c->address);
 }
 
@@ -306,7 +306,7 @@ static int send_hello(struct cluster *c, const struct member *other, struct bus_
     Orlop__MemberHello m = ORLOP__MEMBER_HELLO__INIT;
     struct bus_stream *stream;
     look_where_we_are(c, other);
-    m.id = book_is_joining(c) ? 0 : store_id(c->sched->store);
+    m.id = member_list_is_joining(c) ? 0 : store_id(c->sched->store);
     m.address = c->address;
     return bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, ops, c, &stream);
 }
@@ -324,7 +324,7 @@ static void id_request_closed(void *ctx, struct bus_stream *stream, const struct
  * time, because a second id would invalidate the first. */
 static void request_id(struct cluster *c, size_t first_peer) {
     static const struct bus_stream_ops ops = {.data = greeted, .closed = id_request_closed};
-    if (!book_is_joining(c) || c->closing) return;
+    if (!member_list_is_joining(c) || c->closing) return;
     for (size_t i = first_peer; i < STATE_MEMBERS_MAX && !c->asking; i++) {
         const struct peer *p = &c->peers[i];
         c->asked_peer = i;
@@ -334,7 +334,7 @@ static void request_id(struct cluster *c, size_t first_peer) {
 
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn) {
     static const struct bus_stream_ops ops = {.data = greeted, .closed = greeting_closed};
-    if (book_is_joining(c))
+    if (member_list_is_joining(c))
         request_id(c, 0);
     else if (c->sched->store)
         (void) send_hello(c, other, conn, &ops); /* the next connection sends it again */

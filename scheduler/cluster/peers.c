@@ -107,7 +107,7 @@ static void on_beat(uv_timer_t *t) {
     struct cluster *c = t->data;
     struct store_view v = {0};
     int64_t now = clock_mono_ms();
-    if (c->sched->store) store_look(c->sched->store, &v);
+    if (c->sched->store) store_get_view(c->sched->store, &v);
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
         if (!*p->member.node) continue;
@@ -124,7 +124,7 @@ static void on_beat(uv_timer_t *t) {
 }
 
 static bool is_wanted(const struct cluster *c, const struct peer *p) {
-    const struct member *m = book_find(c, 0, p->member.node);
+    const struct member *m = member_list_find(c, 0, p->member.node);
     return m && m->id == p->member.id && str_eq(m->address, p->member.address);
 }
 
@@ -147,7 +147,7 @@ void peers_sync(struct cluster *c) {
     }
     for (size_t i = 0; i < c->n_book; i++) {
         const struct member *m = &c->book[i];
-        if (!*m->address || str_eq(m->node, book_name(c))) continue;
+        if (!*m->address || str_eq(m->node, member_list_self(c))) continue;
         any = true;
         struct peer *p = free_place(c, m);
         if (!p) continue;
@@ -162,7 +162,7 @@ void peers_sync(struct cluster *c) {
 
 void peers_follow(struct cluster *c) {
     struct store_view v = {0};
-    if (c->sched->store) store_look(c->sched->store, &v);
+    if (c->sched->store) store_get_view(c->sched->store, &v);
     if (!v.leader || v.leader == c->leader) return;
     uint64_t last = c->leader;
     c->leader = v.leader;
@@ -185,12 +185,12 @@ void peers_close(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) hang_up(c, &c->peers[i]);
 }
 
-void peers_note_hears_askers(struct cluster *c, const struct bus_conn *conn) {
+void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn) {
     struct peer *p = peer_of(c, conn);
     if (p) p->hears_askers = true;
 }
 
-bool peers_hears_askers(const struct cluster *c, uint64_t id) {
+bool peers_checks_callers(const struct cluster *c, uint64_t id) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
         if (c->peers[i].up && c->peers[i].member.id == id) return c->peers[i].hears_askers;
     return false;

@@ -12,7 +12,7 @@ void peers_connect(struct cluster *c); /* hands the connections to Raft once the
 void peers_close(struct cluster *c);
 /* The connection for non-Raft requests; NULL if it is down. */
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id);
-void peers_note_hears_askers(struct cluster *c, const struct bus_conn *conn);
-bool peers_hears_askers(const struct cluster *c, uint64_t id);
+void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn);
+bool peers_checks_callers(const struct cluster *c, uint64_t id);
 
 #endif

@@ -12,7 +12,7 @@ static unsigned count_votes(const struct store_view *v, bool heard) {
     return n;
 }
 
-bool cluster_is_headless(const struct store_view *v) {
+bool cluster_lacks_quorum(const struct store_view *v) {
     unsigned voters = count_votes(v, false);
     return !v->leading && !v->leader && voters > 1 && count_votes(v, true) <= voters / 2;
 }
@@ -20,7 +20,7 @@ bool cluster_is_headless(const struct store_view *v) {
 const char *cluster_note(const struct store_view *v, char *buf, size_t size) {
     unsigned voters = count_votes(v, false), learners = (unsigned) v->n - voters;
     *buf = 0;
-    if (cluster_is_headless(v))
+    if (cluster_lacks_quorum(v))
         snprintf(buf, size,
                  "the cluster has no leader: %u of %u schedulers are reachable, %u are needed. "
                  "This is the last known state; containers keep running",

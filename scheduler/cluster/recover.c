@@ -29,7 +29,7 @@ static void list_unnamed(const struct cluster *c, const Orlop__MemberRecoverRequ
                          struct buf *ret) {
     for (size_t i = 0; i < c->n_book; i++) {
         const char *node = c->book[i].node;
-        if (str_eq(node, book_name(c)) || is_named(q, node)) continue;
+        if (str_eq(node, member_list_self(c)) || is_named(q, node)) continue;
         buf_printf(ret, "%s%s", ret->len ? ", " : "", node);
     }
 }
@@ -46,7 +46,7 @@ static int check(const struct cluster *c, const struct store_view *v,
                            "scheduler %s is still reachable; shut it down permanently first",
                            c->book[i].node);
     for (size_t i = 0; i < q->n_lost; i++)
-        if (!book_find(c, 0, q->lost[i]) || str_eq(q->lost[i], book_name(c)))
+        if (!member_list_find(c, 0, q->lost[i]) || str_eq(q->lost[i], member_list_self(c)))
             return err_say(why, -ENOENT, "%s is not one of the other schedulers", q->lost[i]);
     struct buf names;
     buf_init(&names, ERR_TEXT_MAX);
@@ -64,7 +64,7 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
     Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
     struct store_view v = {0};
     struct err why = {0};
-    if (s->store) store_look(s->store, &v);
+    if (s->store) store_get_view(s->store, &v);
     int r = check(s->cluster, &v, (const void *) req, &why);
     if (r == 0 && bus_conn_peer(bus_stream_conn(stream)).uid == (uid_t) -1)
         r = err_say(&why, -EPERM,
@@ -76,6 +76,6 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
         return;
     }
     log_warn("cluster.recover", "next=\"restart as the only scheduler\"");
-    bus_answer_pb(stream, &m.base);
+    bus_respond_pb(stream, &m.base);
     (void) raise(SIGTERM); /* the end in order; the anchor starts the next one */
 }

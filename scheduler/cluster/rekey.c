@@ -43,7 +43,7 @@ static void on_told(void *ctx, struct bus_stream *stream, const struct err *err)
 
 /* Who has the older CA's key can still answer under any name: only the log knows the keys of members. */
 static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
-    const struct member *m = book_find(c, 0, node);
+    const struct member *m = member_list_find(c, 0, node);
     struct bus_conn *conn = m ? peers_conn(c, m->id) : NULL;
     const Orlop__StoredPrincipal *row;
     if (!conn) return NULL;
@@ -56,7 +56,7 @@ static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t 
     const Orlop__StoredPrincipal *p;
     while ((p = identities_next(&c->sched->state.identities.principals, i)))
         if (!p->removed_unix_ms && role_of_name(p->role) == ROLE_SCHEDULER &&
-            !str_eq(p->name, book_name(c)))
+            !str_eq(p->name, member_list_self(c)))
             return p;
     return NULL;
 }
@@ -123,5 +123,5 @@ void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     if (r < 0)
         bus_fail(stream, r, "%s", err.code ? err.text : "the key must be 32 bytes");
     else
-        bus_answer_pb(stream, &yes.base);
+        bus_respond_pb(stream, &yes.base);
 }

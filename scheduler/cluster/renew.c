@@ -52,7 +52,7 @@ static int tell_leader(const struct sched *s, const Orlop__StoredPrincipal *p, c
     struct store_view v = {0};
     struct bus_stream *out;
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
-    if (s->store) store_look(s->store, &v);
+    if (s->store) store_get_view(s->store, &v);
     struct bus_conn *leader = v.leader ? peers_conn(s->cluster, v.leader) : NULL;
     q.name = p->name;
     q.ca = (char *) (uintptr_t) n->ca;
@@ -109,7 +109,7 @@ void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca
     if (r < 0) log_debug("identity.note", "name=\"%s\" error=%d", p->name, r);
 }
 
-void renew_meet(struct sched *s, const struct bus_peer *peer) {
+void renew_record_key(struct sched *s, const struct bus_peer *peer) {
     if (peer->role == ROLE_NONE || !keys_count(s)) return;
     const Orlop__StoredPrincipal *p = identities_find(&s->state, peer->name);
     if (p && p->id == peer->id && !identities_knows_keys(p)) renew_note(s, p, "", peer->key, false);
@@ -147,7 +147,7 @@ static void answer(const struct sched *s, struct bus_stream *stream,
     m.role = p->role;
     m.time_unix_ms = clock_unix_ms();
     if (cert) m.cert = cert;
-    bus_answer_pb(stream, &m.base);
+    bus_respond_pb(stream, &m.base);
 }
 
 /* One that waits for the log. */
@@ -245,7 +245,7 @@ static void take_note(struct sched *s, struct bus_stream *stream, const struct b
 static int check_pace(struct sched *s, const Orlop__StoredPrincipal *p, struct err *why) {
     char who[CERT_NAME_MAX + TENANT_NAME_MAX];
     snprintf(who, sizeof who, "%s %s", p->tenant, *p->tenant ? "" : p->name);
-    if (pace_admits(&s->cluster->renewals, who, clock_mono_ns())) return 0;
+    if (cert_limit_admits(&s->cluster->renewals, who, clock_mono_ns())) return 0;
     return err_say(why, -EBUSY,
                    "too many certificate renewals; the current certificate stays in use");
 }

@@ -16,6 +16,6 @@ void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca
                 const uint8_t key[static CERT_KEY_LEN], bool keeps);
 
 /* Records the key of an authorized PEER whose record, from an older release, lacks one. */
-void renew_meet(struct sched *s, const struct bus_peer *peer);
+void renew_record_key(struct sched *s, const struct bus_peer *peer);
 
 #endif

@@ -21,7 +21,7 @@ struct bystander {
     uv_signal_t signals[2];
 };
 
-bool bystander_is(const struct paths *paths) {
+bool worker_stub_needed(const struct paths *paths) {
     char dir[PATHS_FULL_MAX];
     struct identity *id;
     if (identity_load(paths_state(paths, "cluster", dir), &id, NULL) < 0) return false;
@@ -75,7 +75,7 @@ static int watch_signals(uv_loop_t *loop, struct bystander *b) {
     return r;
 }
 
-int bystander_run(uv_loop_t *loop, const struct paths *paths, struct err *err) {
+int worker_stub_run(uv_loop_t *loop, const struct paths *paths, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
     char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
     struct bystander b = {0};
@@ -86,7 +86,7 @@ int bystander_run(uv_loop_t *loop, const struct paths *paths, struct err *err) {
     if (r < 0) return err_set(err, r, "start the bus");
     r = bus_listen(b.bus, url, &ops, &b, NULL, err);
     if (r < 0) return r; /* the process ends */
-    group_let_in(paths);
+    group_grant_access(paths);
     log_info("scheduler.bystander", "state=\"%s\"", paths->state);
     return uv_run(loop, UV_RUN_DEFAULT);
 }

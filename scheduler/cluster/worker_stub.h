@@ -10,7 +10,7 @@
 #include "proto/base/paths.h"
 
 /* Whether STATE/cluster identifies this node as a worker node. */
-bool bystander_is(const struct paths *paths);
-must_use int bystander_run(uv_loop_t *loop, const struct paths *paths, struct err *err);
+bool worker_stub_needed(const struct paths *paths);
+must_use int worker_stub_run(uv_loop_t *loop, const struct paths *paths, struct err *err);
 
 #endif

@@ -7,35 +7,36 @@
 
 #include "sched.h"
 
-enum times_kind {
-    TIMES_REQUESTS, /* including applying their writes */
-    TIMES_WAITERS,  /* log and event followers, and watches */
-    TIMES_PLANS,
-    TIMES_SWAPS, /* rollbacks, clones and moves */
-    TIMES__COUNT,
+enum cpu_budget_kind {
+    CPU_BUDGET_REQUESTS, /* including applying their writes */
+    CPU_BUDGET_WAITERS,  /* log and event followers, and watches */
+    CPU_BUDGET_PLANS,
+    CPU_BUDGET_SWAPS, /* rollbacks, clones and moves */
+    CPU_BUDGET__COUNT,
 };
 
 /* OF is always an app's full name or "<tenant>@". Work outside tenants is neither measured nor throttled. */
 
 /* Returns the required delay, or 0. Throttling emits an event at most once a minute. */
-int64_t times_wait_ms(struct sched *s, const char *of, enum times_kind kind);
-void times_take(struct sched *s, const char *of, enum times_kind kind, int64_t spent_ns);
+int64_t cpu_budget_wait_ms(struct sched *s, const char *of, enum cpu_budget_kind kind);
+void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kind,
+                       int64_t spent_ns);
 
 /* Limits writes in flight, since their cost is only known once applied. False: at the limit. After true, call
- * times_arrived. */
-enum { TIMES_CHANGES_MAX = 8 };
-must_use bool times_depart(struct sched *s, const char *of);
-void times_arrived(struct sched *s, const char *of);
+ * cpu_budget_write_end. */
+enum { CPU_BUDGET_CHANGES_MAX = 8 };
+must_use bool cpu_budget_write_begin(struct sched *s, const char *of);
+void cpu_budget_write_end(struct sched *s, const char *of);
 
 /* Measures a piece of work, which may free OF. */
-struct times_work {
+struct cpu_budget_work {
     char of[TENANT_NAME_MAX + 1];
     int64_t began_ns;
 };
-void times_begin(struct times_work *w, const char *of);
-void times_end(struct sched *s, const struct times_work *w, enum times_kind kind);
+void cpu_budget_begin(struct cpu_budget_work *w, const char *of);
+void cpu_budget_end(struct sched *s, const struct cpu_budget_work *w, enum cpu_budget_kind kind);
 
-int64_t times_cpu_ns(void); /* of this thread */
-void times_fini(struct sched *s);
+int64_t cpu_budget_now_ns(void); /* of this thread */
+void cpu_budget_fini(struct sched *s);
 
 #endif

@@ -149,7 +149,7 @@ const char *events_kind(const struct change *c) {
 
 const char *events_kind_at(size_t i) {
     enum { STATES = ORLOP__TASK_STATE__ORPHANED + 1, CHANGES = 256 };
-    /* Those that depend on more than the change, and those of events_tell. */
+    /* Those that depend on more than the change, and those of events_emit. */
     static const char *const others[] = {
         "task.paused",          "task.unpaused",  "task.healthy",    "task.unhealthy",
         "task.health_starting", "image.pulled",   "image.imported",  "image.tagged",
@@ -183,7 +183,7 @@ static void write_text(struct event *e, const struct change *c) {
 
 static int32_t end_signal(const struct task *t) {
     int number = t->more->orders.kill ? SIGKILL : t->more->orders.stop_signal;
-    if (!number) number = words_signal(t->def->def->stop_signal, NULL);
+    if (!number) number = os_signal(t->def->def->stop_signal, NULL);
     return number > 0 ? number : 0;
 }
 
@@ -288,7 +288,7 @@ static void note_labels(struct event *ev, const struct change *c) {
     buf_fini(&b);
 }
 
-void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
+void events_emit(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text) {
     struct event *ev = make_room(e, owner_of(of), NULL);
     *ev = (struct event){.number = e->next++, .time_ms = time_ms, .local = true};

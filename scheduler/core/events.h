@@ -19,7 +19,7 @@ void events_note(struct events *e, const struct change *c);
 /* For recurring events: when the buffer is full, evicts an earlier one with the same text. */
 void events_repeat(struct events *e, const struct change *c);
 /* Records a node's unlogged operation on the image or volume NAME. OF has the form of an app name, or is "". */
-void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
+void events_emit(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text);
 void events_problem(struct events *e, const Orlop__Problem *m, bool open, int64_t time_ms);
 

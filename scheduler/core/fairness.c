@@ -7,17 +7,17 @@
 
 /* 0: W has had its turn, and may be gone. Else how long it has to wait. Who no longer leads tells everybody at once. */
 static int64_t look(struct sched *s, struct sched_waiter *w) {
-    struct times_work work;
+    struct cpu_budget_work work;
     const char *app = w->app ? w->app : "";
-    int64_t wait_ms = s->ready ? times_wait_ms(s, app, TIMES_WAITERS) : 0;
+    int64_t wait_ms = s->ready ? cpu_budget_wait_ms(s, app, CPU_BUDGET_WAITERS) : 0;
     if (wait_ms) return wait_ms;
-    times_begin(&work, app);
+    cpu_budget_begin(&work, app);
     w->turn(w);
-    times_end(s, &work, TIMES_WAITERS);
+    cpu_budget_end(s, &work, CPU_BUDGET_WAITERS);
     return 0;
 }
 
-void turns_look(struct sched *s) {
+void fairness_run_waiters(struct sched *s) {
     struct list later;
     int64_t first_ms = INT64_MAX;
     list_init(&later);
@@ -38,7 +38,7 @@ void turns_look(struct sched *s) {
     s->look_ms = first_ms == INT64_MAX ? INT64_MAX : sched_now_ms(s) + first_ms;
 }
 
-void turns_look_at(struct sched *s, struct sched_waiter *w) {
+void fairness_run_waiter(struct sched *s, struct sched_waiter *w) {
     if (look(s, w)) sched__soon(s);
 }
 
@@ -48,7 +48,7 @@ static void put_off(struct sched *s, int64_t now_ms) {
     void *value;
     for (size_t i = 0; map_len(&s->tenants_times) && map_next(&s->apps, &i, &name, &value);) {
         struct app_work *w = value;
-        int64_t wait_ms = w->dirty ? times_wait_ms(s, name, TIMES_PLANS) : 0;
+        int64_t wait_ms = w->dirty ? cpu_budget_wait_ms(s, name, CPU_BUDGET_PLANS) : 0;
         if (!wait_ms) continue;
         w->dirty = false;
         w->wake_ms = now_ms + wait_ms;
@@ -57,12 +57,12 @@ static void put_off(struct sched *s, int64_t now_ms) {
 
 static void plan_one(struct sched *s, struct plan *p, const char *name, struct app_work *w) {
     const struct app *a = state_app(&s->state, name);
-    struct times_work work;
+    struct cpu_budget_work work;
     size_t before = p->n;
     p->wake_ms = INT64_MAX;
-    times_begin(&work, name);
+    cpu_budget_begin(&work, name);
     if (a && plan_app(p, a) < 0) sched_die("out of memory for a plan");
-    times_end(s, &work, TIMES_PLANS);
+    cpu_budget_end(s, &work, CPU_BUDGET_PLANS);
     w->dirty = p->full;
     w->planned = p->n > before;
     w->wake_ms = p->wake_ms;
@@ -79,7 +79,7 @@ static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to
     }
 }
 
-void turns_plan(struct sched *s, struct plan *p) {
+void fairness_plan(struct sched *s, struct plan *p) {
     size_t from = s->plan_from;
     s->plan_from = 0;
     put_off(s, p->now_ms);

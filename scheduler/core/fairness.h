@@ -9,10 +9,10 @@
 struct plan;
 
 /* Runs all waiters, and sets sched.look_ms for deferred ones. */
-void turns_look(struct sched *s);
+void fairness_run_waiters(struct sched *s);
 /* Runs only W: now, or as soon as its budget allows. */
-void turns_look_at(struct sched *s, struct sched_waiter *w);
+void fairness_run_waiter(struct sched *s, struct sched_waiter *w);
 /* Plans the dirty apps. Those that do not fit into P stay dirty; deferred ones get a wake-up time. */
-void turns_plan(struct sched *s, struct plan *p);
+void fairness_plan(struct sched *s, struct plan *p);
 
 #endif

@@ -82,7 +82,7 @@ bool group_has(uid_t uid) {
     return group && passwd && group_parse_member(group, passwd, uid);
 }
 
-void group_let_in(const struct paths *p) {
+void group_grant_access(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     auto_free char *group = read_text("/etc/group");
     long gid = group ? group_parse_id(group) : -1;

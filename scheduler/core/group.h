@@ -10,7 +10,7 @@
 #include "proto/base/paths.h"
 
 /* Gives the group access to api.sock, and search permission on RUN. */
-void group_let_in(const struct paths *p);
+void group_grant_access(const struct paths *p);
 bool group_has(uid_t uid);
 
 /* Parse the contents of /etc/group and /etc/passwd. -1: no such group. */

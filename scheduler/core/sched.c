@@ -31,7 +31,7 @@ int64_t sched_now_ms(struct sched *s) {
  * as at the first start after an upgrade, starting matters more. */
 int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
     struct err err = {0};
-    int r = s->seal ? seal_close(s->seal, data, len, &err) : 0;
+    int r = s->seal ? seal_encrypt(s->seal, data, len, &err) : 0;
     if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"write it unencrypted\"", err.text);
     return r == -ENOMEM ? r : 0;
 }
@@ -45,7 +45,7 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     size_t len;
     auto_free uint8_t *data = pb_pack(&b.base, &len);
     if (!data) return -ENOMEM;
-    (void) mend_texts(b.base.descriptor, data, len);
+    (void) sanitize_strings(b.base.descriptor, data, len);
     int r = sched__seal(s, &data, &len);
     if (r < 0) return r;
     enum urgency u = urgency_of(&s->state, entries, n);

@@ -15,9 +15,9 @@
 
 struct agents;
 struct cluster;
-struct couriers;
+struct notifier;
 struct events;
-struct figures;
+struct samples;
 struct http_port;
 struct methods;
 struct problems;
@@ -50,9 +50,9 @@ struct sched {
     bool (*joined_later)(const struct sched *s, const char *name);
     struct events *events;
     struct problems *problems;     /* problems/problems.h */
-    struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
+    struct notifier *couriers;     /* of webhooks; NULL: nothing is sent */
     struct http_port *http;        /* listeners/http_port.h; NULL: none */
-    const struct figures *figures; /* owned by periodic.c; may be NULL */
+    const struct samples *figures; /* owned by periodic.c; may be NULL */
     struct snapshots *snapshots;   /* owned by periodic.c */
     struct seal *seal;             /* NULL: the log is not encrypted */
 
@@ -91,12 +91,12 @@ struct sched {
     struct map tenants_times;        /* tenant -> CPU budget: cpu_budget.h */
     struct shares_time tenants_time; /* budget of all tenants together */
     int64_t
-        applying_ns; /* times_cpu_ns at the last change of the entry that is being applied; 0: not measured */
+        applying_ns; /* cpu_budget_now_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */
     struct map tenants_images; /* tenant -> allowed images: images/image_access.h */
     struct list event_readers; /* api/events.c */
-    struct list gatherings;    /* struct share: fanout/gather.h */
-    struct list rounds;        /* struct share: fan-outs of tenants and viewers */
+    struct list gatherings;    /* struct fair_share: fanout/gather.h */
+    struct list rounds;        /* struct fair_share: fan-outs of tenants and viewers */
     struct map rounds_bytes;   /* "<caller>/<node>" -> buffered bytes of a worker node */
     struct map boards;         /* tenant -> overview feed with readers: api/overview.c */
     unsigned listings;         /* api/container_list.c */

@@ -26,7 +26,7 @@ enum {
 
 static const struct bus_stream_ops nobody = {0};
 
-const char *route_here(const struct sched *s, struct bus_stream *stream) {
+const char *forward_local_node(const struct sched *s, struct bus_stream *stream) {
     const struct bus_peer p = bus_conn_peer(bus_stream_conn(stream));
     if (p.role == ROLE_SCHEDULER) { /* it passes on what people ask on its machine */
         const struct node *n = state_node(&s->state, p.name);
@@ -57,7 +57,7 @@ static void fail_unheard(const struct sched *s, struct bus_stream *stream, uint3
 
 /* --- one ------------------------------------------------------------------------------------- */
 
-bool route_trusts(const struct sched *s, const char *node) {
+bool forward_is_trusted(const struct sched *s, const char *node) {
     const char *own = agents_own_node(s->agents);
     return (own && str_eq(own, node)) || state_member_on(&s->state, node);
 }
@@ -69,7 +69,7 @@ static const char *any_node(const struct sched *s, bool trusted) {
     void *value;
     for (size_t i = 0; !best && map_next(&s->state.nodes, &i, NULL, &value);) {
         const char *name = ((const struct node *) value)->name;
-        if (agents_conn(s->agents, name) && route_trusts(s, name)) best = name;
+        if (agents_conn(s->agents, name) && forward_is_trusted(s, name)) best = name;
     }
     for (size_t i = 0; !best && !trusted && map_next(&s->state.nodes, &i, NULL, &value);) {
         const char *name = ((const struct node *) value)->name;
@@ -78,7 +78,7 @@ static const char *any_node(const struct sched *s, bool trusted) {
     return best;
 }
 
-const char *route_trusted_node(const struct sched *s) {
+const char *forward_trusted_node(const struct sched *s) {
     return any_node(s, true);
 }
 
@@ -88,8 +88,8 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
     if (*node && agents_conn(s->agents, node)) return node;
     if (*node) {
         const struct node *n = state_node(&s->state, node);
-        char down[TOLD_TEXT_MAX];
-        if (n && told_down(n, clock_unix_ms(), down))
+        char down[TASK_REPORT_TEXT_MAX];
+        if (n && task_report_down(n, clock_unix_ms(), down))
             bus_fail(stream, unheard(s, n, method),
                      "node %s, so its containers and files are unreachable. Start the node; `orlop "
                      "status` shows what to do if it is lost",
@@ -100,7 +100,7 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
                      node);
         return NULL;
     }
-    const char *own = route_here(s, stream);
+    const char *own = forward_local_node(s, stream);
     if (!own || !agents_conn(s->agents, own))
         own = any_node(s, row_of(s, method)->by == BY_TRUSTED_NODE);
     if (!own) fail_unheard(s, stream, method);
@@ -122,13 +122,13 @@ static struct bus_stream *join(struct sched *s, struct bus_stream *stream, const
     return out;
 }
 
-void route_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-               const ProtobufCMessage *req) {
+void forward_to_node(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
+                     const ProtobufCMessage *req) {
     (void) join(s, stream, choose(s, stream, node, method), method, req);
 }
 
 struct listener {
-    route_heard heard;
+    forward_observer heard;
     void *ctx;
     char node[CHECK_NAME_MAX + 1];
 };
@@ -147,8 +147,8 @@ static void on_silence(void *ctx, struct bus_stream *stream, const struct err *e
     mem_free(l);
 }
 
-void route_overheard(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                     const ProtobufCMessage *req, route_heard heard, void *ctx) {
+void forward_observed(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
+                      const ProtobufCMessage *req, forward_observer heard, void *ctx) {
     static const struct bus_stream_ops ops = {.data = on_heard, .closed = on_silence};
     struct listener *l = mem_alloc(sizeof *l);
     node = choose(s, stream, node, method);
@@ -160,7 +160,7 @@ void route_overheard(struct sched *s, struct bus_stream *stream, const char *nod
     }
     *l = (struct listener){.heard = heard, .ctx = ctx};
     snprintf(l->node, sizeof l->node, "%s", node);
-    bus_overhear(out, &ops, l);
+    bus_observe(out, &ops, l);
 }
 
 /* --- all ------------------------------------------------------------------------------------- */
@@ -193,9 +193,9 @@ struct round {
     struct bus_stream *client; /* NULL: gone, or served */
     bool all;                  /* not one that was named */
     uint32_t method;
-    const struct route_kind *kind;
-    struct route_kind as_it_is; /* KIND, where there is one node */
-    route_then then;            /* NULL: the client is answered */
+    const struct fanout_ops *kind;
+    struct fanout_ops as_it_is; /* KIND, where there is one node */
+    fanout_cb then;             /* NULL: the client is answered */
     void *ctx;
     const char *by;     /* who has done it first */
     struct arena arena; /* the request, names of nodes, answers */
@@ -204,14 +204,14 @@ struct round {
     size_t n, next, open, answers;
     struct map seen;
     struct err err; /* the worst */
-    struct ask asks[ROUTE_AT_ONCE];
+    struct ask asks[FANOUT_CONCURRENCY];
     const char *silent;  /* a node that is not waited for any more */
     uv_timer_t look;     /* for such ones */
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
     struct part *parts;  /* they come last, when it is known what fits */
     size_t n_parts;
     struct kept *kept;
-    struct share share; /* of a tenant's list or an onlooker; `app` says whose any round is */
+    struct fair_share share; /* of a tenant's list or an onlooker; `app` says whose any round is */
 };
 
 /* M's text of that name; NULL: it has none. */
@@ -246,7 +246,7 @@ static void forget_kept(struct round *r) {
 static void free_if_over(struct round *r) {
     uv_handle_t *look = (uv_handle_t *) &r->look;
     if (r->client || r->open || uv_is_closing(look)) return;
-    share_give(&r->share);
+    fair_share_release(&r->share);
     forget_kept(r);
     uv_close(look, on_look_closed);
 }
@@ -363,7 +363,7 @@ static void answer(struct round *r, struct bus_stream *client) {
     else if (e < 0)
         bus_fail(client, e, "out of memory");
     else
-        bus_answer_pb(client, r->sum);
+        bus_respond_pb(client, r->sum);
 }
 
 static void serve(struct round *r) {
@@ -371,10 +371,10 @@ static void serve(struct round *r) {
     r->client = NULL;
     bus_stream_accept(client, &nobody, NULL);
     if (r->then)
-        r->then(r->ctx, client, &(struct route_result){r->by, r->sum, r->err});
+        r->then(r->ctx, client, &(struct fanout_result){r->by, r->sum, r->err});
     else
         answer(r, client);
-    for (size_t i = 0; i < ROUTE_AT_ONCE; i++)
+    for (size_t i = 0; i < FANOUT_CONCURRENCY; i++)
         if (r->asks[i].stream) bus_cancel(r->asks[i].stream);
 }
 
@@ -411,7 +411,7 @@ static int admit_answer(const struct ask *a, const uint8_t *body, size_t len, st
 static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     struct round *r = a->round;
     struct err why = {0};
-    if (len && !route_trusts(r->sched, a->node) && admit_answer(a, body, len, &why) < 0) {
+    if (len && !forward_is_trusted(r->sched, a->node) && admit_answer(a, body, len, &why) < 0) {
         note_error_of(a, &why);
         return;
     }
@@ -433,7 +433,7 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, a->node);
     r->answers++;
-    if (!r->by || (!a->plain && !route_trusts(r->sched, r->by))) r->by = a->node;
+    if (!r->by || (!a->plain && !forward_is_trusted(r->sched, r->by))) r->by = a->node;
     if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, a->node);
     if (e) (void) err_say(&r->err, e, "out of memory");
     if (r->kind->first || e) {
@@ -445,13 +445,13 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
 static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct ask *a = ctx;
     struct round *r = a->round;
-    struct times_work work;
+    struct cpu_budget_work work;
     (void) stream;
     if (!r->client || a->answered) return;
     a->answered = true;
-    times_begin(&work, r->share.app);
+    cpu_budget_begin(&work, r->share.app);
     take_answer(a, body, len);
-    times_end(r->sched, &work, TIMES_REQUESTS);
+    cpu_budget_end(r->sched, &work, CPU_BUDGET_REQUESTS);
 }
 
 /* A node that is connected may never answer: it hangs, or somebody else has it. Its word is taken for that of one
@@ -460,10 +460,10 @@ static void look_for_silent(uv_timer_t *t) {
     struct round *r = t->data;
     int64_t now = clock_mono_ms();
     bool quick = row_of(r->sched, r->method)->node == NODE_QUICK;
-    for (size_t i = 0; i < ROUTE_AT_ONCE; i++) {
+    for (size_t i = 0; i < FANOUT_CONCURRENCY; i++) {
         struct ask *a = &r->asks[i];
         if (!a->stream || !(quick || a->plain)) continue;
-        if (now - a->since_ms < (quick ? ROUTE_SILENT_MS : ROUTE_SLOW_MS)) continue;
+        if (now - a->since_ms < (quick ? FANOUT_QUICK_MS : FANOUT_SLOW_MS)) continue;
         if (quick)
             r->silent = a->node;
         else if (!a->answered)
@@ -485,14 +485,14 @@ static void take_error(struct ask *a, const struct err *err) {
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct ask *a = ctx;
     struct round *r = a->round;
-    struct times_work work;
+    struct cpu_budget_work work;
     (void) stream;
     a->stream = NULL;
     r->open--;
     if (r->client && err->code != -ECANCELED) take_error(a, err); /* that was us */
-    times_begin(&work, r->share.app);
+    cpu_budget_begin(&work, r->share.app);
     if (r->client) go_on(r);
-    times_end(r->sched, &work, TIMES_REQUESTS);
+    cpu_budget_end(r->sched, &work, CPU_BUDGET_REQUESTS);
     free_if_over(r);
 }
 
@@ -501,7 +501,7 @@ static void ask(struct round *r, struct ask *a) {
     const char *node = r->nodes[r->next++];
     struct bus_conn *c = agents_conn(r->sched->agents, node);
     *a = (struct ask){.round = r, .node = node, .since_ms = clock_mono_ms()};
-    a->plain = r->all && !route_trusts(r->sched, node);
+    a->plain = r->all && !forward_is_trusted(r->sched, node);
     int e = c ? bus_request_pb(c, r->method, r->req, &ops, a, &a->stream) : -ENOTCONN;
     if (e == 0)
         r->open++;
@@ -513,7 +513,7 @@ static void ask(struct round *r, struct ask *a) {
 /* Where one answer is enough, the first node is asked alone. */
 static void go_on(struct round *r) {
     bool alone = r->kind->first && r->next <= 1 && r->open;
-    for (size_t i = 0; i < ROUTE_AT_ONCE && !alone; i++) {
+    for (size_t i = 0; i < FANOUT_CONCURRENCY && !alone; i++) {
         while (!r->asks[i].stream && r->next < r->n) ask(r, &r->asks[i]);
         alone = r->kind->first && r->next == 1 && r->open;
     }
@@ -525,7 +525,7 @@ static void client_gone(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     r->client = NULL;
-    if (r->then) r->then(r->ctx, NULL, &(struct route_result){0});
+    if (r->then) r->then(r->ctx, NULL, &(struct fanout_result){0});
     free_if_over(r);
 }
 
@@ -561,11 +561,11 @@ static int prepare(struct round *r, const ProtobufCMessage *req, const char *onl
 /* For the tenant OF. False: STREAM was told why not. */
 static bool admits(const struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                    const char *of, bool is_list) {
-    size_t most = is_list ? ROUTE_TENANT_LIST_BYTES : ROUTE_TENANT_BYTES;
+    size_t most = is_list ? FANOUT_TENANT_LIST_BYTES : FANOUT_TENANT_BYTES;
     if (protobuf_c_message_get_packed_size(req) > most)
         bus_fail(stream, -E2BIG, "a tenant's request to all nodes is limited to %zu KiB",
                  most >> 10);
-    else if (is_list && !share_is_free(&s->rounds, of, ROUTE_LISTS_MAX, ROUTE_LISTS_OF_ONE))
+    else if (is_list && !fair_share_is_free(&s->rounds, of, FANOUT_LISTS_MAX, FANOUT_TENANT_LISTS))
         bus_fail(stream, -EAGAIN, "too many concurrent cluster-wide list requests; retry");
     else
         return true;
@@ -576,9 +576,9 @@ static bool admits(const struct sched *s, struct bus_stream *stream, const Proto
 static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
                             char ret[static TENANT_NAME_MAX]) {
     bool quick = row_of(how->sched, how->method)->node == NODE_QUICK;
-    size_t most = quick ? ROUTE_ONLOOKERS_QUICK : ROUTE_ONLOOKERS_SLOW;
+    size_t most = quick ? FANOUT_VIEWER_QUICK : FANOUT_VIEWER_SLOW;
     snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
-    if (share_count(&how->sched->rounds, ret).app < most) return true;
+    if (fair_share_count(&how->sched->rounds, ret).app < most) return true;
     bus_fail(stream, -EAGAIN, "too many cluster-wide requests from viewers and containers; retry");
     return false;
 }
@@ -594,10 +594,11 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     bool onlooker = how->sched->for_onlooker;
     if (onlooker ? !admits_onlooker(how, stream, of)
                  : *of && !admits(how->sched, stream, req, of, is_list)) {
-        if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
+        if (how->then) how->then(how->ctx, NULL, &(struct fanout_result){0});
         return;
     }
-    if (!here || !agents_conn(how->sched->agents, here)) here = route_here(how->sched, stream);
+    if (!here || !agents_conn(how->sched->agents, here))
+        here = forward_local_node(how->sched, stream);
     if (here && !agents_conn(how->sched->agents, here)) here = NULL;
     struct round *r = mem_zalloc(sizeof *r);
     if (r) *r = *how;
@@ -606,54 +607,54 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
         if (r) arena_fini(&r->arena);
         mem_free(r);
         bus_fail(stream, -ENOMEM, "out of memory");
-        if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
+        if (how->then) how->then(how->ctx, NULL, &(struct fanout_result){0});
         return;
     }
-    share_take(&r->sched->rounds, &r->share, of);
-    if (!is_list && !onlooker) share_give(&r->share);
+    fair_share_take(&r->sched->rounds, &r->share, of);
+    if (!is_list && !onlooker) fair_share_release(&r->share);
     r->client = stream;
     r->look.data = r;
     (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */
     if (onlooker || r->kind != &r->as_it_is)        /* the only node holds up no others' answers */
-        (void) uv_timer_start(&r->look, look_for_silent, ROUTE_SILENT_MS, ROUTE_SILENT_MS / 10);
+        (void) uv_timer_start(&r->look, look_for_silent, FANOUT_QUICK_MS, FANOUT_QUICK_MS / 10);
     bus_stream_accept(stream, &ops, r);
     go_on(r);
     free_if_over(r);
 }
 
-void route_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                    const ProtobufCMessage *req, const struct route_kind *kind) {
+void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
+                     const ProtobufCMessage *req, const struct fanout_ops *kind) {
     struct round how = {.sched = s, .all = true, .method = method, .kind = kind};
     bool alone = map_len(&s->state.nodes) <= 1 && !kind->done && !kind->narrow;
-    how.as_it_is = (struct route_kind){.answer = kind->answer, .first = true, .mark = kind->mark};
+    how.as_it_is = (struct fanout_ops){.answer = kind->answer, .first = true, .mark = kind->mark};
     if (alone) how.kind = &how.as_it_is;          /* its answer is the answer */
     if (alone && !kind->mark && !s->for_onlooker) /* joined streams are counted nowhere */
-        route_one(s, stream, "", method, req);
+        forward_to_node(s, stream, "", method, req);
     else if (any_node(s, false))
         begin(&how, stream, req, NULL, node);
     else
         fail_unheard(s, stream, method);
 }
 
-void route_all(struct sched *s, struct bus_stream *stream, uint32_t method,
-               const ProtobufCMessage *req, const struct route_kind *kind) {
-    route_all_from(s, stream, NULL, method, req, kind);
+void fanout_all(struct sched *s, struct bus_stream *stream, uint32_t method,
+                const ProtobufCMessage *req, const struct fanout_ops *kind) {
+    fanout_all_from(s, stream, NULL, method, req, kind);
 }
 
-void route_some(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                const ProtobufCMessage *req, const struct route_kind *kind) {
+void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
+                const ProtobufCMessage *req, const struct fanout_ops *kind) {
     const struct round how = {.sched = s, .method = method, .kind = kind};
     node = choose(s, stream, node, method);
     if (node) begin(&how, stream, req, node, NULL);
 }
 
-void route_before(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
-                  const ProtobufCMessage *req, const struct route_kind *kind, route_then then,
-                  void *ctx) {
+void fanout_then(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
+                 const ProtobufCMessage *req, const struct fanout_ops *kind, fanout_cb then,
+                 void *ctx) {
     const struct round how = {
         .sched = s, .all = !only, .method = method, .kind = kind, .then = then, .ctx = ctx};
     if (any_node(s, false))
         begin(&how, stream, req, only, NULL);
     else
-        then(ctx, stream, &(struct route_result){0});
+        then(ctx, stream, &(struct fanout_result){0});
 }

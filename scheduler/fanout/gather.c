@@ -21,7 +21,7 @@ struct gather_slot {
 struct gathering {
     struct gather g;
     const struct gather_ops *ops;
-    struct share share;
+    struct fair_share share;
     uv_timer_t timer;
     int64_t began_ms;
     uint32_t method;
@@ -67,17 +67,17 @@ static void on_client_closed(void *ctx, struct bus_stream *stream, const struct 
     (void) err;
     for (size_t i = 0; i < GATHER_AT_ONCE; i++)
         if (x->slots[i].stream) cancel_slot(&x->slots[i]);
-    share_give(&x->share);
+    fair_share_release(&x->share);
     uv_close((uv_handle_t *) &x->timer, on_gathering_closed);
 }
 
 static void on_client_writable(void *ctx, struct bus_stream *stream) {
     struct gathering *x = ctx;
-    struct times_work work;
+    struct cpu_budget_work work;
     (void) stream;
-    times_begin(&work, x->share.app);
+    cpu_budget_begin(&work, x->share.app);
     x->ops->answer(&x->g);
-    times_end(x->g.sched, &work, TIMES_REQUESTS);
+    cpu_budget_end(x->g.sched, &work, CPU_BUDGET_REQUESTS);
 }
 
 static void on_client_slow(uv_timer_t *t) {
@@ -105,16 +105,16 @@ static void tell_heard(struct gather_slot *slot, const void *m) {
 static void on_node_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct gather_slot *slot = ctx;
     struct gathering *x = slot->of;
-    struct times_work work;
+    struct cpu_budget_work work;
     struct arena a;
     (void) stream;
     if (!slot->node) return;
     if (!has_bytes(x->g.sched, x->share.app, x->onlooker)) x->g.arena.exhausted = true;
-    times_begin(&work, x->share.app);
+    cpu_budget_begin(&work, x->share.app);
     arena_init(&a, GATHER_ANSWER_BYTES);
     tell_heard(slot, arena_unpack(&a, x->answer, body, len));
     arena_fini(&a);
-    times_end(x->g.sched, &work, TIMES_REQUESTS);
+    cpu_budget_end(x->g.sched, &work, CPU_BUDGET_REQUESTS);
 }
 
 static void ask_more(struct gathering *x);
@@ -165,7 +165,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
     static const struct bus_stream_ops client = {.writable = on_client_writable,
                                                  .closed = on_client_closed};
     of = sched_payer(s, of);
-    if (!share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
+    if (!fair_share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
         !has_bytes(s, of, s->for_onlooker)) {
         bus_fail(stream, -EAGAIN, "too many concurrent metrics requests; retry");
         return NULL;
@@ -176,7 +176,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
         x->ops = ops;
         x->onlooker = s->for_onlooker;
         arena_init(&x->g.arena, GATHER_BYTES);
-        share_take(&s->gatherings, &x->share, of);
+        fair_share_take(&s->gatherings, &x->share, of);
         ensure(uv_timer_init(s->loop, &x->timer) == 0);
         x->timer.data = x;
         bus_stream_accept(stream, &client, x);
@@ -190,8 +190,8 @@ void gather_add(struct gather *g, const char *node) {
     if (strv_add(&container_of(g, struct gathering, g)->nodes, node) < 0) g->arena.exhausted = true;
 }
 
-void gather_ask(struct gather *g, uint32_t method, const ProtobufCMessage *req,
-                const ProtobufCMessageDescriptor *answer) {
+void gather_send(struct gather *g, uint32_t method, const ProtobufCMessage *req,
+                 const ProtobufCMessageDescriptor *answer) {
     struct gathering *x = container_of(g, struct gathering, g);
     x->method = method;
     x->req = req;

@@ -24,7 +24,7 @@ enum { LOOK_MS = 1000 };
 
 /* One certificate. */
 struct seat {
-    struct desk *desk; /* NULL: it is free */
+    struct http_worker *desk; /* NULL: it is free */
     struct bus_peer who;
     char tenant[TENANT_NAME_MAX];
     size_t clients;
@@ -44,7 +44,7 @@ struct docker_port {
     uv_poll_t coming;
     uv_timer_t look;
     unsigned handles;
-    struct docker_face face;
+    struct server_cert face;
     struct list clients;
     size_t strangers;
     struct seat seats[DOCKER_PORT_MEMBERS];
@@ -57,7 +57,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
                        const uint8_t *body, size_t len) {
     struct sched *s = ctx;
     enum role role = bus_conn_peer(c).role;
-    const struct method *m = method_find(s->methods, method), *none = socket_unseen(method);
+    const struct method *m = method_find(s->methods, method), *none = socket_stub_method(method);
     bool of_tenant = role == ROLE_TENANT || role == ROLE_TENANT_VIEWER;
     if (method == ORLOP__METHOD__APP_SPEC && (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER))
         method = ORLOP__METHOD__APP_OUTLINE;
@@ -104,7 +104,7 @@ static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
                                   .ops = &ops,
                                   .ctx = s,
                                   .as = &t->who};
-    return desk_open(&c, &t->desk, err);
+    return http_worker_open(&c, &t->desk, err);
 }
 
 static int take_seat(struct docker_port *p, const struct bus_peer *who, struct seat **ret,
@@ -150,7 +150,7 @@ static int on_shaken(void *ctx, const struct bus_peer *who) {
     k->port->strangers--;
     k->seat = t;
     t->clients++;
-    return desk_connect(t->desk);
+    return http_worker_connect(t->desk);
 }
 
 static void end_client(void *ctx) {
@@ -172,12 +172,12 @@ static void on_look(uv_timer_t *timer) {
     bool busy = false;
     list_each_safe (it, &p->clients) {
         struct client_of_port *k = list_entry(it, struct client_of_port, link);
-        bool late = clock_mono_ms() - k->came_ms > DOCKER_PORT_SHAKE_MS;
+        bool late = clock_mono_ms() - k->came_ms > DOCKER_PORT_HANDSHAKE_MS;
         if (k->seat ? !roles_is_member(p->sched, &k->seat->who) : late) end_client(k);
     }
     for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
-        if (t->desk && !t->clients && !desk_has_worker(t->desk))
-            desk_close(steal_ptr(&t->desk), false);
+        if (t->desk && !t->clients && !http_worker_has_worker(t->desk))
+            http_worker_close(steal_ptr(&t->desk), false);
         busy |= t->desk != NULL;
     }
     (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
@@ -185,20 +185,20 @@ static void on_look(uv_timer_t *timer) {
 }
 
 static void end_a_stranger(struct docker_port *p) {
-    struct tls_pipe *pipes[DOCKER_PORT_STRANGERS + 1];
+    struct tls_pipe *pipes[DOCKER_PORT_HANDSHAKES + 1];
     size_t n = 0;
     list_each (it, &p->clients) {
         const struct client_of_port *k = list_entry(it, struct client_of_port, link);
         if (!k->seat) pipes[n++] = k->pipe;
     }
-    end_client(tls_pipe_to_go(pipes, n));
+    end_client(tls_pipe_victim(pipes, n));
 }
 
 static int add_client(struct docker_port *p, int accepted, struct err *err) {
     static const struct tls_pipe_ops ops = {.shaken = on_shaken, .over = end_client};
     static const int on = 1;
     auto_fd int fd = accepted;
-    int r = docker_face_update(&p->face, &p->sched->state, fd, err);
+    int r = server_cert_update(&p->face, &p->sched->state, fd, err);
     if (r < 0) return r;
     (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
     (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
@@ -209,7 +209,7 @@ static int add_client(struct docker_port *p, int accepted, struct err *err) {
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->clients, &steal_ptr(&k)->link);
-    if (++p->strangers > DOCKER_PORT_STRANGERS) end_a_stranger(p);
+    if (++p->strangers > DOCKER_PORT_HANDSHAKES) end_a_stranger(p);
     return 0;
 }
 
@@ -232,10 +232,10 @@ static void on_coming(uv_poll_t *h, int status, int events) {
 
 static int set_up(struct docker_port *p, const char *wish, struct err *err) {
     uint16_t port;
-    const char *names = listen_read_wish(wish, &port);
+    const char *names = listen_parse(wish, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS must be PORT[,NAME...], for example 2376");
-    int r = docker_face_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
+    int r = server_cert_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
     if (r < 0) return r;
     p->listener = listen_everywhere(port);
     r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->coming, p->listener);
@@ -245,7 +245,7 @@ static int set_up(struct docker_port *p, const char *wish, struct err *err) {
 static void port_free(struct docker_port *p) {
     if (!p) return;
     fd_close(&p->listener);
-    docker_face_fini(&p->face);
+    server_cert_fini(&p->face);
     mem_free(p);
 }
 
@@ -276,7 +276,7 @@ void docker_port_close(struct docker_port *p) {
     if (!p) return;
     list_each_safe (it, &p->clients) end_client(list_entry(it, struct client_of_port, link));
     for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++)
-        if (t->desk) desk_close(t->desk, true);
+        if (t->desk) http_worker_close(t->desk, true);
     uv_close((uv_handle_t *) &p->coming, on_closed);
     uv_close((uv_handle_t *) &p->look, on_closed);
 }

@@ -2,7 +2,7 @@
 /* Serves the Docker API on a TCP port to users with a cluster certificate. Terminates TLS but parses no HTTP: each
  * certificate gets a socket-activated worker (proto/bus/http_worker.h) with that identity, so authorization is the same as
  * on the cluster port. Loop thread only.
- * Limits: DOCKER_PORT_STRANGERS handshakes, shared by address, of DOCKER_PORT_SHAKE_MS each; DOCKER_PORT_MEMBERS
+ * Limits: DOCKER_PORT_HANDSHAKES handshakes, shared by address, of DOCKER_PORT_HANDSHAKE_MS each; DOCKER_PORT_MEMBERS
  * active certificates (half for tenants, DOCKER_PORT_OF_TENANT per tenant), with DOCKER_PORT_CLIENTS connections
  * each. */
 #ifndef ORLOP_SCHEDULER_LISTENERS_DOCKER_PORT_H
@@ -11,8 +11,8 @@
 #include "scheduler/core/sched.h"
 
 enum {
-    DOCKER_PORT_STRANGERS = 128,
-    DOCKER_PORT_SHAKE_MS = 5000,
+    DOCKER_PORT_HANDSHAKES = 128,
+    DOCKER_PORT_HANDSHAKE_MS = 5000,
     DOCKER_PORT_MEMBERS = 32,
     DOCKER_PORT_OF_TENANT = 4,
     DOCKER_PORT_CLIENTS = 128,

@@ -36,16 +36,16 @@ struct http_port {
     struct err plain_trouble, secure_trouble;
     struct list leases;
 
-    struct desk *plain; /* NULL: none */
+    struct http_worker *plain; /* NULL: none */
     uint16_t port;
     bool tried;
 
-    struct desk *secure; /* NULL: none */
+    struct http_worker *secure; /* NULL: none */
     uint16_t tls_port;
     char tls_name[HOST_MAX];
     int listener;
     uv_poll_t coming;
-    struct docker_face face;
+    struct server_cert face;
     const char *cert_file, *key_file; /* NULL: the cluster signs */
     struct list shaking, shaken;      /* struct tls_client, the oldest first */
     size_t n_shaking, n_clients;
@@ -118,9 +118,9 @@ static void on_worker_asks(void *ctx, struct bus_conn *c, struct bus_stream *str
         api_conn_ops.request(p->sched, c, stream, method, body, len);
 }
 
-/* LISTENER is taken; NULL: clients come by desk_connect. */
-static int open_desk(struct http_port *p, const char *dir, const int *listener, struct desk **ret,
-                     struct err *err) {
+/* LISTENER is taken; NULL: clients come by http_worker_connect. */
+static int open_desk(struct http_port *p, const char *dir, const int *listener,
+                     struct http_worker **ret, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_worker_asks};
     static const struct bus_peer nobody = {.uid = (uid_t) -1, .bears = true};
     const struct desk_config c = {.loop = p->sched->loop,
@@ -132,7 +132,7 @@ static int open_desk(struct http_port *p, const char *dir, const int *listener, 
                                   .ops = &ops,
                                   .ctx = p,
                                   .as = &nobody};
-    return desk_open(&c, ret, err);
+    return http_worker_open(&c, ret, err);
 }
 
 static void log_trouble(const struct err *err) {
@@ -148,10 +148,10 @@ static int listen_as_before(const char *dir, uint16_t *ret_port) {
     size_t len;
     snprintf(file, sizeof file, "%s/port", dir);
     if (fd_read_file(AT_FDCWD, file, sizeof number, &text, &len) < 0 ||
-        !listen_read_wish(text, ret_port) || *ret_port > HTTP_PORT_USUAL)
-        *ret_port = HTTP_PORT_USUAL;
+        !listen_parse(text, ret_port) || *ret_port > HTTP_PORT_DEFAULT)
+        *ret_port = HTTP_PORT_DEFAULT;
     int fd = listen_on_loopback(*ret_port);
-    for (uint16_t next = HTTP_PORT_USUAL; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
+    for (uint16_t next = HTTP_PORT_DEFAULT; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
         fd = listen_on_loopback(*ret_port = next);
     len = (size_t) snprintf(number, sizeof number, "%u", *ret_port);
     if (fd >= 0)
@@ -164,7 +164,7 @@ static int listen_plain(struct http_port *p, struct err *err) {
     char dir[PATHS_FULL_MAX];
     uint16_t port = 0;
     if (!str_empty(wish) && str_eq(wish, "off")) return 0;
-    if (!str_empty(wish)) rest = listen_read_wish(wish, &port);
+    if (!str_empty(wish)) rest = listen_parse(wish, &port);
     if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
     if (r < 0) return err_set(err, r, "create %s", dir);
@@ -172,7 +172,7 @@ static int listen_plain(struct http_port *p, struct err *err) {
     if (fd == -EADDRINUSE && str_empty(wish))
         return err_say(err, fd,
                        "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
-                       HTTP_PORT_LOWEST, HTTP_PORT_USUAL);
+                       HTTP_PORT_LOWEST, HTTP_PORT_DEFAULT);
     if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
     r = open_desk(p, dir, &fd, &p->plain, err);
     if (r < 0) return r;
@@ -217,7 +217,7 @@ static int on_handshake(void *ctx, const struct bus_peer *who) {
     k->port->n_shaking--;
     list_del(&k->link);
     list_add_tail(&k->port->shaken, &k->link);
-    return desk_connect(k->port->secure);
+    return http_worker_connect(k->port->secure);
 }
 
 static void end_tls_client(void *ctx) {
@@ -271,26 +271,26 @@ static int update_given(struct http_port *p, struct err *err) {
 static void end_left_clients(struct http_port *p) {
     list_each_safe (it, &p->shaken) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
-        if (tls_pipe_is_left(k->pipe)) end_tls_client(k);
+        if (tls_pipe_is_draining(k->pipe)) end_tls_client(k);
     }
 }
 
 static void end_a_handshake(struct http_port *p) {
-    struct tls_pipe *pipes[HTTP_PORT_SHAKES];
+    struct tls_pipe *pipes[HTTP_PORT_HANDSHAKES];
     size_t n = 0;
     list_each (it, &p->shaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
-    end_tls_client(tls_pipe_to_go(pipes, n));
+    end_tls_client(tls_pipe_victim(pipes, n));
 }
 
 static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
     static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_tls_client};
     static const int on = 1;
     auto_fd int fd = accepted;
-    if (p->n_shaking >= HTTP_PORT_SHAKES) end_a_handshake(p);
+    if (p->n_shaking >= HTTP_PORT_HANDSHAKES) end_a_handshake(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) end_left_clients(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) return 0;
     int r = p->cert_file ? update_given(p, err)
-                         : docker_face_update(&p->face, &p->sched->state, fd, err);
+                         : server_cert_update(&p->face, &p->sched->state, fd, err);
     if (r < 0) return r;
     (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
     (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
@@ -321,7 +321,7 @@ static void on_tls_coming(uv_poll_t *h, int status, int events) {
 
 static int choose_certificate(struct http_port *p, const char *names, struct err *err) {
     const char *cert = getenv("ORLOP_HTTPS_CERT"), *key = getenv("ORLOP_HTTPS_KEY");
-    int r = docker_face_init(&p->face, "ORLOP_HTTPS", names, err);
+    int r = server_cert_init(&p->face, "ORLOP_HTTPS", names, err);
     p->face.public = true;
     if (*names)
         snprintf(p->tls_name, sizeof p->tls_name, "%.*s", (int) strcspn(names + 1, ","), names + 1);
@@ -336,7 +336,7 @@ static int choose_certificate(struct http_port *p, const char *names, struct err
 static int listen_secure(struct http_port *p, const char *wish, struct err *err) {
     char dir[PATHS_FULL_MAX];
     uint16_t port;
-    const char *names = listen_read_wish(wish, &port);
+    const char *names = listen_parse(wish, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_HTTPS must be PORT[,NAME...], for example 7443");
     int r = choose_certificate(p, names, err);
@@ -363,7 +363,7 @@ static void on_watch(uv_timer_t *t) {
     check_leases(p);
     list_each_safe (it, &p->shaking) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
-        if (clock_mono_ms() - k->came_ms > HTTP_PORT_SHAKE_MS) end_tls_client(k);
+        if (clock_mono_ms() - k->came_ms > HTTP_PORT_HANDSHAKE_MS) end_tls_client(k);
     }
     if (p->secure) (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
     if (list_empty(&p->leases) && list_empty(&p->shaking)) uv_timer_stop(t);
@@ -403,14 +403,14 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     if (p->secure && !signs)
         m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
     if (p->plain_trouble.code) m.trouble = p->plain_trouble.text;
-    bus_answer_pb(stream, &m.base);
+    bus_respond_pb(stream, &m.base);
 }
 
 static void on_port_closed(uv_handle_t *h) {
     struct http_port *p = h->data;
     if (--p->handles) return;
     fd_close(&p->listener);
-    docker_face_fini(&p->face);
+    server_cert_fini(&p->face);
     mem_free(p);
 }
 
@@ -420,8 +420,8 @@ void http_port_close(struct http_port *p) {
     list_each_safe (it, &p->leases) list_del(it); /* each goes with its stream */
     list_move_all(&p->shaken, &p->shaking);
     list_each_safe (it, &p->shaken) end_tls_client(list_entry(it, struct tls_client, link));
-    if (p->plain) desk_close(p->plain, true);
-    if (p->secure) desk_close(p->secure, true);
+    if (p->plain) http_worker_close(p->plain, true);
+    if (p->secure) http_worker_close(p->secure, true);
     if (p->secure) uv_close((uv_handle_t *) &p->coming, on_port_closed);
     uv_close((uv_handle_t *) &p->watch, on_port_closed);
 }

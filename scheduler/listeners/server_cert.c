@@ -25,7 +25,7 @@ static bool add_name(struct buf *b, const char *host) {
     return true;
 }
 
-int docker_face_init(struct docker_face *f, const char *setting, const char *names,
+int server_cert_init(struct server_cert *f, const char *setting, const char *names,
                      struct err *err) {
     struct buf b;
     char host[HOST_MAX];
@@ -36,7 +36,7 @@ int docker_face_init(struct docker_face *f, const char *setting, const char *nam
         snprintf(host, sizeof host, "%.*s", (int) strcspn(at + 1, ","), at + 1);
         good = add_name(&b, host);
     }
-    *f = (struct docker_face){.more = buf_take(&b)};
+    *f = (struct server_cert){.more = buf_take(&b)};
     if (!good) return err_say(err, -EINVAL, "%s: invalid host name '%.64s'", setting, host);
     return f->more ? 0 : err_say(err, -E2BIG, "%s has too many names", setting);
 }
@@ -51,7 +51,7 @@ static void add_own_address(struct buf *b, int fd) {
     (void) add_name(b, str_starts(text, "::ffff:") ? text + strlen("::ffff:") : text);
 }
 
-static char *names_for(const struct docker_face *f, const struct state *s, int fd) {
+static char *names_for(const struct server_cert *f, const struct state *s, int fd) {
     struct buf b;
     char host[HOST_MAX] = "";
     buf_init(&b, NAMES_MAX);
@@ -82,7 +82,7 @@ static int make(const Orlop__StoredCa *ca, const char *trusted, const char *name
     return r;
 }
 
-int docker_face_update(struct docker_face *f, const struct state *s, int fd, struct err *err) {
+int server_cert_update(struct server_cert *f, const struct state *s, int fd, struct err *err) {
     const Orlop__StoredCa *ca = identities_ca(s);
     struct tls_contexts next;
     if (!ca) return err_say(err, -ENOKEY, "the cluster has no CA; run 'orlop init' first");
@@ -100,7 +100,7 @@ int docker_face_update(struct docker_face *f, const struct state *s, int fd, str
     return 0;
 }
 
-void docker_face_fini(struct docker_face *f) {
+void server_cert_fini(struct server_cert *f) {
     tls_contexts_fini(&f->tls);
     mem_free(f->more);
 }

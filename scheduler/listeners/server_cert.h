@@ -8,20 +8,20 @@
 #include "proto/bus/tls.h"
 #include "scheduler/state/state.h"
 
-struct docker_face {
+struct server_cert {
     struct tls_contexts tls;
     char *more;    /* extra names, in cert_issue_server's format */
     bool public;   /* no client certificate is requested */
     uint64_t mark; /* fingerprint of the inputs of TLS */
 };
 
-/* NAMES has a comma before each name, and comes from the variable SETTING. Call docker_face_fini even after a
+/* NAMES has a comma before each name, and comes from the variable SETTING. Call server_cert_fini even after a
  * failure. */
-must_use int docker_face_init(struct docker_face *f, const char *setting, const char *names,
+must_use int server_cert_init(struct server_cert *f, const char *setting, const char *names,
                               struct err *err);
 /* Reissues F->tls if needed for the connection FD, the date or the current CAs. */
-must_use int docker_face_update(struct docker_face *f, const struct state *s, int fd,
+must_use int server_cert_update(struct server_cert *f, const struct state *s, int fd,
                                 struct err *err);
-void docker_face_fini(struct docker_face *f);
+void server_cert_fini(struct server_cert *f);
 
 #endif

@@ -77,7 +77,7 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
             "this replica belongs on node %s, but shares namespaces with a container on node %s",
             own->name, ret->only->name);
     if (spec_is_global(t->def)) ret->only = own;
-    const char *id = join_any_container(t->def->def);
+    const char *id = shared_ns_any_container(t->def->def);
     const struct task *joined = id ? names_task(p->s, t->service->app->name, id) : NULL;
     if (joined && !ret->only) ret->only = joined->node;
     if (old && rule_displaced(old)) ret->but = old->node;
@@ -102,8 +102,8 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
                        struct err *why) {
     struct place x;
     int r = place_for(p, t, &x, why);
-    if (!r) r = stay_check_volumes(t, why);
-    if (!r) r = stay_check_removals(t, p->acked_idx, why);
+    if (!r) r = locality_check_volumes(t, why);
+    if (!r) r = locality_check_removals(t, p->acked_idx, why);
     if (r < 0) return r;
     struct place back = x;
     back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);
@@ -218,7 +218,7 @@ static int choose(struct plan *p, const struct task *t, const struct node **ret_
 /* All that the tenant has is gone through: once for a plan. */
 static bool would_pile_up(struct plan *p, const struct task *t) {
     const Orlop__Tenant *of =
-        quota_left_no_place(t) ? tenants_find(p->s, t->spec->app->tenant) : NULL;
+        quota_lingering_no_place(t) ? tenants_find(p->s, t->spec->app->tenant) : NULL;
     if (!of) return false;
     uintptr_t known = (uintptr_t) index_get(&p->above, (uintptr_t) of);
     if (!known) known = 1 + (uintptr_t) quota_is_exceeded(p->s, of);
@@ -350,7 +350,7 @@ int plan_waiting_behind_gate(const struct state *s, const struct task *t, uint64
     int r = choose(&p, t, &n, &addresses, why);
     if (r == -ENOSPC && !n && place_for(&p, t, &x, NULL) == 0) r = preempt_explain(&p, &x, t, why);
     plan_fini(&p);
-    if (r < 0 || !quota_left_no_place(t)) return r;
+    if (r < 0 || !quota_lingering_no_place(t)) return r;
     /* Whether it is above is not asked: one answer may explain a thousand services. */
     return err_say(why, -EDQUOT,
                    "the replica still has three older containers, and waits for them to stop if "

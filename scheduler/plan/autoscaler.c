@@ -15,14 +15,15 @@ static double at_most(double value, double most) {
     return value < most ? value : most;
 }
 
-static void say_figure(const Orlop__Service *def, enum figure f, double each, struct advice *ret) {
+static void say_figure(const Orlop__Service *def, enum sample_kind f, double each,
+                       struct advice *ret) {
     const Orlop__Autoscale *a = def->autoscale;
     const double mib = 1 << 20, most = 1e9;
     size_t size = sizeof ret->reason;
-    if (f == FIGURE_CPU)
+    if (f == SAMPLE_CPU)
         snprintf(ret->reason, size, "cpu at %.0f%% per replica (target: %u%%)",
                  at_most(each / autoscale_cpu_millis(def) * a->cpu_percent, most), a->cpu_percent);
-    else if (f == FIGURE_REQUESTS)
+    else if (f == SAMPLE_REQUESTS)
         snprintf(ret->reason, size,
                  "requests at %.1f new connections a second per replica (target: %u)",
                  at_most(each, most), a->requests);
@@ -35,13 +36,13 @@ static void say_figure(const Orlop__Service *def, enum figure f, double each, st
                  a->memory_percent);
 }
 
-void scaling_advise(const Orlop__Service *def, uint32_t replicas, const struct demand *l,
-                    struct advice *ret) {
-    const double aims[FIGURE__COUNT] = {autoscale_cpu_millis(def), autoscale_memory_bytes(def),
+void autoscaler_advise(const Orlop__Service *def, uint32_t replicas, const struct demand *l,
+                       struct advice *ret) {
+    const double aims[SAMPLE__COUNT] = {autoscale_cpu_millis(def), autoscale_memory_bytes(def),
                                         def->autoscale->requests};
     double needed = -1;
     *ret = (struct advice){replicas, "no recent metrics"};
-    for (enum figure f = 0; l->measured && f < FIGURE__COUNT; f++) {
+    for (enum sample_kind f = 0; l->measured && f < SAMPLE__COUNT; f++) {
         if (aims[f] <= 0 || l->sum[f] / aims[f] <= needed) continue;
         needed = l->sum[f] / aims[f];
         say_figure(def, f, l->sum[f] / l->measured, ret);
@@ -49,7 +50,7 @@ void scaling_advise(const Orlop__Service *def, uint32_t replicas, const struct d
     bool more = needed > replicas * (1 + AUTOSCALE_TOLERANCE);
     bool fewer = needed >= 0 && needed < replicas * (1 - AUTOSCALE_TOLERANCE) && !l->unknown;
     if (!more && !fewer) return;
-    needed = at_most(needed, replicas + (replicas > SCALING_ADDS ? replicas : SCALING_ADDS));
+    needed = at_most(needed, replicas + (replicas > AUTOSCALER_ADDS ? replicas : AUTOSCALER_ADDS));
     uint32_t whole = (uint32_t) needed;
     ret->replicas = autoscale_within(def, whole + (whole < needed));
 }
@@ -64,11 +65,11 @@ static int64_t left_ms(const struct trend *t, const Orlop__Autoscale *a, int64_t
     return t->since_ms + (int64_t) (t->to > t->from ? a->up_after_ms : a->down_after_ms) - now_ms;
 }
 
-bool scaling_follow(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
-                    const struct advice *advice, int64_t now_ms) {
+bool autoscaler_follow(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
+                       const struct advice *advice, int64_t now_ms) {
     int way = direction(replicas, advice->replicas);
     bool goes_on = t->from == replicas && direction(t->from, t->to) == way &&
-                   now_ms - t->seen_ms <= FIGURES_FRESH * figures_period_ms(a);
+                   now_ms - t->seen_ms <= SAMPLES_FRESH * samples_period_ms(a);
     if (!goes_on) t->since_ms = now_ms;
     if (!goes_on || direction(t->to, advice->replicas) != way) {
         t->to = advice->replicas;
@@ -93,23 +94,23 @@ static void add_step(struct plan *p, const struct service *svc, const struct tre
     if (!e->reason) p->error = -ENOMEM;
 }
 
-static int look(struct plan *p, const struct service *svc, struct figures *f) {
+static int look(struct plan *p, const struct service *svc, struct samples *f) {
     const Orlop__Service *def = scale_def(svc);
-    struct trend *t = figures_trend(f, svc);
+    struct trend *t = samples_trend(f, svc);
     if (!t) return -ENOMEM;
     uint32_t replicas = rule_replicas(svc);
-    struct demand l = figures_demand(f, svc, p->now_ms);
+    struct demand l = samples_demand(f, svc, p->now_ms);
     struct advice advice;
-    scaling_advise(def, replicas, &l, &advice);
+    autoscaler_advise(def, replicas, &l, &advice);
     /* What is measured during an update, or while some are stopped, is no part of a window. */
     if (scale_may_step(svc, replicas, NULL) < 0) advice.replicas = replicas;
-    if (!scaling_follow(t, def->autoscale, replicas, &advice, p->now_ms)) return 0;
+    if (!autoscaler_follow(t, def->autoscale, replicas, &advice, p->now_ms)) return 0;
     t->to = autoscale_within(def, t->to); /* a revision may have come since */
     if (t->to != replicas && scale_may_step(svc, t->to, NULL) == 0) add_step(p, svc, t);
     return p->error;
 }
 
-int scaling_plan(struct plan *p, const struct app *a, struct figures *f) {
+int autoscaler_plan(struct plan *p, const struct app *a, struct samples *f) {
     int r = 0;
     for (size_t i = 0; a->spec->scales && !r && i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
@@ -118,16 +119,16 @@ int scaling_plan(struct plan *p, const struct app *a, struct figures *f) {
     return r;
 }
 
-void scaling_tell(const struct figures *f, const struct service *svc, int64_t now_ms,
-                  char ret[static SCALING_TEXT_MAX]) {
+void autoscaler_describe(const struct samples *f, const struct service *svc, int64_t now_ms,
+                         char ret[static AUTOSCALER_TEXT_MAX]) {
     const Orlop__Service *def = scale_def(svc);
-    const struct trend *t = figures_trend_peek(f, svc);
+    const struct trend *t = samples_trend_peek(f, svc);
     uint32_t replicas = rule_replicas(svc);
-    struct demand l = figures_demand(f, svc, now_ms);
+    struct demand l = samples_demand(f, svc, now_ms);
     struct advice advice;
     struct err why = {0};
     char then[ERR_TEXT_MAX + 32] = "";
-    scaling_advise(def, replicas, &l, &advice);
+    autoscaler_advise(def, replicas, &l, &advice);
     int64_t wait_ms = t && t->from == replicas ? left_ms(t, def->autoscale, now_ms) : 0;
     if (scale_may_step(svc, advice.replicas, &why) < 0)
         snprintf(then, sizeof then, "; scaling is on hold: %s", why.text);
@@ -138,6 +139,6 @@ void scaling_tell(const struct figures *f, const struct service *svc, int64_t no
     else if (l.unknown && l.measured)
         snprintf(then, sizeof then, "; no scale-down while %u %s no recent metrics", l.unknown,
                  l.unknown == 1 ? "has" : "have");
-    snprintf(ret, SCALING_TEXT_MAX, "autoscales between %u and %u replicas, currently %u: %s%s",
+    snprintf(ret, AUTOSCALER_TEXT_MAX, "autoscales between %u and %u replicas, currently %u: %s%s",
              def->autoscale->min, def->autoscale->max, replicas, advice.reason, then);
 }

@@ -41,11 +41,11 @@ struct fit {
     const struct service *svc;
     const struct spec_service *def;
     struct load one;
-    struct leanings leanings;
-    const struct fit_answers *answers[FIT_QUESTIONS];
+    struct affinities leanings;
+    const struct fit_results *answers[FIT_QUERIES];
     uint32_t most; /* on a node; 0: any number */
     bool joined, has_ports, may_have_home, of_tenant;
-    const struct mates *avoided[2 * LIMIT_LEANINGS]; /* those of them that are looked up */
+    const struct mates *avoided[2 * LIMIT_AFFINITIES]; /* those of them that are looked up */
     size_t n_avoided;
     bool is_new;     /* there is nothing to look up: it is on no node, nor are those */
     bool has_locals; /* of this turn */
@@ -128,7 +128,7 @@ static uint64_t key_of(const struct fit *f, uint32_t row) {
 }
 
 static uint32_t zone_of(const struct fit *f, size_t spread, uint32_t class) {
-    const struct fit_answers *a = f->answers[FIT_ZONE + spread];
+    const struct fit_results *a = f->answers[FIT_ZONE + spread];
     return a ? a->of_class[class] : 0;
 }
 
@@ -155,7 +155,7 @@ static int count_zones(struct fit *f, struct service *svc) {
     const struct fit_nodes *x = &f->nodes;
     const struct mates *m = &svc->mates;
     for (size_t i = 0; i < SPREADS_MAX; i++) {
-        const struct fit_answers *a = f->answers[FIT_ZONE + i];
+        const struct fit_results *a = f->answers[FIT_ZONE + i];
         memset(f->zone_mates[i], 0, (a ? a->n_values : 1) * sizeof(uint32_t));
     }
     if (!f->answers[FIT_ZONE]) return 0;
@@ -229,8 +229,8 @@ static bool has_host_port(const Orlop__Service *def) {
 
 static int begin(struct fit *f, const struct place *p, bool joined) {
     const Orlop__Service *def = p->def->def;
-    struct leanings *l = &f->leanings;
-    place__leanings(p, l);
+    struct affinities *l = &f->leanings;
+    place__affinities(p, l);
     f->svc = p->svc;
     int r = fit_ask(&f->nodes, p, l, f->answers);
     if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
@@ -277,19 +277,19 @@ SINK(sink_head, struct head, head_less)
 SINK(sink_group, struct group, group_less)
 
 static uint64_t root_of(const struct fit *f, uint32_t class) {
-    const struct fit_answers *allows = f->answers[FIT_ALLOWS];
+    const struct fit_results *allows = f->answers[FIT_ALLOWS];
     if (allows && !allows->of_class[class]) return FIT_OUT;
     return fit_root(&f->nodes, class);
 }
 
 static inline uint64_t worth_of(const struct fit *f, uint32_t class) {
-    const struct fit_answers *tiers = f->answers[FIT_TIER];
+    const struct fit_results *tiers = f->answers[FIT_TIER];
     return index_pair(tiers ? tiers->of_class[class] : 0, mates_around(f, 0, class));
 }
 
 /* RET: 1 + the group of each class, 0 for one that has nothing to offer. */
 static void make_groups(struct fit *f, uint32_t *ret) {
-    const struct fit_answers *zones = f->answers[FIT_ZONE];
+    const struct fit_results *zones = f->answers[FIT_ZONE];
     uint32_t *of_zone = ret + f->nodes.n_rows + 1,
              *next = of_zone + f->nodes.n_rows + 1; /* as RET */
     memset(of_zone, 0, (zones ? zones->n_values : 1) * sizeof *of_zone);
@@ -312,7 +312,7 @@ static void make_groups(struct fit *f, uint32_t *ret) {
 }
 
 static void expect_row(const struct fit *f, uint64_t key) {
-    fit_expect(&f->nodes, fit_row_in(key));
+    fit_prefetch(&f->nodes, fit_row_in(key));
     expect(&f->locals[fit_row_in(key)]);
 }
 
@@ -343,10 +343,10 @@ static void make_heaps(struct fit *f) {
 /* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower; they stay as they are. */
 static uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
     const struct fit_class *c = &f->nodes.classes[class];
-    const struct fit_twig *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
+    const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
     const struct mates own = f->svc->mates;
     const bool own_alone = f->leanings.apart && !f->n_avoided && !f->has_locals; /* as a rule */
-    for (const struct fit_twig *t = leaves; t < leaves + c->n; t++) {
+    for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
         if (t->key >= best || fit_lacks(t, &least)) continue;
         uint32_t number = f->nodes.number_of[fit_row_in(t->key)];
         uint64_t key = own_alone ? key_with(t->key, 0, derived_mate(&own, number)->count)
@@ -371,7 +371,7 @@ static uint64_t look_again(struct fit *f, const struct head *h) {
     struct fit_nodes *x = &f->nodes;
     uint32_t row = fit_row_in(h->key);
     if (is_worth_a_scan(f, h)) return scan(f, h->class, FIT_OUT);
-    if (!fit_has_room(&x->rows[row], &f->one)) return fit_nodes_dig(x, h->class, &f->one);
+    if (!fit_has_room(&x->rows[row], &f->one)) return fit_nodes_search(x, h->class, &f->one);
     uint64_t leaf = fit_leaf(x, row), key = leaf == FIT_OUT ? leaf : true_key(f, leaf);
     if (key == h->key) return key;
     if (leaf == h->key) fit_nodes_mark(x, row, key);
@@ -475,7 +475,7 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
     struct loads *l = p->loads;
     if (!l->plan) l->plan = ++s->derived.plans;
     if (f->plan != l->plan || !list_empty(&s->derived.stirred)) {
-        fit_nodes_follow(&f->nodes, s);
+        fit_nodes_sync(&f->nodes, s);
         f->plan = l->plan;
         f->steps = 0;
         f->svc = NULL;
@@ -540,7 +540,7 @@ static int prepare(struct state *s, const struct place *p, bool joined) {
     int r = s->derived.fit ? 0 : make(s);
     if (!r) catch_up(s->derived.fit, s, p);
     if (!r && !s->derived.fit->svc) r = begin(s->derived.fit, p, joined);
-    if (r < 0) derived_forget(s);
+    if (r < 0) derived_invalidate(s);
     return r;
 }
 

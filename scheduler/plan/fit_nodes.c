@@ -20,21 +20,22 @@ _Static_assert(2 * STATE_NODES_MAX < UINT16_MAX, "rows, leaves and numbers have 
 
 /* --- trees ----------------------------------------------------------------------------------- */
 
-static struct fit_twig leaf_of(const struct fit_row *r, uint64_t key) {
+static struct fit_vertex leaf_of(const struct fit_row *r, uint64_t key) {
     const struct load *has = &r->filling.has;
-    if (key == FIT_OUT) return (struct fit_twig){FIT_OUT, 0, 0};
-    return (struct fit_twig){key, fit_narrow(fit_left(has->cpu_millis, r->cpu_millis)),
-                             fit_narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
+    if (key == FIT_OUT) return (struct fit_vertex){FIT_OUT, 0, 0};
+    return (struct fit_vertex){
+        key, fit_narrow(fit_left(has->cpu_millis, r->cpu_millis)),
+        fit_narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
 }
 
-static struct fit_twig join(struct fit_twig a, struct fit_twig b) {
-    return (struct fit_twig){a.key < b.key ? a.key : b.key,
-                             a.cpu_millis > b.cpu_millis ? a.cpu_millis : b.cpu_millis,
-                             a.memory_mib > b.memory_mib ? a.memory_mib : b.memory_mib};
+static struct fit_vertex join(struct fit_vertex a, struct fit_vertex b) {
+    return (struct fit_vertex){a.key < b.key ? a.key : b.key,
+                               a.cpu_millis > b.cpu_millis ? a.cpu_millis : b.cpu_millis,
+                               a.memory_mib > b.memory_mib ? a.memory_mib : b.memory_mib};
 }
 
 static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
-    struct fit_twig *tree = &x->twigs[x->classes[r->class].tree], twig = leaf_of(r, key);
+    struct fit_vertex *tree = &x->twigs[x->classes[r->class].tree], twig = leaf_of(r, key);
     for (uint32_t i = r->leaf; i > 1; i /= 2) {
         tree[i] = twig;
         twig = join(twig, tree[i ^ 1]);
@@ -45,7 +46,7 @@ static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key)
 
 static void grow_trees(struct fit_nodes *x) {
     for (uint32_t c = 0; c < x->n_classes; c++) {
-        struct fit_twig *tree = &x->twigs[x->classes[c].tree];
+        struct fit_vertex *tree = &x->twigs[x->classes[c].tree];
         for (size_t i = x->classes[c].n - 1; i > 0; i--)
             tree[i] = join(tree[2 * i], tree[2 * i + 1]);
         x->classes[c].lowest = tree[1].key;
@@ -67,7 +68,7 @@ static void unmark(struct fit_nodes *x, bool all_trees) {
     for (uint32_t i = 0; i < x->n_marked; i++) {
         struct fit_row *r = &x->rows[x->marked[i]];
         uint64_t key = fit_plain_key(x, x->marked[i]);
-        if (i + AHEAD < x->n_marked) fit_expect(x, x->marked[i + AHEAD]);
+        if (i + AHEAD < x->n_marked) fit_prefetch(x, x->marked[i + AHEAD]);
         r->marked = false;
         if (all_trees)
             x->twigs[x->classes[r->class].tree + r->leaf] = leaf_of(r, key);
@@ -83,10 +84,10 @@ void fit_nodes_unmark(struct fit_nodes *x) {
 }
 
 /* The lower key first, and past what has too little, or nothing better than the best so far. */
-uint64_t fit_nodes_dig(const struct fit_nodes *x, uint32_t class, const struct load *one) {
+uint64_t fit_nodes_search(const struct fit_nodes *x, uint32_t class, const struct load *one) {
     const struct fit_class *c = &x->classes[class];
-    const struct fit_twig *tree = &x->twigs[c->tree];
-    const struct fit_twig least = fit_least(one);
+    const struct fit_vertex *tree = &x->twigs[c->tree];
+    const struct fit_vertex least = fit_least(one);
     uint32_t stack[2 * 16], n = 0;
     uint64_t best = FIT_OUT;
     for (stack[n++] = 1; n;) {
@@ -129,7 +130,7 @@ static void read_row(struct fit_nodes *x, uint32_t row) {
 /* Of the loaded rows from FIRST on. Waits for memory overlap when they follow each other at once. */
 static void expect_loaded(const struct fit_nodes *x, uint32_t first) {
     uint32_t end = first + 2 * AHEAD < x->n_loaded ? first + 2 * AHEAD : x->n_loaded;
-    for (uint32_t i = first; i < end; i++) fit_expect(x, x->loaded[i]);
+    for (uint32_t i = first; i < end; i++) fit_prefetch(x, x->loaded[i]);
     for (uint32_t i = first; i < end; i++) {
         const struct node *n = x->rows[x->loaded[i]].node;
         expect(&n->up);
@@ -138,7 +139,7 @@ static void expect_loaded(const struct fit_nodes *x, uint32_t first) {
     }
 }
 
-void fit_nodes_follow(struct fit_nodes *x, struct state *s) {
+void fit_nodes_sync(struct fit_nodes *x, struct state *s) {
     for (uint32_t i = 0; i < x->n_loaded; i++) {
         struct fit_row *r = &x->rows[x->loaded[i]];
         if (i % (2 * AHEAD) == 0) expect_loaded(x, i);
@@ -190,7 +191,7 @@ static void plant(struct fit_nodes *x) {
 static void forget_questions(struct fit_nodes *x) {
     void *value;
     for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
-        mem_free(((struct fit_answers *) value)->of_class);
+        mem_free(((struct fit_results *) value)->of_class);
         mem_free(value);
     }
     map_fini(&x->questions);
@@ -207,7 +208,7 @@ void fit_nodes_make_room(struct fit_nodes *x) {
     plant(x);
 }
 
-const struct fit_answers *fit_nodes_answers(const struct fit_nodes *x, const char *question) {
+const struct fit_results *fit_nodes_results(const struct fit_nodes *x, const char *question) {
     return map_get(&x->questions, question);
 }
 
@@ -238,7 +239,7 @@ static int split(struct fit_nodes *x, const uint16_t *values, uint16_t *of_class
 static int inherit(struct fit_nodes *x, uint32_t first, const uint16_t *parent) {
     void *value;
     for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
-        struct fit_answers *a = value;
+        struct fit_results *a = value;
         uint16_t *more = mem_resize(a->of_class, x->n_classes, sizeof *more);
         if (!more) return -ENOMEM;
         for (uint32_t c = first; c < x->n_classes; c++) more[c] = more[parent[c]];
@@ -247,16 +248,16 @@ static int inherit(struct fit_nodes *x, uint32_t first, const uint16_t *parent) 
     return 0;
 }
 
-int fit_nodes_ask(struct fit_nodes *x, const char *question, const uint16_t *values,
-                  uint32_t n_values) {
+int fit_nodes_add_query(struct fit_nodes *x, const char *question, const uint16_t *values,
+                        uint32_t n_values) {
     auto_free uint16_t *of_class = mem_array(2 * (size_t) x->n_rows, sizeof *of_class);
-    auto_free struct fit_answers *a = mem_alloc(sizeof *a);
+    auto_free struct fit_results *a = mem_alloc(sizeof *a);
     uint32_t before = x->n_classes;
     if (!a || !of_class || split(x, values, of_class, of_class + x->n_rows) < 0) return -ENOMEM;
     if (x->n_classes > before && inherit(x, before, of_class + x->n_rows) < 0) return -ENOMEM;
     auto_free uint16_t *kept = mem_dup(of_class, x->n_classes * sizeof *kept);
     if (!kept || map_set(&x->questions, question, a) < 0) return -ENOMEM;
-    *steal_ptr(&a) = (struct fit_answers){n_values, steal_ptr(&kept)};
+    *steal_ptr(&a) = (struct fit_results){n_values, steal_ptr(&kept)};
     x->questions_bytes += strlen(question);
     if (x->n_classes > before) plant(x);
     return 0;
@@ -290,9 +291,9 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     x->rows = mem_array(n, sizeof *x->rows);
     for (size_t i = 0; x->rows && map_next(&s->nodes, &i, NULL, &value);) {
         struct node *node = value;
-        x->rows[x->n_rows++] = (struct fit_row){.filling = place__filling(node),
-                                                .cpu_millis = placing_cpu_millis(node),
-                                                .memory_bytes = placing_memory_bytes(node),
+        x->rows[x->n_rows++] = (struct fit_row){.filling = place__utilization(node),
+                                                .cpu_millis = place_policy_cpu_millis(node),
+                                                .memory_bytes = place_policy_memory_bytes(node),
                                                 .node = node};
         if (node->number > x->last_number) x->last_number = node->number;
     }

@@ -21,7 +21,7 @@ enum {
 
 /* A node. Rows are in the order of joining: that breaks ties. */
 struct fit_row {
-    struct filling filling;            /* includes the current plan */
+    struct utilization filling;        /* includes the current plan */
     uint64_t cpu_millis, memory_bytes; /* reservable capacity */
     struct node *node;
     uint32_t rank;
@@ -30,7 +30,7 @@ struct fit_row {
     bool loaded, marked; /* membership in the lists of these names */
 };
 
-struct fit_twig {
+struct fit_vertex {
     uint64_t key;
     uint32_t cpu_millis, memory_mib; /* rounded up */
 };
@@ -42,7 +42,7 @@ struct fit_class {
 };
 
 /* The result of a query for each class, as numbers below N_VALUES. */
-struct fit_answers {
+struct fit_results {
     uint32_t n_values;
     uint16_t *of_class;
 };
@@ -58,8 +58,8 @@ struct fit_nodes {
     uint16_t *by_size;   /* rows */
     struct fit_class *classes;
     uint32_t n_classes;
-    struct fit_twig *twigs;
-    struct map questions; /* -> struct fit_answers */
+    struct fit_vertex *twigs;
+    struct map questions; /* -> struct fit_results */
     size_t questions_bytes;
     uint16_t *loaded, *marked; /* rows with planned load; rows with overridden keys */
     uint32_t n_loaded, n_marked;
@@ -70,21 +70,21 @@ must_use int fit_nodes_init(struct fit_nodes *x, struct state *s);
 void fit_nodes_fini(struct fit_nodes *x);
 
 /* Syncs all rows with the state. After this or fit_nodes_load(), fit_nodes_unmark() updates the leaves. */
-void fit_nodes_follow(struct fit_nodes *x, struct state *s);
+void fit_nodes_sync(struct fit_nodes *x, struct state *s);
 void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by);
 void fit_nodes_mark(struct fit_nodes *x, uint32_t row, uint64_t key);
 void fit_nodes_unmark(struct fit_nodes *x);
 
 /* Returns the cached results, valid until fit_nodes_make_room(), or NULL. */
-const struct fit_answers *fit_nodes_answers(const struct fit_nodes *x, const char *question);
+const struct fit_results *fit_nodes_results(const struct fit_nodes *x, const char *question);
 /* Clears the cache if it is too large. Call before adding queries. */
 void fit_nodes_make_room(struct fit_nodes *x);
 /* Adds a query and resets keys. VALUES: by row, below N_VALUES. After -ENOMEM, only fit_nodes_fini() is valid. */
-must_use int fit_nodes_ask(struct fit_nodes *x, const char *question, const uint16_t *values,
-                           uint32_t n_values);
+must_use int fit_nodes_add_query(struct fit_nodes *x, const char *question, const uint16_t *values,
+                                 uint32_t n_values);
 
 /* The lowest key in CLASS of a node that has room for ONE; FIT_OUT: there is none. */
-uint64_t fit_nodes_dig(const struct fit_nodes *x, uint32_t class, const struct load *one);
+uint64_t fit_nodes_search(const struct fit_nodes *x, uint32_t class, const struct load *one);
 
 static inline uint32_t fit_row_in(uint64_t key) {
     return (uint16_t) key;
@@ -107,7 +107,7 @@ static inline uint64_t fit_root(const struct fit_nodes *x, uint32_t class) {
 }
 
 /* Prefetches ROW. */
-static inline void fit_expect(const struct fit_nodes *x, uint32_t row) {
+static inline void fit_prefetch(const struct fit_nodes *x, uint32_t row) {
     expect(&x->rows[row]);
     expect(&x->rows[row].filling.cpu_millis);
     expect(&x->rows[row].marked);
@@ -118,11 +118,11 @@ static inline uint32_t fit_narrow(uint64_t n) {
 }
 
 /* The minimum free capacity of a subtree that can fit ONE. */
-static inline struct fit_twig fit_least(const struct load *one) {
-    return (struct fit_twig){0, fit_narrow(one->cpu_millis), fit_narrow(one->memory_bytes >> 20)};
+static inline struct fit_vertex fit_least(const struct load *one) {
+    return (struct fit_vertex){0, fit_narrow(one->cpu_millis), fit_narrow(one->memory_bytes >> 20)};
 }
 
-static inline bool fit_lacks(const struct fit_twig *t, const struct fit_twig *least) {
+static inline bool fit_lacks(const struct fit_vertex *t, const struct fit_vertex *least) {
     return t->cpu_millis < least->cpu_millis || t->memory_mib < least->memory_mib;
 }
 
@@ -130,12 +130,12 @@ static inline uint64_t fit_left(uint64_t has, uint64_t most) {
     return has < most ? most - has : 0;
 }
 
-/* As rule_fits and rule_hears. */
+/* As rule_fits and rule_spec_fits. */
 static inline bool fit_has_room(const struct fit_row *r, const struct load *one) {
     const struct load *has = &r->filling.has;
     return one->cpu_millis <= fit_left(has->cpu_millis, r->cpu_millis) &&
            one->memory_bytes <= fit_left(has->memory_bytes, r->memory_bytes) &&
-           one->told_bytes <= fit_left(has->told_bytes, RULE_HEARS_BYTES);
+           one->told_bytes <= fit_left(has->told_bytes, RULE_SPEC_BYTES);
 }
 
 #endif

@@ -17,7 +17,7 @@ static void add_text(struct buf *b, char kind, const char *text) {
 }
 
 /* Nothing: it is not asked. */
-static void write_question(const struct place *p, const struct leanings *l, size_t which,
+static void write_question(const struct place *p, const struct affinities *l, size_t which,
                            struct buf *b) {
     const Orlop__Service *def = p->def->def;
     const Orlop__Placement *how = def->placement;
@@ -50,9 +50,9 @@ static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t 
     return r;
 }
 
-static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struct leanings *l,
+static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struct affinities *l,
                          size_t which, const char *question) {
-    enum { LACKS = 2 * LIMIT_LEANINGS + 1 };
+    enum { LACKS = 2 * LIMIT_AFFINITIES + 1 };
     auto_free uint16_t *values = mem_array(x->n_rows, sizeof *values);
     uint32_t n_values = 2 * LACKS;
     if (!values) return -ENOMEM;
@@ -67,37 +67,37 @@ static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struc
             values[i] =
                 (uint16_t) (place__misses(l, n) + (place__lacks_limits(n, p->def) ? LACKS : 0));
     }
-    return fit_nodes_ask(x, question, values, n_values);
+    return fit_nodes_add_query(x, question, values, n_values);
 }
 
-static int answer(struct fit_nodes *x, const struct place *p, const struct leanings *l,
-                  struct buf questions[static FIT_QUESTIONS],
-                  const struct fit_answers *ret[static FIT_QUESTIONS]) {
+static int answer(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+                  struct buf questions[static FIT_QUERIES],
+                  const struct fit_results *ret[static FIT_QUERIES]) {
     bool known = true;
-    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+    for (size_t i = 0; i < FIT_QUERIES; i++) {
         if (buf_error(&questions[i]) < 0) return -ENOMEM;
-        ret[i] = questions[i].len ? fit_nodes_answers(x, buf_str(&questions[i])) : NULL;
+        ret[i] = questions[i].len ? fit_nodes_results(x, buf_str(&questions[i])) : NULL;
         known &= ret[i] || !questions[i].len;
     }
     if (known) return 0;
     fit_nodes_make_room(x);
-    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+    for (size_t i = 0; i < FIT_QUERIES; i++) {
         if (!questions[i].len) continue;
         const char *text = buf_str(&questions[i]);
-        if (!fit_nodes_answers(x, text) && ask_all_nodes(x, p, l, i, text) < 0) return -ENOMEM;
-        ret[i] = fit_nodes_answers(x, text);
+        if (!fit_nodes_results(x, text) && ask_all_nodes(x, p, l, i, text) < 0) return -ENOMEM;
+        ret[i] = fit_nodes_results(x, text);
     }
     return 0;
 }
 
-int fit_ask(struct fit_nodes *x, const struct place *p, const struct leanings *l,
-            const struct fit_answers *ret[static FIT_QUESTIONS]) {
-    struct buf questions[FIT_QUESTIONS];
-    for (size_t i = 0; i < FIT_QUESTIONS; i++) {
+int fit_ask(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+            const struct fit_results *ret[static FIT_QUERIES]) {
+    struct buf questions[FIT_QUERIES];
+    for (size_t i = 0; i < FIT_QUERIES; i++) {
         buf_init(&questions[i], SPEC_BUDGET_BYTES);
         write_question(p, l, i, &questions[i]);
     }
     int r = answer(x, p, l, questions, ret);
-    for (size_t i = 0; i < FIT_QUESTIONS; i++) buf_fini(&questions[i]);
+    for (size_t i = 0; i < FIT_QUERIES; i++) buf_fini(&questions[i]);
     return r;
 }

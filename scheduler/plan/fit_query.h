@@ -6,15 +6,15 @@
 
 #include "fit_nodes.h"
 
-enum fit_question {
+enum fit_query_kind {
     FIT_ALLOWS, /* 1: its constraints hold */
     FIT_TIER,   /* lower is better: disk limit support, then node affinity */
     FIT_ZONE,   /* one per spread; nodes without the label form a zone too */
-    FIT_QUESTIONS = FIT_ZONE + SPREADS_MAX,
+    FIT_QUERIES = FIT_ZONE + SPREADS_MAX,
 };
 
-/* RET has NULL for criteria that the service does not use. -ENOMEM as in fit_nodes_ask(). */
-must_use int fit_ask(struct fit_nodes *x, const struct place *p, const struct leanings *l,
-                     const struct fit_answers *ret[static FIT_QUESTIONS]);
+/* RET has NULL for criteria that the service does not use. -ENOMEM as in fit_nodes_add_query(). */
+must_use int fit_ask(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+                     const struct fit_results *ret[static FIT_QUERIES]);
 
 #endif

@@ -57,7 +57,7 @@ int loads_take(struct loads *l, const struct node *n, const struct service *svc,
 /* --- by node --------------------------------------------------------------------------------- */
 
 struct load load_of(const struct spec_service *def) {
-    const struct room_for room = rule_room(def);
+    const struct reservation room = rule_room(def);
     return (struct load){room.cpu_millis,     room.memory_bytes,
                          def->task_bytes,     1,
                          spec_is_global(def), rule_is_light(room.memory_bytes)};
@@ -103,7 +103,7 @@ struct load loads_on(const struct loads *l, const struct node *n) {
     return load ? *load : (struct load){0};
 }
 
-uint32_t loads_mates(const struct loads *l, const struct node *n, const struct service *svc) {
+uint32_t loads_replicas(const struct loads *l, const struct node *n, const struct service *svc) {
     ensure(!l || l->summed == l->n);
     return l ? mates_of(l, n, svc) : 0;
 }
@@ -111,7 +111,7 @@ uint32_t loads_mates(const struct loads *l, const struct node *n, const struct s
 /* --- by tenant ------------------------------------------------------------------------------- */
 
 struct told {
-    struct quota_told sum;
+    struct quota_spec_bytes sum;
     uint32_t steps; /* that are in it */
 };
 
@@ -128,22 +128,22 @@ static struct told *kept_told(struct loads *l, const struct node *n, const struc
         (uint64_t) (uintptr_t) tenants_find(a->state, a->spec->app->tenant) << 16 | n->number;
     struct told *t = index_get(&l->told, key);
     if (t || !(t = mem_zalloc(sizeof *t))) return t;
-    t->sum = quota_nodes_told(n, a, &l->logins);
+    t->sum = quota_nodes_spec_bytes(n, a, &l->logins);
     if (index_set(&l->told, key, t) == 0) return t;
     mem_free(t);
     return NULL;
 }
 
-struct quota_told loads_told(struct loads *l, const struct node *n, const struct app *a,
-                             const struct spec_service *def) {
+struct quota_spec_bytes loads_spec_bytes(struct loads *l, const struct node *n, const struct app *a,
+                                         const struct spec_service *def) {
     struct index *logins = l ? &l->logins : NULL;
     struct told anew = {0}, *t = l ? kept_told(l, n, a) : NULL;
-    if (!t) (t = &anew)->sum = quota_nodes_told(n, a, logins);
+    if (!t) (t = &anew)->sum = quota_nodes_spec_bytes(n, a, logins);
     for (; l && t->steps < l->n; t->steps++) {
         const struct load_step *s = &l->steps[t->steps];
         if (comes_to(l, t->steps, n)) quota_nodes_add(&t->sum, a, s->svc->app, s->def, logins);
     }
-    struct quota_told sum = t->sum;
+    struct quota_spec_bytes sum = t->sum;
     quota_nodes_add(&sum, a, a, def, logins);
     return sum;
 }

@@ -24,8 +24,8 @@ struct loads {
     uint32_t summed;     /* steps included in `nodes` and `mates` */
     struct index nodes;  /* number -> struct load */
     struct index mates;  /* (node's number, service) -> how many */
-    struct index told;   /* (tenant, node's number) -> loads_told(), as of some step */
-    struct index logins; /* cache for quota_nodes_told() */
+    struct index told;   /* (tenant, node's number) -> loads_spec_bytes(), as of some step */
+    struct index logins; /* cache for quota_nodes_spec_bytes() */
 };
 
 /* Negative deltas use unsigned wraparound. */
@@ -44,8 +44,8 @@ uint32_t loads_last(const struct loads *l, const struct service *svc);
 
 /* Size of N's task specs, for A's tenant and all tenants, with the steps and one task of DEF. Leaving tasks still
  * count. L may be NULL. */
-struct quota_told loads_told(struct loads *l, const struct node *n, const struct app *a,
-                             const struct spec_service *def);
+struct quota_spec_bytes loads_spec_bytes(struct loads *l, const struct node *n, const struct app *a,
+                                         const struct spec_service *def);
 
 struct load load_of(const struct spec_service *def);
 static inline void load_add(struct load *to, const struct load *one, int32_t by) {
@@ -58,10 +58,10 @@ static inline void load_add(struct load *to, const struct load *one, int32_t by)
     to->light += (uint32_t) sign * one->light;
 }
 
-/* Call before loads_on() and loads_mates(). L may be NULL in all three. -ENOMEM. */
+/* Call before loads_on() and loads_replicas(). L may be NULL in all three. -ENOMEM. */
 must_use int loads_sum_up(struct loads *l);
 struct load loads_on(const struct loads *l, const struct node *n);
 /* Replicas of SVC that the plan adds to N; wraps if negative. */
-uint32_t loads_mates(const struct loads *l, const struct node *n, const struct service *svc);
+uint32_t loads_replicas(const struct loads *l, const struct node *n, const struct service *svc);
 
 #endif

@@ -19,7 +19,7 @@ static bool is_alike(const struct node *a, const struct node *b, const char *spr
 
 /* Tasks of SVC on N, with those of the plan. */
 static uint32_t mates_on(const struct place *p, const struct service *svc, const struct node *n) {
-    uint32_t mates = loads_mates(p->loads, n, svc);
+    uint32_t mates = loads_replicas(p->loads, n, svc);
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         mates += t->service == svc && place__is_mate(t);
@@ -36,7 +36,7 @@ static uint32_t mates_alike(const struct place *p, const struct node *n, const c
     }
     list_each (it, &p->s->nodes_changed) {
         const struct node *o = list_entry(it, struct node, changed);
-        if (is_alike(o, n, spread)) mates += loads_mates(p->loads, o, p->svc);
+        if (is_alike(o, n, spread)) mates += loads_replicas(p->loads, o, p->svc);
     }
     return mates;
 }
@@ -63,14 +63,14 @@ static uint32_t mates_in_zone(const struct place *p, const struct node *n, size_
     return z->mates[spread][i];
 }
 
-static struct filling filling_of(const struct place *p, const struct node *n) {
+static struct utilization filling_of(const struct place *p, const struct node *n) {
     const struct load more = loads_on(p->loads, n);
-    struct filling f = place__filling(n);
+    struct utilization f = place__utilization(n);
     load_add(&f.has, &more, 1);
     return f;
 }
 
-static uint64_t affinity_score(const struct place *p, const struct leanings *l,
+static uint64_t affinity_score(const struct place *p, const struct affinities *l,
                                const struct node *n) {
     uint64_t sum = PLACE_NEUTRAL;
     for (size_t i = 0; i < l->n_services; i++)
@@ -78,10 +78,10 @@ static uint64_t affinity_score(const struct place *p, const struct leanings *l,
     return sum;
 }
 
-static void score(const struct place *p, const struct leanings *l, const struct node *n,
+static void score(const struct place *p, const struct affinities *l, const struct node *n,
                   struct zones *zones, uint64_t ret[static SCORES]) {
     const Orlop__Placement *how = p->def->def->placement;
-    const struct filling f = filling_of(p, n);
+    const struct utilization f = filling_of(p, n);
     ret[LACKS] = place__lacks_limits(n, p->def);
     ret[MISSES] = place__misses(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
@@ -101,7 +101,7 @@ enum { WORTH_PERMILLE = 100 }; /* of a node's reservations: less is not worth a 
 
 static bool is_better_filled(const struct place *p, const struct node *to,
                              const struct node *from) {
-    const struct filling a = filling_of(p, to), b = filling_of(p, from);
+    const struct utilization a = filling_of(p, to), b = filling_of(p, from);
     if (p->s->placing.pack)
         return place__is_open(place__rank(&a, true)) &&
                place__rank(&a, true) <= place__rank(&b, true) &&
@@ -114,10 +114,10 @@ static bool is_better_filled(const struct place *p, const struct node *to,
 bool place_is_better(const struct place *p, const struct node *to, const struct node *from) {
     const Orlop__Placement *how = p->def->def->placement;
     struct zones zones = {0};
-    struct leanings l;
+    struct affinities l;
     uint64_t a[SCORES], b[SCORES];
     if (loads_sum_up(p->loads) < 0) return false;
-    place__leanings(p, &l);
+    place__affinities(p, &l);
     score(p, &l, to, &zones, a);
     score(p, &l, from, &zones, b);
     for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
@@ -130,7 +130,7 @@ bool place_is_better(const struct place *p, const struct node *to, const struct 
 
 /* Replicas on N, without those that are leaving or being replaced. */
 static uint32_t mates_staying(const struct place *p, const struct node *n) {
-    uint32_t mates = loads_mates(p->loads, n, p->svc);
+    uint32_t mates = loads_replicas(p->loads, n, p->svc);
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (t->service != p->svc || !rule_lives(t)) continue;
@@ -145,9 +145,9 @@ static uint32_t mates_staying(const struct place *p, const struct node *n) {
 bool place_keeps_spread(const struct place *p, const struct task *old, const struct node *other) {
     const Orlop__Placement *how = p->def->def->placement, *before = old->def->def->placement;
     const struct node *n = old->node;
-    struct leanings l;
+    struct affinities l;
     if (!n->up || rule_replicas(p->svc) < 2 || loads_sum_up(p->loads) < 0) return false;
-    place__leanings(p, &l);
+    place__affinities(p, &l);
     if (place__lacks_limits(n, p->def) != place__lacks_limits(other, p->def) ||
         place__misses(&l, n) != place__misses(&l, other))
         return false;
@@ -159,18 +159,18 @@ bool place_keeps_spread(const struct place *p, const struct task *old, const str
 }
 
 int place_search(const struct place *p, const struct node **ret, struct err *why) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what), *best = NULL;
     struct err last = {0};
     uint64_t lowest[SCORES] = {0}, now[SCORES];
     struct zones zones = {0};
-    struct leanings l;
+    struct affinities l;
     size_t asked = 0;
     bool joined = place__is_joined(p);
     void *value;
     if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "out of memory");
     if (home && !home->up) return place__refuse(p, home, what, &last, why);
-    place__leanings(p, &l);
+    place__affinities(p, &l);
     for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (!n->up || (home && home != n) || (p->only && p->only != n) || n == p->but) continue;

@@ -17,15 +17,15 @@ static uint64_t believed(uint64_t says, uint64_t most) {
     return most && most < says ? most : says;
 }
 
-struct filling place__filling(const struct node *n) {
+struct utilization place__utilization(const struct node *n) {
     const Orlop__Inventory *inv = n->inventory;
     const struct placing *how = &n->state->placing;
-    return (struct filling){
+    return (struct utilization){
         .has = place__has(n),
-        .cpu_millis =
-            placing_share(believed(inv->cpu_millis, inv->believed_cpu_millis), how->cpu_percent),
-        .memory_bytes = placing_share(believed(inv->memory_bytes, inv->believed_memory_bytes),
-                                      how->memory_percent)};
+        .cpu_millis = place_policy_share(believed(inv->cpu_millis, inv->believed_cpu_millis),
+                                         how->cpu_percent),
+        .memory_bytes = place_policy_share(believed(inv->memory_bytes, inv->believed_memory_bytes),
+                                           how->memory_percent)};
 }
 
 enum {
@@ -40,7 +40,7 @@ static uint32_t at_most(uint64_t n, unsigned bits) {
     return n >> bits ? (1u << bits) - 1 : (uint32_t) n;
 }
 
-uint32_t place__rank(const struct filling *f, bool pack) {
+uint32_t place__rank(const struct utilization *f, bool pack) {
     uint32_t tasks = at_most(f->has.tasks, TASKS_BITS);
     if (!pack) return place__permille(f) << TASKS_BITS | tasks;
     if (f->has.light >= CROWD_LEAST && f->has.light * UINT64_C(1000) / 16 >= f->cpu_millis)
@@ -59,10 +59,10 @@ bool place__is_open(uint32_t packed_rank) {
 
 /* A service that the app does not have is on no node. */
 static void add_leanings(const struct place *p, char *const *list, size_t n, bool avoid,
-                         struct leanings *l) {
-    for (size_t i = 0; i < n && i < LIMIT_LEANINGS; i++) {
+                         struct affinities *l) {
+    for (size_t i = 0; i < n && i < LIMIT_AFFINITIES; i++) {
         struct constraint c;
-        if (constraint_parse_leaning(list[i], &c, NULL) < 0) continue;
+        if (constraint_parse_affinity(list[i], &c, NULL) < 0) continue;
         if (!constraint_is_service(&c)) {
             l->nodes[l->n_nodes].constraint = list[i];
             l->nodes[l->n_nodes++].avoid = avoid;
@@ -76,7 +76,7 @@ static void add_leanings(const struct place *p, char *const *list, size_t n, boo
     }
 }
 
-void place__leanings(const struct place *p, struct leanings *ret) {
+void place__affinities(const struct place *p, struct affinities *ret) {
     const Orlop__Choice *c = preemption_choice(p->svc);
     ret->n_nodes = ret->n_services = 0;
     ret->apart = !p->s->placing.pack;
@@ -84,7 +84,7 @@ void place__leanings(const struct place *p, struct leanings *ret) {
     add_leanings(p, c->avoid, c->n_avoid, true, ret);
 }
 
-uint32_t place__misses(const struct leanings *l, const struct node *n) {
+uint32_t place__misses(const struct affinities *l, const struct node *n) {
     uint32_t misses = 0;
     for (size_t i = 0; i < l->n_nodes; i++)
         misses += rule_meets(n, l->nodes[i].constraint) == l->nodes[i].avoid;
@@ -125,7 +125,7 @@ static int mates_belong(const struct place *p, const struct node *n, struct err 
     const struct spec *spec = p->svc->app->spec;
     int r = 0;
     for (const struct spec_sharer *o = sharers_of(p->svc); o && !r; o = o->next) {
-        char what[STAY_TEXT_MAX];
+        char what[LOCALITY_TEXT_MAX];
         const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
         if (!mate) continue;
         const struct node *home = rule_home(p->s, mate, spec, o->def, p->slot, what);
@@ -138,7 +138,7 @@ static int mates_belong(const struct place *p, const struct node *n, struct err 
 }
 
 const struct node *place__home(const struct place *p, bool joined) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what);
     const struct spec *spec = p->svc->app->spec;
     for (const struct spec_sharer *o = joined ? sharers_of(p->svc) : NULL; o && !home;
@@ -151,7 +151,8 @@ const struct node *place__home(const struct place *p, bool joined) {
 
 int place__has_share(const struct place *p, const struct node *n, struct err *why) {
     const struct app *a = p->svc->app;
-    if (!tenant_len(a->name) || quota_nodes_has_room(loads_told(p->loads, n, a, p->def))) return 0;
+    if (!tenant_len(a->name) || quota_nodes_has_room(loads_spec_bytes(p->loads, n, a, p->def)))
+        return 0;
     return err_say(
         why, -ENOSPC,
         "node %s has no more room for container definitions, secrets and configs of tenant %s: use "
@@ -162,7 +163,7 @@ int place__has_share(const struct place *p, const struct node *n, struct err *wh
 /* What its tenant, and those that share with it, ask of N. */
 static int suits(const struct place *p, const struct node *n, bool joined, struct err *why) {
     int r = place__has_share(p, n, why);
-    if (!r) r = stay_check_copies(p->s, p->spec, p->def, p->slot, n, why);
+    if (!r) r = locality_check_copies(p->s, p->spec, p->def, p->slot, n, why);
     return !r && joined ? mates_belong(p, n, why) : r;
 }
 
@@ -175,9 +176,9 @@ int place__belongs(const struct place *p, const struct node *n, uint32_t more, b
 int place__takes(const struct place *p, const struct node *n, bool joined, struct err *why) {
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
     const struct node shadow = place__loaded(p, n);
-    int r = rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), why);
+    int r = rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
-    if (!r) r = rule_hears(&shadow, p->def, why);
+    if (!r) r = rule_spec_fits(&shadow, p->def, why);
     return r ? r : suits(p, n, joined, why);
 }
 

@@ -21,12 +21,12 @@ enum { SPREADS_MAX = LIMIT_SPREADS };
 
 /* --- utilization ----------------------------------------------------------------------------- */
 
-struct filling {
+struct utilization {
     struct load has;                   /* reserved and claimed */
     uint64_t cpu_millis, memory_bytes; /* capacity */
 };
 /* Excludes the current plan. */
-struct filling place__filling(const struct node *n);
+struct utilization place__utilization(const struct node *n);
 static inline struct load place__has(const struct node *n) {
     return (struct load){n->cpu_reserved_millis + n->cpu_claimed_millis,
                          n->memory_reserved_bytes + n->memory_claimed_bytes,
@@ -42,7 +42,7 @@ static inline uint32_t place__part(uint64_t part, uint64_t whole) {
 }
 
 /* The reserved fraction of CPU or memory, whichever is higher. */
-static inline uint32_t place__permille(const struct filling *f) {
+static inline uint32_t place__permille(const struct utilization *f) {
     uint32_t cpu = place__part(f->has.cpu_millis, f->cpu_millis);
     uint32_t memory = place__part(f->has.memory_bytes, f->memory_bytes);
     return cpu > memory ? cpu : memory;
@@ -51,29 +51,29 @@ static inline uint32_t place__permille(const struct filling *f) {
 /* The final score; lower is better. Spread prefers the emptiest node, then the fewest tasks. Pack prefers the
  * fullest node in use, then the largest empty one, then nodes crowded with tasks that reserve little. */
 enum { PLACE_RANK_BITS = 28 };
-uint32_t place__rank(const struct filling *f, bool pack);
+uint32_t place__rank(const struct utilization *f, bool pack);
 /* Whether a node of this rank is in use and not crowded. */
 bool place__is_open(uint32_t packed_rank);
 
 /* --- prefer and avoid ------------------------------------------------------------------------ */
 
-struct leanings {
+struct affinities {
     struct {
         const char *constraint;
         bool avoid;
-    } nodes[2 * LIMIT_LEANINGS];
+    } nodes[2 * LIMIT_AFFINITIES];
     struct {
         struct service *svc;
         bool avoid;
-    } services[2 * LIMIT_LEANINGS];
+    } services[2 * LIMIT_AFFINITIES];
     size_t n_nodes, n_services;
     bool apart; /* prefer nodes with fewer replicas of the service */
 };
-void place__leanings(const struct place *p, struct leanings *ret);
+void place__affinities(const struct place *p, struct affinities *ret);
 /* The number of node affinities that N violates. */
-uint32_t place__misses(const struct leanings *l, const struct node *n);
+uint32_t place__misses(const struct affinities *l, const struct node *n);
 /* Base score for service affinity. Each preferred service on the node subtracts 1; each avoided one adds 1. */
-enum { PLACE_NEUTRAL = LIMIT_LEANINGS };
+enum { PLACE_NEUTRAL = LIMIT_AFFINITIES };
 
 /* --- rules ----------------------------------------------------------------------------------- */
 

@@ -63,16 +63,17 @@ static struct gap gap_of(const struct place *p, const struct node *n) {
     const Orlop__Resources *r = p->def->def->resources;
     return (struct gap){
         missing(rule_memory(p->def->def), has.memory_reserved_bytes + has.memory_claimed_bytes,
-                placing_memory_bytes(n)),
+                place_policy_memory_bytes(n)),
         missing(r ? r->cpu_reservation_millis : 0, has.cpu_reserved_millis + has.cpu_claimed_millis,
-                placing_cpu_millis(n))};
+                place_policy_cpu_millis(n))};
 }
 
 static enum barrier barrier_of(const struct place *p, const struct node *n, const struct gap *gap) {
     if (!n->up) return DOWN;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
-    if (rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), NULL) < 0) return TAKEN;
+    if (rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), NULL) < 0)
+        return TAKEN;
     if (gap->memory_bytes || gap->cpu_millis) return gap->memory_bytes ? MEMORY : CPU;
     return place__has_share(p, n, NULL) < 0 ? TOLD : JOINED;
 }

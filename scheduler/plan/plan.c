@@ -143,7 +143,7 @@ void plan__remove_app(struct plan *p, const struct app *a) {
     e->request->number = (p->s->inc << 48) + (p->s->applied_idx + 1) * PLAN_ENTRIES_MAX + place;
 }
 
-bool plan_knows_rules(const struct state *s) {
+bool plan_can_upgrade(const struct state *s) {
     for (size_t i = 0; i < s->n_members; i++) {
         const struct node *n = state_node(s, s->members[i].node);
         if (!n || n->inventory->rules < RULES_NEWEST) return false;
@@ -151,8 +151,8 @@ bool plan_knows_rules(const struct state *s) {
     return true;
 }
 
-void plan_rules(struct plan *p) {
-    if (p->s->rules >= RULES_NEWEST || !plan_knows_rules(p->s)) return;
+void plan_state_version(struct plan *p) {
+    if (p->s->rules >= RULES_NEWEST || !plan_can_upgrade(p->s)) return;
     Orlop__EntryRules *e = plan__add(p, ORLOP__ENTRY__WHAT_RULES, &orlop__entry_rules__descriptor);
     if (!e) return;
     e->rules = RULES_NEWEST;

@@ -14,7 +14,7 @@ enum {
     PLAN_ENTRIES_MAX = 512,
     PLAN_MANY_MIN = 16,      /* empty slots of a service that justify a bulk entry */
     PLAN_MANY_MAX = 2000,    /* tasks in bulk entries; their events must fit in the ring */
-    PLAN_LOOK_MAX = 8192,    /* tasks looked at, after which other apps wait for the next plan */
+    PLAN_SCAN_MAX = 8192,    /* tasks looked at, after which other apps wait for the next plan */
     PLAN_DRAIN_MS = 2000,    /* from TaskDrain to TaskStop at the latest */
     PLAN_ONEOFF_MS = 600000, /* `run --rm`: time for the client to read the output and remove it */
     PLAN_ENDED_MS = 2000,    /* App.remove_ended: time for waiting clients to get the exit status */
@@ -61,12 +61,12 @@ void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t a
 void plan_fini(struct plan *p);
 /* Whether further apps must wait for the next plan. */
 static inline bool plan_is_over(const struct plan *p) {
-    return p->full || p->looked >= PLAN_LOOK_MAX;
+    return p->full || p->looked >= PLAN_SCAN_MAX;
 }
 /* Whether every scheduler's node reports support for the newest state version (proto/model/state_version.h). */
-bool plan_knows_rules(const struct state *s);
+bool plan_can_upgrade(const struct state *s);
 /* Proposes the newest state version. Call before planning apps. */
-void plan_rules(struct plan *p);
+void plan_state_version(struct plan *p);
 /* Whether ID is the planner's reserved client ID. A client using it could make the planner's writes look stale. */
 bool plan_is_client(const uint8_t id[static 16]);
 /* Add the entries for A. 0 or -ENOMEM. */

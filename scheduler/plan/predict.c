@@ -17,8 +17,8 @@ static int copy_state(const struct state *s, struct state *copy, struct err *why
     uint8_t *data = NULL;
     size_t len = 0;
     state_init(copy);
-    int r = snapshot_encode(s, &data, &len);
-    if (r == 0) r = snapshot_decode(copy, data, len, why);
+    int r = state_encode(s, &data, &len);
+    if (r == 0) r = state_decode(copy, data, len, why);
     mem_free(data);
     return r;
 }
@@ -109,7 +109,7 @@ static int report_with(struct state *s, const struct app *a, int64_t now_ms, str
     return n ? apply(s, now_ms, list, n, NULL) : 0;
 }
 
-int foresee_report(struct state *s, const char *app, int64_t now_ms) {
+int predict_report(struct state *s, const char *app, int64_t now_ms) {
     const struct app *a = state_app(s, app);
     if (!a || !a->n_tasks) return 0;
     size_t most = a->n_tasks < REPORTS_MAX ? a->n_tasks : REPORTS_MAX;
@@ -133,7 +133,7 @@ static int note_victims(const struct plan *p, struct map *apps) {
     return 0;
 }
 
-int foresee_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
+int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
                  int64_t *ret_wake_ms) {
     struct plan *p = mem_alloc(sizeof *p);
     const struct app *a = state_app(s, app);
@@ -148,7 +148,7 @@ int foresee_plan(struct state *s, const char *app, int64_t now_ms, struct map *a
     return r;
 }
 
-int foresee_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why) {
+int predict_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why) {
     struct err refused = {0};
     int r = apply(s, now_ms, &write, 1, &refused);
     if (r < 0) return r;
@@ -177,8 +177,8 @@ static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *s
     for (size_t i = 0; map_next(apps, &i, &app, NULL);) {
         const struct app *a = state_app(s, app);
         if (a) *steps += steps_of(a);
-        int planned = foresee_plan(s, app, now_ms, apps, NULL);
-        int said = planned < 0 ? 0 : foresee_report(s, app, now_ms);
+        int planned = predict_plan(s, app, now_ms, apps, NULL);
+        int said = planned < 0 ? 0 : predict_report(s, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;
         any |= planned | said;
     }
@@ -188,18 +188,18 @@ static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *s
 int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
             struct state *copy, struct err *why) {
     int r = copy_state(s, copy, why);
-    if (r == 0) r = foresee_write(copy, now_ms, write, why);
+    if (r == 0) r = predict_write(copy, now_ms, write, why);
     if (r < 0) return r;
     struct map apps = {0};
     size_t steps = 0;
     r = map_set(&apps, app, &apps);
-    for (int i = 0, quiet = 0; r >= 0 && i < FORESEE_ROUNDS_MAX && quiet < 3; i++) {
+    for (int i = 0, quiet = 0; r >= 0 && i < PREDICT_ROUNDS_MAX && quiet < 3; i++) {
         r = round_of(copy, &apps, now_ms, &steps);
-        if (r >= 0 && tenant_len(app) && steps > FORESEE_TENANT_STEPS)
+        if (r >= 0 && tenant_len(app) && steps > PREDICT_TENANT_STEPS)
             r = err_say(why, -E2BIG, "this change to app %s is too large for a tenant's dry run",
                         tenant_bare(app));
         quiet = r ? 0 : quiet + 1;
-        now_ms += FORESEE_STEP_MS; /* pauses of an update, back-off */
+        now_ms += PREDICT_STEP_MS; /* pauses of an update, back-off */
         if (quiet == 2) now_ms += UPDATE_CANARY_MS;
     }
     map_fini(&apps);

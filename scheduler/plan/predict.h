@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Dry run: applies a write to a copy of the state and runs the planner, assuming that every node succeeds at once.
- * Runs on the event loop, and costs one Raft snapshot plus up to FORESEE_ROUNDS_MAX plans. */
+ * Runs on the event loop, and costs one Raft snapshot plus up to PREDICT_ROUNDS_MAX plans. */
 #ifndef ORLOP_SCHEDULER_PLAN_PREDICT_H
 #define ORLOP_SCHEDULER_PLAN_PREDICT_H
 
 #include "scheduler/state/state.h"
 
 enum {
-    FORESEE_ROUNDS_MAX = 500,
-    FORESEE_STEP_MS = 1000,
-    FORESEE_TENANT_STEPS =
+    PREDICT_ROUNDS_MAX = 500,
+    PREDICT_STEP_MS = 1000,
+    PREDICT_TENANT_STEPS =
         100000, /* tasks and services over all rounds; bounds the event loop stall */
 };
 
@@ -20,12 +20,12 @@ must_use int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write,
 
 /* The steps of a dry run. They modify S. */
 
-must_use int foresee_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why);
+must_use int predict_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why);
 /* Plans APP once; returns > 0 if an entry was applied. Adds the names of preempted apps to APPS. *RET_WAKE_MS (may
  * be NULL) is as in struct plan. */
-must_use int foresee_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
+must_use int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
                           int64_t *ret_wake_ms);
 /* Simulates the next successful status reports. Returns > 0 if there were any. */
-must_use int foresee_report(struct state *s, const char *app, int64_t now_ms);
+must_use int predict_report(struct state *s, const char *app, int64_t now_ms);
 
 #endif

@@ -13,7 +13,7 @@ enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };
 
 struct candidate {
     const struct task *task;
-    struct room_for room;
+    struct reservation room;
     uint64_t cost[COSTS];
 };
 
@@ -28,7 +28,7 @@ struct search {
     struct plan *p;
     struct place x;
     struct claimant who;
-    struct leanings leanings;
+    struct affinities leanings;
     bool joined;
     struct eviction best;
 };
@@ -59,7 +59,7 @@ static int large_first(const void *a, const void *b) {
     return compare(a, b, -1);
 }
 
-static void reserve(struct node *n, struct room_for room, int by) {
+static void reserve(struct node *n, struct reservation room, int by) {
     n->cpu_reserved_millis += (uint64_t) (int64_t) by * room.cpu_millis;
     n->memory_reserved_bytes += (uint64_t) (int64_t) by * room.memory_bytes;
 }
@@ -67,7 +67,7 @@ static void reserve(struct node *n, struct room_for room, int by) {
 static struct candidate candidate_of(const struct search *s, const struct task *t) {
     struct candidate c = {.task = t, .room = rule_room(t->def)};
     c.cost[PRIORITY] = preemption_rank(&s->who, t->service);
-    c.cost[LASTING] = rule_replicas(t->service) == 1 || stay_ties(t, NULL);
+    c.cost[LASTING] = rule_replicas(t->service) == 1 || locality_is_pinned(t, NULL);
     c.cost[SERVING] = rule_serving(t);
     c.cost[SIZE] = c.room.cpu_millis + (c.room.memory_bytes >> 22); /* 4 GiB for a processor */
     return c;
@@ -115,7 +115,7 @@ static void spare(struct search *s, struct node then, const struct candidate *v,
 
 /* Replicas that are to come to N. */
 static uint32_t coming(const struct search *s, const struct node *n) {
-    uint32_t more = loads_mates(s->x.loads, n, s->x.svc);
+    uint32_t more = loads_replicas(s->x.loads, n, s->x.svc);
     list_each (it, &n->claims) {
         const struct task *t = list_entry(it, struct preemption, link)->task;
         more += t->service == s->x.svc && t != s->x.claimant;
@@ -129,7 +129,7 @@ static int consider(struct search *s, const struct node *n) {
     struct eviction e = {.node = n, .cost[MATES] = coming(s, n)};
     struct node then = place__loaded(&s->x, n);
     if (place__belongs(&s->x, n, (uint32_t) e.cost[MATES], s->joined, NULL) < 0 ||
-        rule_hears(&then, s->x.def, NULL) < 0)
+        rule_spec_fits(&then, s->x.def, NULL) < 0)
         return 0;
     auto_free struct candidate *v = mem_array(n->n_tasks + 1, sizeof *v);
     if (!v) return -ENOMEM;
@@ -168,7 +168,7 @@ static bool find(struct plan *p, const struct place *x, const struct task *t,
     struct search s = {.p = p, .x = *x, .joined = place__is_joined(x)};
     s.x.claimant = t;
     p->preempting.all += tenant_len(x->svc->app->name) > 0;
-    place__leanings(x, &s.leanings);
+    place__affinities(x, &s.leanings);
     int r = loads_sum_up(x->loads);
     if (!r) r = preemption_claimant(x->svc, &s.who);
     const struct node *home = claim ? place__home(x, s.joined) : NULL;
@@ -181,7 +181,7 @@ static bool find(struct plan *p, const struct place *x, const struct task *t,
 }
 
 static bool has_priority(const struct service *svc) {
-    return rules_are(svc, RULES_CHOICE) && preemption_choice(svc)->priority;
+    return state_version_at_least(svc, RULES_CHOICE) && preemption_choice(svc)->priority;
 }
 
 bool preempt_is_spent(const struct plan *p, const struct service *svc) {
@@ -190,7 +190,7 @@ bool preempt_is_spent(const struct plan *p, const struct service *svc) {
 
 static bool may_search(struct plan *p) {
     if (p->preempting.found < PREEMPT_PLAN_MAX) return true;
-    plan__wake(p, p->now_ms + PREEMPT_LOOK_MS);
+    plan__wake(p, p->now_ms + PREEMPT_POLL_MS);
     return false;
 }
 
@@ -264,7 +264,7 @@ bool preempt_for(struct plan *p, const struct place *x, const struct task *t) {
         return false;
     }
     if (!stands(t, &e)) claim_room(p, t, &e);
-    plan__wake(p, p->now_ms + PREEMPT_LOOK_MS);
+    plan__wake(p, p->now_ms + PREEMPT_POLL_MS);
     return true;
 }
 

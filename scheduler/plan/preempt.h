@@ -15,7 +15,7 @@ enum {
     PREEMPT_NODES_MAX = 256,
     PREEMPT_PLAN_MAX = 32,
     PREEMPT_TENANT_MAX = 256,
-    PREEMPT_LOOK_MS = 200, /* poll interval: a victim's exit does not wake the claimant's app */
+    PREEMPT_POLL_MS = 200, /* poll interval: a victim's exit does not wake the claimant's app */
 };
 
 /* Whether SVC has a priority and its app has used up its search budget in P. */

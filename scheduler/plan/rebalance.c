@@ -10,13 +10,13 @@
 
 static bool is_joined(const struct service *svc) {
     const struct spec_service *now = state_def_in(svc->app->spec, svc);
-    const char *joined[JOIN_MAX];
-    return now && (now->sharers || join_services(now->def, joined));
+    const char *joined[SHARED_NS_MAX];
+    return now && (now->sharers || shared_ns_services(now->def, joined));
 }
 
 static bool may_move(const struct task *t) {
     return rule_settled(t) && rule_serving(t) && rule_wants(t->service, t->slot) &&
-           !spec_is_global(t->def) && !stay_ties(t, NULL);
+           !spec_is_global(t->def) && !locality_is_pinned(t, NULL);
 }
 
 static Orlop__NodeMove *describe(struct arena *a, const struct task *t, const struct node *to) {

@@ -100,7 +100,7 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
 
 static void pending(struct work *w, const struct task *t) {
     const struct node *joined; /* each slot waits for its own */
-    if (!rule_current(t) || rule_is_called_off(t))
+    if (!rule_current(t) || rule_move_cancelled(t))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
              (!w->stuck || t->more->preemption) && rule_joined_node(t, &joined, NULL) == 0)
@@ -111,7 +111,7 @@ static void pending(struct work *w, const struct task *t) {
 
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
-    if (x->idle || x->made || !rule_wishes(&w->wish, slot)) return;
+    if (x->idle || x->made || !rule_desires(&w->wish, slot)) return;
     const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
@@ -129,7 +129,8 @@ static void one_slot(struct work *w, uint32_t slot) {
 
 /* Who is pending has waited longer, and comes first. */
 static void fill_many(struct work *w) {
-    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN || !rules_are(w->svc, RULES_MANY_TASKS))
+    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN ||
+        !state_version_at_least(w->svc, RULES_MANY_TASKS))
         return;
     auto_free uint32_t *empty = mem_array(w->replicas, sizeof *empty);
     size_t n = 0;
@@ -137,7 +138,7 @@ static void fill_many(struct work *w) {
     for (uint32_t slot = 1; empty && slot <= w->replicas; slot++) {
         const struct task *t = w->slots[slot].newest;
         if (t && !w->slots[slot].idle && !t->node && rule_lives(t)) return;
-        if (!t && rule_wishes(&w->wish, slot)) empty[n++] = slot;
+        if (!t && rule_desires(&w->wish, slot)) empty[n++] = slot;
     }
     size_t made = n < PLAN_MANY_MIN ? 0 : plan__make(w->p, w->svc, empty, n);
     for (size_t i = 0; i < made; i++) w->slots[empty[i]].made = true;
@@ -210,7 +211,7 @@ static void look(struct work *w, bool may_leave) {
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
         const struct slot *x = &w->slots[slot];
-        if (!x->newest || rule_wishes(&w->wish, slot)) continue;
+        if (!x->newest || rule_desires(&w->wish, slot)) continue;
         if (may_leave) let_go(w->p, x->newest);
         if (x->beside && may_leave) let_go(w->p, x->beside);
     }
@@ -225,7 +226,7 @@ static int service(struct plan *p, const struct service *svc, const struct relea
     struct work w = {.p = p,
                      .svc = svc,
                      .release = release,
-                     .wish = rule_wish(svc),
+                     .wish = rule_desired(svc),
                      .replicas = rule_replicas(svc),
                      .gate = GATE_OPEN};
     int r = survey(&w);

@@ -64,5 +64,5 @@ bool release_has_follower(const struct release *r, const struct service *svc) {
     if (r->failed && r->failed->update.since_ms < svc->update.since_ms) return false;
     const Orlop__UpdateConfig *how = update_target(svc)->def->update;
     return (!how || how->failure_action == ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK) &&
-           update_is_stateless(svc) && update_can_return(svc->app->state, svc, NULL);
+           update_is_stateless(svc) && update_can_roll_back(svc->app->state, svc, NULL);
 }

@@ -25,7 +25,7 @@ static bool needs_replacement(const struct work *w) {
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         const struct slot *x = &w->slots[slot];
         const struct task *t = x->beside ? x->beside : x->newest;
-        if (!rule_wishes(&w->wish, slot)) continue;
+        if (!rule_desires(&w->wish, slot)) continue;
         if (!t || !t->node || rule_replaceable(t) || rule_abandoned(t) || rule_displaced(t))
             return true;
     }
@@ -35,8 +35,9 @@ static bool needs_replacement(const struct work *w) {
 /* A dependency that fails briefly does not interrupt the trial of a new task without need. */
 static bool must_block(const struct work *w, const struct update_count *c) {
     const struct service *svc = w->svc;
-    return w->gate != GATE_OPEN && rules_are(svc, RULES_LAST_GOOD) && update_is_advancing(svc) &&
-           !svc->update.fallback && !svc->held && (!c->on_trial || needs_replacement(w));
+    return w->gate != GATE_OPEN && state_version_at_least(svc, RULES_LAST_GOOD) &&
+           update_is_advancing(svc) && !svc->update.fallback && !svc->held &&
+           (!c->on_trial || needs_replacement(w));
 }
 
 static bool may_resume(const struct work *w) {
@@ -89,8 +90,8 @@ static void settle_pair(struct work *w, const struct slot *x) {
 static bool is_in_the_way(const struct work *w, const struct slot *x) {
     const struct task *t = x->newest, *old = x->beside;
     return t && old && t->want == ORLOP__WANT__WANT_RUN && rule_lives(t) && !t->node &&
-           old->want == ORLOP__WANT__WANT_RUN && rules_are(w->svc, RULES_SERVING_STAYS) &&
-           rule_blocks(old);
+           old->want == ORLOP__WANT__WANT_RUN &&
+           state_version_at_least(w->svc, RULES_SERVING_STAYS) && rule_blocks(old);
 }
 
 /* Its successor has ended, and no other one comes before it has left. */
@@ -106,7 +107,8 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
     if (!t || !rule_lives(t) || !t->node || rule_is_left(t)) return NULL;
     bool moves = rule_displaced(t);
     if (!moves && rule_is_as(t, w->wish.def)) return NULL;
-    bool waits = rules_are(w->svc, RULES_SERVING_STAYS) && rule_runs_well(t); /* and may serve */
+    bool waits =
+        state_version_at_least(w->svc, RULES_SERVING_STAYS) && rule_healthy(t); /* and may serve */
     if ((waits || spec_is_global(t->def)) && !t->node->up)
         return NULL; /* there is nothing to do now */
     return moves && !plan__has_room(w->p, t) ? NULL : t;
@@ -157,7 +159,7 @@ static uint64_t *away_of(struct work *w) {
         const struct slot *x = &w->slots[slot];
         bool counts = (x->newest && update_counts(x->newest, w->p->now_ms)) ||
                       (x->beside && update_counts(x->beside, w->p->now_ms));
-        w->away += !counts && rule_wishes(&w->wish, slot);
+        w->away += !counts && rule_desires(&w->wish, slot);
     }
     w->has_away = true;
     return &w->away;
@@ -170,7 +172,7 @@ static bool look_at_slots(struct work *w) {
         struct slot *x = &w->slots[slot];
         if (x->idle) continue;
         const struct task *t = victim(w, x);
-        if (!rule_wishes(&w->wish, slot)) continue;
+        if (!rule_desires(&w->wish, slot)) continue;
         if (x->beside && rule_has_slot(x->newest)) settle_pair(w, x);
         if (t && w->gate == GATE_OPEN && update_reverts_crashed(t) &&
             plan__room(w->p, t, NULL) == ROOM_BESIDE) {
@@ -266,7 +268,7 @@ void plan__roll(struct work *w) {
             if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
         } else if (moves && update_starts_first(t)) {
             if (w->doubled++ < most) move(w, t, newest);
-        } else if (rules_are(w->svc, RULES_SERVING_STAYS)) {
+        } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
             replace(w, t, newest, most);
         } else if (update_starts_first(t)) {
             if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);

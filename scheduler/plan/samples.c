@@ -9,7 +9,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/scale.h"
 
-enum { FORGET_MS = 2 * FIGURES_FRESH * FIGURES_EVERY_MS };
+enum { FORGET_MS = 2 * SAMPLES_FRESH * SAMPLES_EVERY_MS };
 
 struct sample {
     int64_t heard_ms;
@@ -17,7 +17,7 @@ struct sample {
     uint64_t boot;
     uint32_t attempt;
     bool was_ready, has_rates;
-    double rates[FIGURE__COUNT];
+    double rates[SAMPLE__COUNT];
 };
 
 static void free_all(struct map *m) {
@@ -26,15 +26,15 @@ static void free_all(struct map *m) {
     map_fini(m);
 }
 
-void figures_fini(struct figures *f) {
+void samples_fini(struct samples *f) {
     free_all(&f->tasks);
     free_all(&f->trends);
 }
 
-int64_t figures_period_ms(const Orlop__Autoscale *a) {
+int64_t samples_period_ms(const Orlop__Autoscale *a) {
     uint64_t window_ms = a->up_after_ms < a->down_after_ms ? a->up_after_ms : a->down_after_ms;
-    return window_ms < (uint64_t) FIGURES_FRESH * FIGURES_EVERY_MS ? FIGURES_OFTEN_MS
-                                                                   : FIGURES_EVERY_MS;
+    return window_ms < (uint64_t) SAMPLES_FRESH * SAMPLES_EVERY_MS ? SAMPLES_OFTEN_MS
+                                                                   : SAMPLES_EVERY_MS;
 }
 
 static void *row(struct map *m, const char *key, size_t size) {
@@ -51,8 +51,8 @@ static bool follows(const struct sample *was, const struct sample *is) {
            is->accepted >= was->accepted;
 }
 
-int figures_take(struct figures *f, const struct state *s, const char *node,
-                 const Orlop__TaskUsage *u, int64_t now_ms) {
+int samples_record(struct samples *f, const struct state *s, const char *node,
+                   const Orlop__TaskUsage *u, int64_t now_ms) {
     const struct task *t = state_task(s, u->task);
     const Orlop__Service *def = t ? scale_def(t->service) : NULL;
     if (!def || !t->node || !str_eq(t->node->name, node) || !u->time_usec) return 0;
@@ -68,15 +68,15 @@ int figures_take(struct figures *f, const struct state *s, const char *node,
                         .was_ready = rule_serving(t)};
     if ((is.has_rates = follows(was, &is))) {
         double usec = (double) (is.time_usec - was->time_usec);
-        is.rates[FIGURE_CPU] = (double) (is.cpu_usec - was->cpu_usec) * 1e3 / usec;
-        is.rates[FIGURE_MEMORY] = (double) u->memory_bytes;
-        is.rates[FIGURE_REQUESTS] = (double) (is.accepted - was->accepted) * 1e6 / usec;
+        is.rates[SAMPLE_CPU] = (double) (is.cpu_usec - was->cpu_usec) * 1e3 / usec;
+        is.rates[SAMPLE_MEMORY] = (double) u->memory_bytes;
+        is.rates[SAMPLE_REQUESTS] = (double) (is.accepted - was->accepted) * 1e6 / usec;
     }
     *was = is;
     return 0;
 }
 
-void figures_forget(struct figures *f, int64_t now_ms) {
+void samples_expire(struct samples *f, int64_t now_ms) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(&f->tasks, &i, &key, &value);)
@@ -88,8 +88,8 @@ void figures_forget(struct figures *f, int64_t now_ms) {
 }
 
 /* One that has no node yet, or has ended for good, is known to take nothing: else replicas that fit nowhere would stay for ever. */
-struct demand figures_demand(const struct figures *f, const struct service *svc, int64_t now_ms) {
-    int64_t fresh_ms = FIGURES_FRESH * figures_period_ms(scale_def(svc)->autoscale);
+struct demand samples_demand(const struct samples *f, const struct service *svc, int64_t now_ms) {
+    int64_t fresh_ms = SAMPLES_FRESH * samples_period_ms(scale_def(svc)->autoscale);
     struct demand l = {0};
     for (uint32_t slot = rule_replicas(svc); slot > 0; slot--) {
         const struct task *t = rule_container(svc->app->state, svc, slot);
@@ -100,7 +100,7 @@ struct demand figures_demand(const struct figures *f, const struct service *svc,
             continue;
         }
         l.measured++;
-        for (size_t i = 0; i < FIGURE__COUNT; i++) l.sum[i] += m->rates[i];
+        for (size_t i = 0; i < SAMPLE__COUNT; i++) l.sum[i] += m->rates[i];
     }
     return l;
 }
@@ -110,12 +110,12 @@ static const char *key_of(const struct service *svc, char buf[static STATE_SLOT_
     return buf;
 }
 
-const struct trend *figures_trend_peek(const struct figures *f, const struct service *svc) {
+const struct trend *samples_trend_peek(const struct samples *f, const struct service *svc) {
     char key[STATE_SLOT_KEY_MAX];
     return map_get(&f->trends, key_of(svc, key));
 }
 
-struct trend *figures_trend(struct figures *f, const struct service *svc) {
+struct trend *samples_trend(struct samples *f, const struct service *svc) {
     char key[STATE_SLOT_KEY_MAX];
     return row(&f->trends, key_of(svc, key), sizeof(struct trend));
 }

@@ -38,11 +38,11 @@ static bool was_oom_killed(const struct task *t, int64_t now_ms) {
 }
 
 static struct replicas scan_replicas(const struct subject *x) {
-    const struct wish wish = rule_wish(x->svc);
+    const struct wish wish = rule_desired(x->svc);
     struct replicas r = {0};
     list_each (it, &x->svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->want != ORLOP__WANT__WANT_RUN || !rule_wishes(&wish, t->slot)) continue;
+        if (t->want != ORLOP__WANT__WANT_RUN || !rule_desires(&wish, t->slot)) continue;
         if (rule_final(t) && (t->newer || !rule_current(t))) continue;
         if (rule_lives(t) && t->node && !t->node->up) {
             if (!t->node->returning_idx) r.stranded = t;
@@ -162,7 +162,7 @@ static void check_job(const struct subject *x, const struct runs *all) {
 
 static int check_routes(const struct subject *x) {
     const struct spec_service *now = routes_def(x->svc);
-    bool has_proxies = routing_settings(x->svc->app->state)->routing->n_nodes > 0;
+    bool has_proxies = ingress_settings(x->svc->app->state)->routing->n_nodes > 0;
     for (size_t i = 0; now && i < now->def->n_routes; i++) {
         const Orlop__Route *route = now->def->routes[i];
         if (route->of_labels && !has_proxies) continue; /* Traefik may be serving it */

@@ -35,8 +35,8 @@ static int pack_journal(const Orlop__Journal *m, ProtobufCBinaryData *ret) {
     if (!m->n_events && !m->n_opened && !m->n_resolved) return 0;
     ret->data = pb_pack(&m->base, &ret->len);
     if (!ret->data) return -ENOMEM;
-    (void) mend_texts(m->base.descriptor, ret->data,
-                      ret->len); /* truncation can split a character */
+    (void) sanitize_strings(m->base.descriptor, ret->data,
+                            ret->len); /* truncation can split a character */
     return 0;
 }
 

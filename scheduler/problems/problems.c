@@ -94,7 +94,7 @@ static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) 
 
 void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     struct store_view view = {0};
-    if (s->store) store_look(s->store, &view);
+    if (s->store) store_get_view(s->store, &view);
     *ret = (struct scheduler_facts){.has_leader = s->ready, .leader = ""};
     ret->n = s->state.n_members ? (uint32_t) s->state.n_members : 1;
     for (size_t i = 0; i < s->state.n_members; i++) {

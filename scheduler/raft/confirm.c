@@ -17,7 +17,7 @@ void confirm_init(struct confirm *c) {
     list_init(&c->waiting);
 }
 
-int confirm_ask(struct confirm *c, confirm_cb cb, void *ctx) {
+int confirm_request(struct confirm *c, confirm_cb cb, void *ctx) {
     struct question *q = mem_alloc(sizeof *q);
     if (!q) return -ENOMEM;
     *q = (struct question){.cb = cb, .ctx = ctx};

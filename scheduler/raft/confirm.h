@@ -24,7 +24,7 @@ struct confirm {
 };
 
 void confirm_init(struct confirm *c);
-must_use int confirm_ask(struct confirm *c, confirm_cb cb, void *ctx); /* -ENOMEM */
+must_use int confirm_request(struct confirm *c, confirm_cb cb, void *ctx); /* -ENOMEM */
 /* Starts a round if none is open and a request is waiting. True: send `round` to the voters. */
 bool confirm_begin(struct confirm *c);
 static inline bool confirm_is_open(const struct confirm *c) {

@@ -76,7 +76,7 @@ static void run(void *ctx) {
     if (io->job != MAKE_ROOM && io->job != SAVE) return;
     /* Also behind a snapshot, whose log is new and has none. */
     if (io->job == MAKE_ROOM || io->status == 0)
-        io->found_full = storelog_make_ahead(&io->log.file, RAFTLOG_ROOM) < 0;
+        io->found_full = storelog_preallocate(&io->log.file, RAFTLOG_ROOM) < 0;
 }
 
 /* --- answers --------------------------------------------------------------------------------- */
@@ -172,7 +172,7 @@ static void begin(struct raftio *io, enum job job) {
     io->job = (int) job;
     io->status = 0;
     io->busy = true;
-    lane_go(io->lane);
+    work_thread_run(io->lane);
 }
 
 static void begin_save(struct raftio *io, struct raftio_request *q) {
@@ -217,7 +217,7 @@ static void cancel(struct raftio_request *q) {
 
 void raftio_abandon(struct raftio *io) {
     if (!io->lane) return;
-    lane_close(io->lane);
+    work_thread_close(io->lane);
     raftlog_close(&io->log);
     raftlog_found_fini(&io->found);
 }
@@ -352,7 +352,7 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
     io->snapshot_index = io->log.newest.index;
     io->snapshot_term = io->log.newest.term;
     io->written_term = io->found.n ? io->found.entries[io->found.n - 1].term : io->log.newest.term;
-    r = lane_new(loop, run, after, io, &io->lane);
+    r = work_thread_new(loop, run, after, io, &io->lane);
     if (r == 0) return 0;
     raftlog_found_fini(&io->found);
     raftlog_close(&io->log);

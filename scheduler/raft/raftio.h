@@ -10,13 +10,13 @@
 #include "proto/base/list.h"
 #include "raftlog.h"
 
-struct lane;
+struct work_thread;
 struct raftio_request;
 
 struct raftio {
     struct raftlog log; /* the thread's while BUSY */
     struct raftlog_found found;
-    struct lane *lane;
+    struct work_thread *lane;
     void (*failed)(void *ctx, const struct err *err);
     void *ctx;
     struct list queue;   /* requests */

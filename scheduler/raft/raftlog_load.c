@@ -171,7 +171,7 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
     }
     l->next = ret->start + ret->n;
     raftlog_sweep(l);
-    (void) !storelog_make_ahead(&l->file, RAFTLOG_ROOM); /* a full disk has what is there */
+    (void) !storelog_preallocate(&l->file, RAFTLOG_ROOM); /* a full disk has what is there */
     return 0;
 }
 

@@ -92,7 +92,7 @@ struct store_view {
     size_t n;
     struct store_member members[STORE_MEMBERS_MAX]; /* as the log has them */
 };
-void store_look(struct store *s, struct store_view *ret);
+void store_get_view(struct store *s, struct store_view *ret);
 
 /* Stops campaigning and voting, after removal from the cluster. */
 void store_retire(struct store *s);

@@ -107,12 +107,12 @@ int store__open_files(struct store *s, const char *dir, bool fresh, struct err *
     if (fresh)
         r = make_empty(s->dirfd, err);
     else if (!raftlog_exists(s->dirfd))
-        r = carry_over(s->dirfd, s->no_entry, &said, err);
+        r = convert_old_log(s->dirfd, s->no_entry, &said, err);
     if (r == 0) r = term_open(&s->term, s->dirfd, &said, err);
     if (r == 0 && (founds || s->recovering)) r = go_on_alone(s, &said, err);
     if (r == 0 && founds) r = datadir_ready(s->dirfd, err);
     if (r == 0) r = raftio_open(&s->disk, s->loop, s->dirfd, &said, on_failed, s, err);
-    if (r == 0) carry_clean(s->dirfd);
+    if (r == 0) convert_clean(s->dirfd);
     for (size_t i = 0; i < said.n; i++)
         log_warn("log.damage", "dir=\"%s\" what=\"%s\"", dir, said.v[i]);
     strv_fini(&said);

@@ -33,7 +33,7 @@ static size_t voters(const struct store *s) {
 static void send_plain(struct store *s, uint64_t to, Orlop__RaftMessage *m) {
     struct rpc_out out;
     m->term = s->raft.current_term;
-    if (rpc_pack(m, &out) == 0) links_send(&s->links, to, &out, NULL);
+    if (rpc_pack(m, &out) == 0) transport_send(&s->links, to, &out, NULL);
 }
 
 static void ask_voters(struct store *s) {
@@ -71,7 +71,7 @@ static void settle_confirm(struct store *s) {
 
 int store_confirm(struct store *s, confirm_cb cb, void *ctx) {
     if (s->closing || !s->leading) return -EAGAIN;
-    int r = confirm_ask(&s->confirm, cb, ctx);
+    int r = confirm_request(&s->confirm, cb, ctx);
     if (r < 0) return r;
     if (confirm_begin(&s->confirm)) ask_voters(s);
     store__wake(s); /* a Raft of one, or of one voter, has its answer in the next turn */
@@ -99,7 +99,7 @@ static bool majority_is_heard(const struct store *s, int64_t now) {
     size_t n = 0;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
-        int64_t heard = v->id == s->id ? now : links_heard_ms(&s->links, v->id);
+        int64_t heard = v->id == s->id ? now : transport_last_seen_ms(&s->links, v->id);
         n += v->role == RAFT_VOTER && heard && now - heard < STORE__ELECTION_MAX_MS;
     }
     return n > voters(s) / 2;
@@ -232,8 +232,8 @@ bool store__needs_full_peer(struct store *s) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role != RAFT_VOTER) continue;
         voters++;
-        if (v->id != s->id && !links_is_up(&s->links, v->id)) continue;
-        if (v->id == s->id || links_has_room(&s->links, v->id))
+        if (v->id != s->id && !transport_is_up(&s->links, v->id)) continue;
+        if (v->id == s->id || transport_has_room(&s->links, v->id))
             usable++;
         else
             full++;
@@ -257,7 +257,7 @@ bool store__yield(struct store *s) {
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role != RAFT_VOTER || v->id == s->id) continue;
-        if (!links_is_up(&s->links, v->id) || !links_has_room(&s->links, v->id)) continue;
+        if (!transport_is_up(&s->links, v->id) || !transport_has_room(&s->links, v->id)) continue;
         if (transfer(s, v->id, on_yielded, s) < 0) continue;
         s->yielding = true;
         s->yields++;
@@ -270,14 +270,14 @@ bool store__yield(struct store *s) {
 /* --- what others see ------------------------------------------------------------------------- */
 
 void store_connect(struct store *s, uint64_t id, struct bus_conn *conn) {
-    if (!s->closing) links_connect(&s->links, id, conn);
+    if (!s->closing) transport_connect(&s->links, id, conn);
 }
 
 void store_accept(struct store *s, uint64_t from, struct bus_stream *stream) {
-    links_accept(&s->links, from, stream);
+    transport_accept(&s->links, from, stream);
 }
 
-void store_look(struct store *s, struct store_view *ret) {
+void store_get_view(struct store *s, struct store_view *ret) {
     raft_id leader = 0;
     const char *address;
     int64_t now = clock_mono_ms();
@@ -290,7 +290,7 @@ void store_look(struct store *s, struct store_view *ret) {
     for (unsigned i = 0; i < conf_of(s)->n && ret->n < STORE_MEMBERS_MAX; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         struct store_member *m = &ret->members[ret->n++];
-        int64_t heard = links_heard_ms(&s->links, v->id);
+        int64_t heard = transport_last_seen_ms(&s->links, v->id);
         m->id = v->id;
         m->role = v->role == RAFT_VOTER     ? STORE_VOTER
                   : v->role == RAFT_STANDBY ? STORE_LEARNER
@@ -311,7 +311,7 @@ uint64_t store_id(const struct store *s) {
 /* --- for store.c ----------------------------------------------------------------------------- */
 
 void store__init_members(struct store *s) {
-    links_init(&s->links, s->id, store__deliver, s);
+    transport_init(&s->links, s->id, store__deliver, s);
     confirm_init(&s->confirm);
     s->io.start = start;
     s->io.send = store__send;
@@ -329,7 +329,7 @@ void store__set_times(struct store *s) {
 
 void store__turn(struct store *s) {
     store__settle(s);
-    links_turn(&s->links);
+    transport_turn(&s->links);
     keep_pace(s);
     settle_confirm(s);
 }
@@ -340,6 +340,6 @@ void store__follow(struct store *s) {
 
 void store__close_members(struct store *s) {
     confirm_end_all(&s->confirm, -ESHUTDOWN);
-    links_close(&s->links);
+    transport_close(&s->links);
     rpc_free(&s->held);
 }

@@ -150,7 +150,7 @@ static void vote(struct store *s, struct raft_message *m) {
 static void take_answer(struct store *s, struct raft_message *m) {
     struct raft_append_entries_result *r = &m->append_entries_result;
     /* It cannot have what its snapshot, still under way, is to bring: not a reason to send another. */
-    if (r->rejected && links_sends_snapshot(&s->links, m->server_id)) r->rejected = UINT64_MAX;
+    if (r->rejected && transport_sends_snapshot(&s->links, m->server_id)) r->rejected = UINT64_MAX;
     /* 0.15 commits the last entry on our disk when a majority has it, also one of an earlier term, which another
      * leader may still replace (figure 8 of Raft's paper). */
     if (!r->rejected && s->disk.written_term != s->raft.current_term) r->last_log_index = 0;
@@ -208,6 +208,6 @@ int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_
         return r == -ENOMEM ? RAFT_NOMEM : RAFT_NOCONNECTION;
     }
     req->cb = cb;
-    links_send(&s->links, m->server_id, &out, req);
+    transport_send(&s->links, m->server_id, &out, req);
     return 0;
 }

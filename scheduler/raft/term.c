@@ -19,7 +19,7 @@ static int begin_anew(struct storelog *file, const struct term *t, struct err *e
     int r = storelog_frame(&b, t, sizeof *t);
     r = r < 0 ? err_set(err, r, "write %s", file->name) : storelog_rewrite(file, &b, err);
     buf_fini(&b);
-    if (r == 0 && (r = storelog_make_ahead(file, LONG)) < 0)
+    if (r == 0 && (r = storelog_preallocate(file, LONG)) < 0)
         return err_set(err, r, "write %s", file->name);
     return r;
 }

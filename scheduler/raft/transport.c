@@ -47,8 +47,8 @@ struct peer {
     bool no_room;
 };
 
-void links_init(struct links *l, uint64_t self,
-                void (*deliver)(void *ctx, uint64_t from, struct rpc_in *in), void *ctx) {
+void transport_init(struct links *l, uint64_t self,
+                    void (*deliver)(void *ctx, uint64_t from, struct rpc_in *in), void *ctx) {
     *l = (struct links){.self = self, .deliver = deliver, .ctx = ctx};
     list_init(&l->peers);
     list_init(&l->done);
@@ -154,7 +154,7 @@ static int open_way(struct peer *p, struct way *w) {
     return r;
 }
 
-void links_connect(struct links *l, uint64_t id, struct bus_conn *conn) {
+void transport_connect(struct links *l, uint64_t id, struct bus_conn *conn) {
     struct peer *p = conn ? find_or_make(l, id) : find(l, id);
     if (!p) return;
     if (p->conn) {
@@ -172,13 +172,13 @@ static struct way *way_for(struct peer *p, const struct rpc_out *out) {
     return open_way(p, w) == 0 ? w : NULL;
 }
 
-void links_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_io_send *req) {
+void transport_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_io_send *req) {
     struct parcel *n = mem_zalloc(sizeof *n);
     ensure(n); /* its callback could not be called */
     *n = (struct parcel){.out = *out, .left = out->size, .req = req};
     struct peer *p = find(l, to);
     struct way *w = p ? way_for(p, out) : NULL;
-    bool full = w && !list_empty(&w->queue) && w->queued + out->size > LINKS_QUEUE_BYTES;
+    bool full = w && !list_empty(&w->queue) && w->queued + out->size > TRANSPORT_QUEUE_BYTES;
     if (!w || full) {
         finish(l, n, RAFT_NOCONNECTION);
         return;
@@ -188,7 +188,7 @@ void links_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_i
     pump(w);
 }
 
-void links_turn(struct links *l) {
+void transport_turn(struct links *l) {
     struct list due;
     list_init(&due);
     list_move_all(&due, &l->done);
@@ -238,11 +238,11 @@ static void on_inlet_closed(void *ctx, struct bus_stream *stream, const struct e
     mem_free(i);
 }
 
-void links_accept(struct links *l, uint64_t from, struct bus_stream *stream) {
+void transport_accept(struct links *l, uint64_t from, struct bus_stream *stream) {
     static const struct bus_stream_ops ops = {
         .data = on_data, .end = on_end, .closed = on_inlet_closed};
     struct peer *p = find_or_make(l, from);
-    struct inlet *i = p && p->n_inlets < LINKS_INLETS ? mem_zalloc(sizeof *i) : NULL;
+    struct inlet *i = p && p->n_inlets < TRANSPORT_INBOUND_MAX ? mem_zalloc(sizeof *i) : NULL;
     if (!i) {
         bus_fail(stream, -EBUSY, "too many Raft streams from member %lu", (unsigned long) from);
         return;
@@ -268,32 +268,32 @@ static void close_peer(struct peer *p) {
     }
 }
 
-void links_close(struct links *l) {
+void transport_close(struct links *l) {
     list_each_safe (it, &l->peers) {
         struct peer *p = list_entry(it, struct peer, link);
         close_peer(p);
         list_del(&p->link);
         mem_free(p);
     }
-    while (!list_empty(&l->done)) links_turn(l);
+    while (!list_empty(&l->done)) transport_turn(l);
 }
 
-bool links_is_up(const struct links *l, uint64_t id) {
+bool transport_is_up(const struct links *l, uint64_t id) {
     const struct peer *p = find(l, id);
     return p && p->conn && p->all.stream;
 }
 
-bool links_sends_snapshot(const struct links *l, uint64_t id) {
+bool transport_sends_snapshot(const struct links *l, uint64_t id) {
     const struct peer *p = find(l, id);
     return p && p->snapshot.stream;
 }
 
-int64_t links_heard_ms(const struct links *l, uint64_t id) {
+int64_t transport_last_seen_ms(const struct links *l, uint64_t id) {
     const struct peer *p = find(l, id);
     return p ? p->heard_ms : 0;
 }
 
-bool links_has_room(const struct links *l, uint64_t id) {
+bool transport_has_room(const struct links *l, uint64_t id) {
     const struct peer *p = find(l, id);
     return p && !p->no_room;
 }

@@ -20,11 +20,12 @@ struct agent *agents__agent(struct agents *a, const char *node) {
     return g;
 }
 
-bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
+bool agents__is_worker(const struct agents *a, const struct bus_peer *p) {
     return p->uid == (uid_t) -1 && !state_member_on(&a->sched->state, p->name);
 }
 
-bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share what, size_t len) {
+bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_share what,
+                        size_t len) {
     static const struct {
         uint32_t a_second, bytes; /* each counts once, and once more for so many bytes */
     } rates[AGENTS_SHARE__COUNT] = {
@@ -34,10 +35,10 @@ bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share
         [AGENTS_SHARE_CONTAINERS] = {1024, 4096},
     };
     ensure(rates[what].bytes);
-    if (!agents__is_plain(a, p)) return true;
+    if (!agents__is_worker(a, p)) return true;
     struct agent *g = agents__agent(a, p->name);
     uint32_t cost = 1 + (uint32_t) (len / rates[what].bytes);
-    return g && shares_ask(&g->shares[what], rates[what].a_second, cost, clock_mono_ns());
+    return g && shares_take_tokens(&g->shares[what], rates[what].a_second, cost, clock_mono_ns());
 }
 
 bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,

@@ -211,8 +211,8 @@ void agents_know_members(struct agents *a, agents_members_cb members, void *ctx)
     a->members_ctx = ctx;
 }
 
-void agents_tell_members(struct agents *a) {
-    list_each_safe (it, &a->sessions) session_tell_members(list_entry(it, struct session, link));
+void agents_send_members(struct agents *a) {
+    list_each_safe (it, &a->sessions) session_send_members(list_entry(it, struct session, link));
 }
 
 /* By a turn: a set without content counts as applied, for which plans may wait. */
@@ -221,8 +221,8 @@ static void on_rounds(uv_timer_t *t) {
 }
 
 void agents_push(struct agents *a, bool plans) {
-    if (rounds_serve(a, clock_mono_ms(), plans))
-        ensure(uv_timer_start(&a->rounds, on_rounds, ROUNDS_AGAIN_MS, 0) == 0);
+    if (push_serve(a, clock_mono_ms(), plans))
+        ensure(uv_timer_start(&a->rounds, on_rounds, PUSH_AGAIN_MS, 0) == 0);
 }
 
 static uint64_t acked_of(const struct agents *a, const char *node) {
@@ -289,8 +289,8 @@ static bool takes(const struct agent *g, uint32_t protocol, uint32_t port) {
     return false;
 }
 
-size_t agents_who_take(const struct agents *a, uint32_t protocol, uint32_t port,
-                       const char **ret_node) {
+size_t agents_port_conflicts(const struct agents *a, uint32_t protocol, uint32_t port,
+                             const char **ret_node) {
     void *value;
     size_t n = 0;
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {

@@ -31,7 +31,7 @@ void agents_follow(struct agents *a);
 /* Sets the callback that supplies the scheduler list for nodes. */
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
 /* Sends the changed scheduler list to the nodes. */
-void agents_tell_members(struct agents *a);
+void agents_send_members(struct agents *a);
 /* COLLECT is called, at a limited rate, for each node whose disk is nearly full. */
 void agents_on_disk_pressure(struct agents *a, agents_collect_cb collect);
 /* Sends changes to the nodes that are due (push.h). PLANS: more entries will follow soon. */
@@ -47,8 +47,8 @@ const struct agents_firewall *agents_firewall_of(const struct agents *a, const c
 const struct agents_proxy *agents_proxy_of(const struct agents *a, const char *node);
 
 /* Counts the nodes on which a host process uses PORT, and returns the first by name. */
-size_t agents_who_take(const struct agents *a, uint32_t protocol, uint32_t port,
-                       const char **ret_node);
+size_t agents_port_conflicts(const struct agents *a, uint32_t protocol, uint32_t port,
+                             const char **ret_node);
 
 /* The node of this scheduler's machine; NULL: its agent is not connected. */
 const char *agents_own_node(const struct agents *a);

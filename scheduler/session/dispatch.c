@@ -7,7 +7,7 @@
 
 void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
     if (m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) {
-        if (session_affords(s, AGENTS_SHARE_VIEWS, 0)) session_hello(s, m->hello);
+        if (session_within_rate(s, AGENTS_SHARE_VIEWS, 0)) session_hello(s, m->hello);
         return;
     }
     /* Of another session, or before Hello: dropped. */
@@ -26,7 +26,7 @@ void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
         session_statuses(s, m->status);
         break;
     case ORLOP__AGENT_UP__WHAT_RESYNC:
-        if (!session_affords(s, AGENTS_SHARE_VIEWS, 0)) break;
+        if (!session_within_rate(s, AGENTS_SHARE_VIEWS, 0)) break;
         s->want_full = true;
         sched__soon(s->agents->sched);
         break;

@@ -147,7 +147,7 @@ static int check_claims(struct session *s, struct err *why) {
     const struct bus_peer peer = bus_conn_peer(c);
     const char *node = s->hello->node;
     Orlop__Inventory *said = s->hello->inventory;
-    bool plain = agents__is_plain(s->agents, &peer);
+    bool plain = agents__is_worker(s->agents, &peer);
     address_check(s);
     claims_check(st, node, !plain, &s->hello_arena, said);
     if (!plain) return 0;
@@ -237,6 +237,6 @@ void session_hello(struct session *s, const Orlop__Hello *h) {
     }
     struct agent *g = agents__agent(s->agents, h->node);
     if (g) g->seen = true;
-    session_tell_members(s);
+    session_send_members(s);
     if (s->agents->sched->ready && s->stream) start(s); /* else session_lead goes on */
 }

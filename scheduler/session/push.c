@@ -3,7 +3,7 @@
 
 #include "session.h"
 
-enum { LONG_SET = ROUNDS_SHORT_SETS / ROUNDS_SETS };
+enum { LONG_SET = PUSH_SHORT_SETS / PUSH_SETS };
 
 struct turn {
     int64_t now_ms;
@@ -12,12 +12,12 @@ struct turn {
 };
 
 static size_t unsent_bytes(const struct session *s, int64_t now_ms) {
-    bool counts = s->n_ahead && s->stream && now_ms - s->pushed_ms < ROUNDS_UNSENT_MS;
+    bool counts = s->n_ahead && s->stream && now_ms - s->pushed_ms < PUSH_UNSENT_MS;
     return counts ? bus_conn_queued(bus_stream_conn(s->stream)) : 0;
 }
 
 static bool is_due(struct session *s, enum view_news least) {
-    if (s->n_ahead >= ROUNDS_AHEAD && !s->want_full) return false;
+    if (s->n_ahead >= PUSH_AHEAD && !s->want_full) return false;
     enum view_news news = session_news(s);
     return news >= least && (news == VIEW_NEWS_OWN || !s->n_ahead);
 }
@@ -27,7 +27,7 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
     list_each_safe (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         if (!is_due(s, least)) continue;
-        if (t->work >= ROUNDS_SHORT_SETS / part || t->unsent_bytes >= ROUNDS_UNSENT_BYTES / part)
+        if (t->work >= PUSH_SHORT_SETS / part || t->unsent_bytes >= PUSH_UNSENT_BYTES / part)
             return true;
         list_del(it);
         list_add_tail(&t->served, it);
@@ -35,13 +35,13 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
         s->pushed_ms = t->now_ms;
         session_push(s);
         size_t bytes = unsent_bytes(s, t->now_ms);
-        t->work += own || bytes > ROUNDS_SHORT_BYTES ? LONG_SET : 1;
+        t->work += own || bytes > PUSH_SHORT_BYTES ? LONG_SET : 1;
         t->unsent_bytes += bytes;
     }
     return false;
 }
 
-bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
+bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
     struct turn t = {.now_ms = now_ms};
     enum view_news most = VIEW_NEWS_NONE;
     size_t n = 0;
@@ -53,11 +53,11 @@ bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
         if (most != VIEW_NEWS_OWN && is_due(s, most + 1)) most = session_news(s);
         n++;
     }
-    if (!a->round_ms) a->round_ms = now_ms + ROUNDS_PLANS_MS;
-    if (!plans || n <= ROUNDS_SETS) a->round_ms = now_ms;
+    if (!a->round_ms) a->round_ms = now_ms + PUSH_PLANS_MS;
+    if (!plans || n <= PUSH_SETS) a->round_ms = now_ms;
     /* The other half is for all: nobody waits for ever. */
     if (most == VIEW_NEWS_OWN) (void) serve(a, &t, VIEW_NEWS_OWN, 2);
-    if (now_ms < a->round_ms) t.work = ROUNDS_SHORT_SETS;
+    if (now_ms < a->round_ms) t.work = PUSH_SHORT_SETS;
     bool more = most != VIEW_NEWS_NONE && serve(a, &t, VIEW_NEWS_OTHERS, 1);
     if (!more) a->round_ms = 0;
     list_move_all(&a->sessions, &t.served);

@@ -122,7 +122,7 @@ void session_send(struct session *s, Orlop__AgentDown *m) {
 }
 
 /* Also by who does not lead: an agent that knows them all finds the next leader. */
-void session_tell_members(struct session *s) {
+void session_send_members(struct session *s) {
     const struct agents *all = s->agents;
     if (!s->stream || !s->hello || !all->members) return;
     struct arena a;
@@ -178,9 +178,9 @@ void session_push(struct session *s) {
 
 /* --- messages -------------------------------------------------------------------------------- */
 
-bool session_affords(struct session *s, enum agents_share what, size_t len) {
+bool session_within_rate(struct session *s, enum agents_share what, size_t len) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
-    if (agents_afford(s->agents, &peer, what, len)) return true;
+    if (agents_within_rate(s->agents, &peer, what, len)) return true;
     if (s->agent) log_warn("session.too_much", "node=\"%s\" next=\"reconnect\"", s->agent->name);
     session_fail(s, -EBUSY, "this node exceeded its message rate limit");
     return false;
@@ -189,7 +189,7 @@ bool session_affords(struct session *s, enum agents_share what, size_t len) {
 static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct session *s = ctx;
     (void) stream;
-    if (!session_affords(s, AGENTS_SHARE_MESSAGES, len)) return;
+    if (!session_within_rate(s, AGENTS_SHARE_MESSAGES, len)) return;
     struct arena a;
     arena_init(&a, UP_BUDGET_BYTES);
     Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
@@ -211,7 +211,7 @@ static void on_end(void *ctx, struct bus_stream *stream) {
 static size_t count_silent(const struct agents *a, struct bus_stream *stream) {
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     size_t n = 0;
-    if (!agents__is_plain(a, &peer)) return 0;
+    if (!agents__is_worker(a, &peer)) return 0;
     list_each (it, &a->sessions) {
         const struct session *o = list_entry(it, struct session, link);
         n += !o->hello && str_eq(bus_conn_peer(bus_stream_conn(o->stream)).name, peer.name);
@@ -219,7 +219,7 @@ static size_t count_silent(const struct agents *a, struct bus_stream *stream) {
     return n;
 }
 
-void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said) {
+void session_new(struct agents *a, struct bus_stream *stream, session_message_cb said) {
     static const struct bus_stream_ops ops = {on_data, on_end, writable, closed};
     if (count_silent(a, stream) >= SILENT_MAX) {
         bus_fail(stream, -EBUSY, "this node has %d sessions without a Hello", SILENT_MAX);

@@ -29,11 +29,11 @@ struct session_batch {
 };
 
 /* Receives the agent's message M, which is borrowed. */
-typedef void (*session_said_cb)(struct session *s, const Orlop__AgentUp *m);
+typedef void (*session_message_cb)(struct session *s, const Orlop__AgentUp *m);
 
 struct session {
     struct list link;
-    session_said_cb said;
+    session_message_cb said;
     struct agents *agents;
     struct agent *agent;       /* NULL before Hello */
     struct bus_stream *stream; /* NULL: closed */
@@ -63,17 +63,17 @@ struct session {
     bool batch_in_flight;
 };
 
-void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said);
+void session_new(struct agents *a, struct bus_stream *stream, session_message_cb said);
 /* The kind of changes in its next update; none while the previous one is still queued. */
 enum view_news session_news(struct session *s);
 void session_push(struct session *s);         /* sends that update */
-void session_tell_members(struct session *s); /* sends the scheduler list */
+void session_send_members(struct session *s); /* sends the scheduler list */
 /* Ends the session with an error. The agent reconnects. */
 void session_fail(struct session *s, int code, const char *why);
 
 void session_fail_all(struct agents *a); /* agents reconnect to the leader */
-/* Like agents_afford, but ends the session when it returns false. */
-bool session_affords(struct session *s, enum agents_share what, size_t len);
+/* Like agents_within_rate, but ends the session when it returns false. */
+bool session_within_rate(struct session *s, enum agents_share what, size_t len);
 void session_unref(struct session *s);
 /* The index up to which the node has applied all changes that concern it. */
 uint64_t session_acked_idx(const struct session *s);

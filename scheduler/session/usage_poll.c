@@ -34,12 +34,12 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
         return;
     }
     q->heard = true;
-    arena_init(&a, MEASURE_BYTES);
+    arena_init(&a, USAGE_POLL_BYTES);
     const Orlop__TaskUsageAnswer *m =
         arena_unpack(&a, &orlop__task_usage_answer__descriptor, body, len);
     int64_t now_ms = sched_now_ms(s);
     for (size_t i = 0; m && s->ready && i < m->n_tasks && i < q->tasks.n; i++)
-        if (figures_take(&q->m->figures, &s->state, q->node, m->tasks[i], now_ms) < 0) break;
+        if (samples_record(&q->m->figures, &s->state, q->node, m->tasks[i], now_ms) < 0) break;
     arena_fini(&a);
 }
 
@@ -63,7 +63,7 @@ static struct question *question_to(struct measure *m, const char *node) {
 
 static void add_service(struct measure *m, const struct service *svc) {
     const Orlop__Service *def = scale_def(svc);
-    if (!def || m->seconds % (uint64_t) (figures_period_ms(def->autoscale) / 1000)) return;
+    if (!def || m->seconds % (uint64_t) (samples_period_ms(def->autoscale) / 1000)) return;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         struct question *q = rule_serving(t) ? question_to(m, t->node->name) : NULL;
@@ -84,7 +84,7 @@ static void ask(struct question *q) {
         forget(q);
 }
 
-void measure_tick(struct measure *m) {
+void usage_poll_tick(struct measure *m) {
     void *value, *svc;
     m->seconds++;
     for (size_t i = 0; map_next(&m->sched->state.apps, &i, NULL, &value);) {
@@ -99,11 +99,11 @@ void measure_tick(struct measure *m) {
         else if (m->seconds - q->second == PATIENCE_S)
             bus_cancel(q->stream);
     }
-    figures_forget(&m->figures, sched_now_ms(m->sched));
+    samples_expire(&m->figures, sched_now_ms(m->sched));
 }
 
-void measure_fini(struct measure *m) {
+void usage_poll_fini(struct measure *m) {
     ensure(!map_len(&m->asked));
     map_fini(&m->asked);
-    figures_fini(&m->figures);
+    samples_fini(&m->figures);
 }

@@ -161,17 +161,17 @@ static void add_contents(struct build *b, Orlop__TaskSpec *out, const struct tas
 /* A node learns the logins that it may need to pull the task's images, and no others. A task that is to end pulls nothing, and
  * may be there for long: it would bring each later login to a node that its service has left. */
 static void add_logins(struct build *b, Orlop__TaskSpec *out, const struct task *t) {
-    const struct logins *newest = &t->service->app->logins;
+    const struct credentials *newest = &t->service->app->logins;
     const Orlop__App *app = t->spec->app; /* has some itself when it is of an older release */
     if (!rule_lives(t) || (!newest->n && !app->n_logins)) return;
     out->logins = arena_alloc(&b->arena, (newest->n + app->n_logins) * sizeof(void *));
     if (!out->logins) b->error = -ENOMEM;
-    uint64_t left = logins_needed(newest->v, newest->n, t->def->def);
+    uint64_t left = credentials_needed(newest->v, newest->n, t->def->def);
     for (size_t i = 0; left && out->logins; left >>= 1, i++)
         if (left & 1) out->logins[out->n_logins++] = newest->v[i];
-    left = logins_needed(app->logins, app->n_logins, t->def->def);
+    left = credentials_needed(app->logins, app->n_logins, t->def->def);
     for (size_t i = 0; left && out->logins; left >>= 1, i++)
-        if (left & 1 && !logins_find(newest->v, newest->n, app->logins[i]->registry))
+        if (left & 1 && !credentials_find(newest->v, newest->n, app->logins[i]->registry))
             out->logins[out->n_logins++] = app->logins[i];
 }
 
@@ -531,7 +531,7 @@ static void add_gone(struct build *b) {
 
 enum view_news view_news(const struct state *s, const struct node *node, uint64_t since) {
     if (LAST_IS_NEWER(&node->tasks, struct task, node_link, ver, since)) return VIEW_NEWS_OWN;
-    bool any = s->networks_ver > since || since < s->tombs_since || routing_ver(s) > since ||
+    bool any = s->networks_ver > since || since < s->tombs_since || ingress_ver(s) > since ||
                LAST_IS_NEWER(&s->services_changed, struct service, changed, ver, since) ||
                LAST_IS_NEWER(&s->nodes_changed, struct node, changed, ver, since) ||
                LAST_IS_NEWER(&s->tombs, struct tomb, link, idx, since) ||
@@ -541,7 +541,7 @@ enum view_news view_news(const struct state *s, const struct node *node, uint64_
 
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
     if (!r->full && r->from < r->s->tombs_since) return -ESTALE;
-    struct build b = {.r = r, .parts = parts, .first = true, .any = routing_ver(r->s) > r->from};
+    struct build b = {.r = r, .parts = parts, .first = true, .any = ingress_ver(r->s) > r->from};
     if (r->full) view_sent_fini(r->sent);
     if (r->full) view_shared_begin_full(r->shared);
     arena_init(&b.arena, PART_BUDGET);

@@ -43,8 +43,8 @@ static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, st
     int r = list ? 0 : -ENOMEM;
     for (size_t i = 0; !r && i < m->n_volumes; i++) {
         char *volume = m->volumes[i]->name;
-        if (!stay_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
-            !str_eq(stay_node(&sched->state, volume), s->agent->name))
+        if (!locality_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
+            !str_eq(locality_node(&sched->state, volume), s->agent->name))
             continue;
         list[n] = entry_for(s, volume, a);
         r = list[n++] ? map_set(&seen, volume, s) : -ENOMEM;
@@ -60,7 +60,7 @@ static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body
     struct session *s = ctx;
     struct arena a;
     bus_cancel(stream); /* one answer is all that it may give */
-    if (session_over(s) || !session_affords(s, AGENTS_SHARE_MESSAGES, len)) return;
+    if (session_over(s) || !session_within_rate(s, AGENTS_SHARE_MESSAGES, len)) return;
     arena_init(&a, VOLUMES_BUDGET_BYTES);
     const Orlop__VolumeListAnswer *m =
         arena_unpack(&a, &orlop__volume_list_answer__descriptor, body, len);

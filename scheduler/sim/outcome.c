@@ -27,12 +27,12 @@ static enum trouble trouble_of(const struct task *t) {
 
 /* False: SVC has none. */
 static bool look(const struct simulation *m, const struct service *svc, struct troubles *ret) {
-    struct wish w = rule_wish(svc);
+    struct wish w = rule_desired(svc);
     bool any = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK &&
                svc->update.since_ms >= m->step_ms;
     *ret = (struct troubles){.replicas[UPDATE_FAILS] = any ? rule_active(svc) : 0};
     for (uint32_t slot = 1, last = rule_replicas(svc); slot <= last; slot++) {
-        const struct task *t = rule_wishes(&w, slot) ? rule_newest(&m->state, svc, slot) : NULL;
+        const struct task *t = rule_desires(&w, slot) ? rule_newest(&m->state, svc, slot) : NULL;
         enum trouble kind = trouble_of(t);
         if (kind != WELL && !ret->replicas[kind]++) ret->first[kind] = t;
         any |= kind != WELL;
@@ -134,7 +134,7 @@ static Orlop__SimNode *describe_node(const struct node *n, struct arena *a) {
     d->cpu_millis = n->inventory->cpu_millis;
     d->memory_bytes = n->inventory->memory_bytes;
     d->services = arena_alloc(a, (n->n_tasks + 1) * sizeof *d->services);
-    return d->services && snapshot_labels(a, n, &d->labels, &d->n_labels) == 0 ? d : NULL;
+    return d->services && state_encode_labels(a, n, &d->labels, &d->n_labels) == 0 ? d : NULL;
 }
 
 /* The tasks of a service come one behind the other, so its share is the node's last one. */

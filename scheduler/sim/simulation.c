@@ -40,7 +40,7 @@ int sim__apply(struct simulation *m, Orlop__Entry__WhatCase what, void *body, st
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     e.what_case = what;
     e.app_apply = body; /* all members of the union are pointers to messages */
-    return foresee_write(&m->state, m->now_ms, &e, why);
+    return predict_write(&m->state, m->now_ms, &e, why);
 }
 
 int sim__write(struct simulation *m, Orlop__Entry__WhatCase what, ProtobufCMessage *request,
@@ -68,7 +68,7 @@ static int begin_empty(struct simulation *m, struct err *why) {
 int sim__begin(struct simulation *m, const ProtobufCBinaryData *snapshot, struct err *why) {
     *m = (struct simulation){.now_ms = begin_unix_ms, .next_node = 1};
     state_init(&m->state);
-    int r = snapshot ? snapshot_decode(&m->state, snapshot->data, snapshot->len, why)
+    int r = snapshot ? state_decode(&m->state, snapshot->data, snapshot->len, why)
                      : begin_empty(m, why);
     if (r < 0) return r;
     m->now_ms = m->state.now_ms;
@@ -88,8 +88,8 @@ static int go_on(struct simulation *m, const char *name, int64_t *wake_ms) {
     int64_t at = INT64_MAX;
     int r = 1;
     while (r > 0) {
-        r = foresee_plan(&m->state, name, m->now_ms, &m->open, &at);
-        if (r == 0) r = foresee_report(&m->state, name, m->now_ms);
+        r = predict_plan(&m->state, name, m->now_ms, &m->open, &at);
+        if (r == 0) r = predict_report(&m->state, name, m->now_ms);
     }
     const struct app *a = state_app(&m->state, name);
     if (!a || (at == INT64_MAX && !sim__has_trouble(m, a))) map_del(&m->open, name);

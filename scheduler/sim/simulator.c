@@ -29,7 +29,8 @@ static int step(struct simulation *m, Orlop__SimStep *what, struct arena *a, Orl
                 struct err *why) {
     orlop__sim_outcome__init(ret);
     m->out = ret;
-    m->now_ms += STATE_REST_MS + 1; /* the addresses that the step before has freed can be had */
+    m->now_ms +=
+        STATE_COOLDOWN_MS + 1; /* the addresses that the step before has freed can be had */
     m->step_ms = m->now_ms;
     int r = sim__step(m, what, a, why);
     if (!r) r = sim__settle(m);

@@ -126,16 +126,16 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__may_swap(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return contents_admit(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return contents_may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return secret_store_admit(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return secret_store_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_WEBHOOK_ADD) return webhooks_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return routing_admits(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return ingress_admits(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
-        return placing_is_known(s, "`orlop node placement`", why);
+        return place_policy_is_known(s, "`orlop node placement`", why);
     return 0; /* administrators': few */
 }
 
@@ -315,10 +315,10 @@ static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
     if (e->rules > RULES_NEWEST)
         return err_say(why, -ENOTSUP, "the state version is newer than this scheduler supports");
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
-        net_forget_who_had(s);
+        net_clear_former_owners(s);
     if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
     if (e->rules > s->rules) s->rules = e->rules;
-    derived_forget(s); /* they say who is a manager */
+    derived_invalidate(s); /* they say who is a manager */
     return 0;
 }
 
@@ -479,7 +479,7 @@ int apply_batch(struct state *s, uint64_t idx, const Orlop__EntryBatch *batch,
     s->applied_idx = idx;
     s->next_task = 0;
     if (batch->time_unix_ms > s->now_ms) s->now_ms = batch->time_unix_ms; /* back: clock_set.h */
-    s->leeway = (struct leeway){0};
+    s->leeway = (struct budget_cache){0};
     net_expire(s);
     struct quota_tally tally = {0};
     for (size_t i = 0; i < batch->n_entries; i++) {
@@ -488,9 +488,9 @@ int apply_batch(struct state *s, uint64_t idx, const Orlop__EntryBatch *batch,
         if (r == -ENOMEM || !keeps_tally(batch->entries[i])) quota_tally_fini(&tally);
         if (r == -ENOMEM) return r;
         if (replaces(batch->entries[i]))
-            rule_use_leeway(&s->leeway);
+            rule_use_budget(&s->leeway);
         else
-            s->leeway = (struct leeway){0};
+            s->leeway = (struct budget_cache){0};
         if (results) results[i] = why;
         if (results && r < 0 && !why.code) results[i].code = r;
     }

@@ -161,7 +161,7 @@ static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
 static bool takes_from_nodes(const struct state *s, const char *tenant, const Orlop__Network *def,
                              uint32_t subnet, uint32_t len) {
     const struct network *n = state_network_named(s, tenant, def->name);
-    bool is_there = def->external || (n && !n->retired && net_goes_on(s, n, def));
+    bool is_there = def->external || (n && !n->retired && net_is_compatible(s, n, def));
     return !s->pools.chosen && !is_there && net_is_reached(s, subnet, len);
 }
 
@@ -173,7 +173,7 @@ static int check_tenants_subnets(const struct state *s, const Orlop__App *a, str
     uint32_t subnet, len;
     for (size_t i = 0; *a->tenant && i < a->n_networks; i++) {
         if (str_to_cidr4(a->networks[i]->subnet, &subnet, &len) < 0) continue;
-        if (!value_subnets_meet(subnet, len, p->networks, p->networks_len))
+        if (!value_subnets_overlap(subnet, len, p->networks, p->networks_len))
             return err_say(
                 why, -EINVAL,
                 "tenant %s must not have a subnet outside of %s: it would give access to the node",
@@ -193,7 +193,7 @@ static int check_tenants_subnets(const struct state *s, const Orlop__App *a, str
 /* --- apply ----------------------------------------------------------------------------------- */
 
 static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyRequest *r,
-                        bool changed, struct logins *logins, struct buf *answer) {
+                        bool changed, struct credentials *logins, struct buf *answer) {
     Orlop__Version v = ORLOP__VERSION__INIT;
     v.inc = s->inc;
     v.idx = s->applied_idx;
@@ -201,10 +201,10 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     m.version = &v;
     m.revision = a->spec->revision;
     m.changed = changed;
-    logins_take(&a->logins, logins);
-    apply__note_room(a);
+    credentials_take(&a->logins, logins);
+    apply__note_usage(a);
     if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;
-    if (r->has_timeout && apply__hurry(s, a, r) < 0) return -ENOMEM;
+    if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;
     if (r->renew_volumes && apply__renew_volumes(s, a) < 0) return -ENOMEM;
     m.started = r->start ? apply__start_again(s, a, r) : 0;
     size_t len;
@@ -232,7 +232,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     Orlop__App merged;
     struct spec *p = NULL;
     int e = merge(&arena, r, a && !a->removing ? a->spec->app : NULL, &merged);
-    if (!e) e = contents_fill(s, &arena, &merged, why);
+    if (!e) e = secret_store_fill(s, &arena, &merged, why);
     if (!e) e = check_merged(s, &merged, asked, why);
     if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);
     arena_fini(&arena);
@@ -297,7 +297,7 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins, r->in_place};
     bool stays = is_same(a, p) && !r->n_force_recreate;
-    e = apply__admit_room(s, &q, stays, why);
+    e = apply__admit_capacity(s, &q, stays, why);
     if (!e && stays) e = keep_unchanged(s, &q, r, why);
     spec_unref(p);
     return e;
@@ -357,14 +357,14 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
     char key[TENANT_FULL_MAX];
     struct app *a = state_app(s, tenants_app_key(s, r->app, key));
     struct spec *p = NULL;
-    struct logins logins;
-    e = logins_merge(a ? &a->logins : NULL, r->logins, r->n_logins, &logins, why);
+    struct credentials logins;
+    e = credentials_merge(a ? &a->logins : NULL, r->logins, r->n_logins, &logins, why);
     if (!e) e = make_spec(s, a, r, false, &p, why);
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins, r->in_place};
-    if (!e) e = apply__check_room(s, &q, why);
+    if (!e) e = apply__check_capacity(s, &q, why);
     if (e < 0) {
         spec_unref(p);
-        logins_fini(&logins);
+        credentials_fini(&logins);
         return e;
     }
     bool same = is_same(a, p);
@@ -375,7 +375,7 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
     e = take_in(s, &a, key, p, r, why);
     spec_unref(p);
     if (e < 0) {
-        logins_fini(&logins);
+        credentials_fini(&logins);
         return e;
     }
     state__emit(s, CHANGE_APP_APPLIED, a, NULL, NULL, NULL);
@@ -421,7 +421,7 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);
     if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
-    if (!e) e = apply__check_room(s, &(struct quota_nodes){.app = a, .spec = p}, why);
+    if (!e) e = apply__check_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)
         spec_unref(p);
     else
@@ -437,7 +437,8 @@ int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequest *r, s
     if (e < 0) return e;
     if (check_app_targets(a->spec->app, NULL) == 0) e = check_app_targets(p->app, why);
     if (!e)
-        e = apply__admit_room(s, &(struct quota_nodes){.app = a, .spec = p}, is_same(a, p), why);
+        e = apply__admit_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, is_same(a, p),
+                                  why);
     spec_unref(p);
     return e;
 }
@@ -591,7 +592,7 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
         return 0;
     }
     if (!user) user = volname_older_user(older, name);
-    if (!user) stay_forget_everywhere(s, name);
+    if (!user) locality_forget_everywhere(s, name);
     if (!user) return state__volume_gone(s, name, s->applied_idx);
     buf_printf(kept, "%svolume %s is kept: app %s uses it", kept->len ? "; " : "",
                tenant_bare(name), tenant_bare(user->name));

@@ -48,22 +48,22 @@ static int check_known(const struct state *s, const Orlop__App *a, struct err *w
                            "not every scheduler supports placeholders in volume names yet: upgrade "
                            "them all first");
     for (size_t i = 0; s->rules < RULES_JOINS_ANY && i < a->n_services; i++)
-        if (join_any_container(a->services[i]))
+        if (shared_ns_any_container(a->services[i]))
             return err_say(why, -ENOTSUP,
                            "sharing namespaces between apps requires all nodes to run this "
                            "release: upgrade them first");
-    return placing_admits(s, a, why);
+    return place_policy_admits(s, a, why);
 }
 
-int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
-                      struct err *why) {
+int apply__admit_capacity(const struct state *s, const struct quota_nodes *q, bool same,
+                          struct err *why) {
     int e = check_known(s, q->spec->app, why);
     if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
     return e ? e : check(s, q, why);
 }
 
-int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why) {
+int apply__check_capacity(const struct state *s, const struct quota_nodes *q, struct err *why) {
     return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, why) : 0;
 }
 
@@ -71,7 +71,7 @@ int apply__check_work(const struct state *s, const Orlop__App *app, struct err *
     return *app->tenant && s->rules >= RULES_SHARES_HOLD ? check_app_work(app, why) : 0;
 }
 
-void apply__note_room(const struct app *a) {
+void apply__note_usage(const struct app *a) {
     quota_bytes_note(a);
     quota_nodes_note(a);
 }

@@ -52,7 +52,7 @@ static int clamp_state(struct state *s) {
     list_each (it, &s->resting) clamp(s, &list_entry(it, struct holding, rest)->released_ms);
     list_each (it, &s->clients_by_age) clamp(s, &list_entry(it, struct client, age)->time_ms);
     tenants_clamp_times(s);
-    routing_clamp_times(s);
+    ingress_clamp_times(s);
     return clamp_swaps(s);
 }
 

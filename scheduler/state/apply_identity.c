@@ -431,7 +431,7 @@ int identities_demote(struct state *s, const char *name) {
     if (!p || role_of_name(p->role) != ROLE_SCHEDULER) return 0;
     Orlop__StoredPrincipal m = *p;
     m.role = (char *) (uintptr_t) role_name(ROLE_NODE);
-    derived_forget(s); /* it is no manager any more */
+    derived_invalidate(s); /* it is no manager any more */
     return set_row(&s->identities.principals, name, &m.base);
 }
 

@@ -46,7 +46,7 @@ void apply__job_hold(struct state *s, struct service *svc, bool stopped);
 /* Call after A's spec has replaced OLD, before its services are updated. Likewise apply__take_scales(). */
 must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
 /* Restarts all schedules after a restore: runs due since the backup have probably happened. */
-void apply__jobs_begin_anew(struct state *s);
+void apply__reset_schedules(struct state *s);
 /* apply_snap.c */
 int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why);
 int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err *why);
@@ -54,8 +54,8 @@ int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest
                            struct err *why);
 int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why);
 int apply__check_manifest(const Orlop__App *manifest, const char *app, struct err *why);
-void apply__tell_of_app(struct state *s, enum change_kind kind, const char *app,
-                        const char *text); /* APP may no longer exist */
+void apply__emit_app(struct state *s, enum change_kind kind, const char *app,
+                     const char *text); /* APP may no longer exist */
 /* Record that N has lost, or regained, the disk with its snapshot store. */
 must_use int apply__snaps_lose_disk(struct state *s, const struct node *n);
 must_use int apply__snaps_find_disk(struct state *s, const struct node *n);
@@ -79,11 +79,11 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
 /* For `up --no-start`: creates the containers of the services in R, and leaves them stopped. */
 must_use int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* Applies R's stop timeout to the tasks that R replaces. */
-int apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
+int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* Keeps replaced tasks from passing on their anonymous volumes. */
 int apply__renew_volumes(struct state *s, struct app *a);
 /* Clears the stopped mark of all slots. */
-void apply__end_rest(struct service *svc);
+void apply__clear_stopped(struct service *svc);
 int apply__app_delete(struct state *s, const Orlop__EntryAppDelete *e, struct err *why);
 
 int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *why);
@@ -135,7 +135,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
 /* Checks P's published ports for conflicts. */
 int apply__check_ports(const struct state *s, const struct spec *p, struct err *why);
 /* The same for a P that is not started yet: only other tenants' ports conflict. */
-int apply__check_resting_ports(const struct state *s, const struct spec *p, struct err *why);
+int apply__check_stopped_ports(const struct state *s, const struct spec *p, struct err *why);
 /* Checks that A's stopped services can reclaim the ports that they released. */
 int apply__check_start(const struct state *s, const struct app *a, struct err *why);
 int apply__choose_ports(const struct state *s, struct spec *p, const struct app *old,
@@ -146,9 +146,10 @@ void apply__restart_service(struct state *s, struct app *a, struct service *svc,
 
 /* Capacity checks at admission (SAME: Q is not a new revision) and at apply. -EDQUOT, -ENOSPC, -EINVAL. */
 struct quota_nodes;
-must_use int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
-                               struct err *why);
-must_use int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why);
+must_use int apply__admit_capacity(const struct state *s, const struct quota_nodes *q, bool same,
+                                   struct err *why);
+must_use int apply__check_capacity(const struct state *s, const struct quota_nodes *q,
+                                   struct err *why);
 /* Bounds the cost of sealing APP, which may have grown since admission through a merge or a larger secret. */
 must_use int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why);
 /* Admission check; call after apply__may_rename(). */
@@ -156,6 +157,6 @@ must_use int apply__admits_rename(const struct state *s, const struct app *a,
                                   const Orlop__AppLifeRequest *r, struct err *why);
 
 /* Updates the cached totals after A gains a revision, a one-off or registry credentials. */
-void apply__note_room(const struct app *a);
+void apply__note_usage(const struct app *a);
 
 #endif

@@ -54,7 +54,7 @@ static bool wake(struct life *l) {
     return rested;
 }
 
-void apply__end_rest(struct service *svc) {
+void apply__clear_stopped(struct service *svc) {
     svc->resting = (struct slots){0};
     svc->n_resting = 0;
 }
@@ -182,7 +182,7 @@ static int set_paused(struct life *l, bool paused) {
     if (!orders) return -ENOMEM;
     orders->pause_boot = paused ? t->status.boot : 0;
     orders->pause_attempt = paused ? t->status.attempt : 0;
-    t->ready_ms = rule_runs_well(t) ? l->s->now_ms : 0;
+    t->ready_ms = rule_healthy(t) ? l->s->now_ms : 0;
     state__touch_task(l->s, t);
     told(l, paused ? "paused by `orlop pause`" : "unpaused");
     return 0;
@@ -581,7 +581,7 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
     return 0;
 }
 
-int apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;

@@ -53,7 +53,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
                        state_nodes_max(s));
-    if (n && fresh) stay_lose_disk(s, n);
+    if (n && fresh) locality_lose_disk(s, n);
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
@@ -70,22 +70,22 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     return 0;
 }
 
-/* KEY is of a volume, or of a copy (stay_copy). A container that was placed there during the removal makes it anew. */
+/* KEY is of a volume, or of a copy (locality_copy_key). A container that was placed there during the removal makes it anew. */
 static int forget_volume(struct state *s, const char *key) {
-    const char *home = stay_node(s, key);
+    const char *home = locality_node(s, key);
     const struct node *n = home && s->rules >= RULES_VOLUMES_ON_NODES ? state_node(s, home) : NULL;
-    char volume[STAY_COPY_MAX];
+    char volume[LOCALITY_COPY_MAX];
     auto_free struct task **tasks = NULL;
     size_t n_tasks = 0;
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
     if (snaps_swap_of_volume(s, volume)) return 0; /* that has begun during the removal */
     int r = n ? holders(n, &tasks, &n_tasks) : 0;
-    stay_forget(s, key);
+    locality_forget(s, key);
     for (size_t i = 0; !r && i < n_tasks; i++) {
         const struct task *t = tasks[i];
         if (!rule_final(t) && tenant_same(volume, t->service->app->name) &&
             volname_of_task(t, volume))
-            r = stay_settle(s, t);
+            r = locality_record_task(s, t);
     }
     return r;
 }
@@ -94,8 +94,8 @@ static int forget_volume(struct state *s, const char *key) {
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
     if (!*e->node) return forget_volume(s, e->volume);
     if (!state_node(s, e->node) && s->rules >= RULES_GONE_MAKES_NOTHING) return 0;
-    int r = stay_remember(s, e->volume, e->node, 0);
-    if (!r && str_eq(stay_node(s, e->volume), e->node)) stay_set_lost(s, e->volume, false);
+    int r = locality_remember(s, e->volume, e->node, 0);
+    if (!r && str_eq(locality_node(s, e->volume), e->node)) locality_set_lost(s, e->volume, false);
     return r;
 }
 

@@ -39,7 +39,7 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
         return err_say(why, -EINVAL, "mode %d of a node is not known", (int) r->mode);
     if (n->mode == r->mode) return 0;
     n->mode = r->mode;
-    derived_stir(n);
+    derived_mark_dirty(n);
     state__bump(&n->mod, &n->mod_before, s->applied_idx);
     state__emit_node(s, CHANGE_NODE_MODE, n, words[n->mode]);
     return 0;
@@ -48,18 +48,18 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
 /* --- removal --------------------------------------------------------------------------------- */
 
 /* What waits for N, because of WHAT; NULL = nobody. */
-static const struct task *tied_to(const struct node *n, char what[static STAY_TEXT_MAX]) {
+static const struct task *tied_to(const struct node *n, char what[static LOCALITY_TEXT_MAX]) {
     const struct task *first = NULL; /* the order of the list is each scheduler's own */
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (first && strcmp(first->id, t->id) < 0) continue;
-        if (rule_lives(t) && !spec_is_global(t->def) && stay_ties(t, NULL)) first = t;
+        if (rule_lives(t) && !spec_is_global(t->def) && locality_is_pinned(t, NULL)) first = t;
     }
-    return first && stay_ties(first, what) ? first : NULL;
+    return first && locality_is_pinned(first, what) ? first : NULL;
 }
 
 static int may_remove(const struct state *s, const struct node *n, bool force, struct err *why) {
-    char what[STAY_TEXT_MAX], name[STATE_NAME_MAX];
+    char what[LOCALITY_TEXT_MAX], name[STATE_NAME_MAX];
     if (state_member_on(s, n->name))
         return err_say(why, -EBUSY, "node %s is a scheduler: `orlop node demote %s` first", n->name,
                        n->name);
@@ -69,7 +69,7 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
                        "node %s is up: drain it and stop it first, or remove it with --force",
                        n->name);
     const struct task *t = tied_to(n, what);
-    const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? stay_named_on(s, n) : NULL;
+    const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? locality_named_on(s, n) : NULL;
     if (volume) /* of what is stopped, or waits */
         return err_say(why, -EBUSY,
                        "an app needs volume %s of node %s; with --force, it starts with an empty "
@@ -111,7 +111,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
     if (!e) e = apply__snaps_lose_disk(s, n);
     if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
-    stay_forget_node(s, n->name);
+    locality_forget_node(s, n->name);
     state__emit_node(s, CHANGE_NODE_REMOVED, n, NULL);
     state__delete_node(s, n);
     void *last;

@@ -145,7 +145,7 @@ static bool exclude(const struct ports *x, const struct published *a, const Orlo
     bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
                  !(strangers && x->s->rules >= RULES_PORTS_OF_OTHERS);
     return !apart && (strangers || !x->of_strangers) &&
-           rule_ports_meet(x->s, a->port, b, strangers) && !(strangers && is_kept(x, b));
+           rule_ports_conflict(x->s, a->port, b, strangers) && !(strangers && is_kept(x, b));
 }
 
 /* Who has PORT; other than the port itself. */
@@ -157,7 +157,7 @@ static const struct published *taken(const struct ports *x, const Orlop__Port *p
 
 /* Who holds it while HAProxy is away, as after a reboot, gets the requests for all routes. */
 static bool is_kept_for_proxies(const struct ports *x, const Orlop__Port *port) {
-    const Orlop__Routing *r = routing_settings(x->s)->routing;
+    const Orlop__Routing *r = ingress_settings(x->s)->routing;
     return *x->own->app->tenant && r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&
            (port->published == r->http_port || port->published == r->https_port);
 }
@@ -207,7 +207,7 @@ int apply__check_ports(const struct state *s, const struct spec *p, struct err *
 }
 
 /* Not every way to a start asks again. So only those who trust each other take turns with a port. */
-int apply__check_resting_ports(const struct state *s, const struct spec *p, struct err *why) {
+int apply__check_stopped_ports(const struct state *s, const struct spec *p, struct err *why) {
     return map_len(&s->tenants) ? check_ports(s, p, true, why) : 0;
 }
 

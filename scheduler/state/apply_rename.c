@@ -69,7 +69,7 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
         state__touch_task(s, t);
     }
     a->spec = spec_ref(p);
-    apply__note_room(a);
+    apply__note_usage(a);
     int r = state__push_history(a, old);
     state__trim_history(a);
     return r;
@@ -85,7 +85,7 @@ static int make_renamed(const struct state *s, const struct app *a, const Orlop_
     if (!e) e = spec_seal(p);
     if (!e) e = quota_bytes_check(s, a, p, false, why);
     const struct quota_nodes q = {.app = a, .spec = p, .takes_along = true};
-    if (!e) e = apply__check_room(s, &q, why);
+    if (!e) e = apply__check_capacity(s, &q, why);
     if (e < 0)
         spec_unref(p);
     else
@@ -98,7 +98,7 @@ int apply__admits_rename(const struct state *s, const struct app *a, const Orlop
     struct spec *p = NULL;
     if (!*a->spec->app->tenant) return 0;
     int e = make_renamed(s, a, r, &p, why);
-    if (!e) e = apply__admit_room(s, &(struct quota_nodes){.app = a, .spec = p}, false, why);
+    if (!e) e = apply__admit_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, false, why);
     spec_unref(p);
     return e;
 }

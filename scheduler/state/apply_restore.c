@@ -20,7 +20,7 @@ static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why)
     struct state *s = mem_zalloc(sizeof *s);
     if (!s) return -ENOMEM;
     state_init(s);
-    int r = snapshot_decode_as_of(s, idx, data->data, data->len, why);
+    int r = state_decode_as_of(s, idx, data->data, data->len, why);
     state_fini(s);
     mem_free(s);
     return r;
@@ -31,7 +31,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     if (r < 0) return r;
     auto_free uint8_t *old = NULL;
     size_t old_len = 0;
-    if (s->rules >= RULES_RESTORE_KEEPS && snapshot_encode(s, &old, &old_len) < 0) return -ENOMEM;
+    if (s->rules >= RULES_RESTORE_KEEPS && state_encode(s, &old, &old_len) < 0) return -ENOMEM;
     struct member members[STATE_MEMBERS_MAX];
     size_t n_members = s->n_members;
     uint64_t next_member = s->next_member, members_idx = s->members_idx;
@@ -46,7 +46,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     s->identities = (struct identities){0};
     s->tenants = (struct map){0};
     state_fini(s);
-    r = snapshot_decode_as_of(s, idx, e->snapshot.data, e->snapshot.len, why);
+    r = state_decode_as_of(s, idx, e->snapshot.data, e->snapshot.len, why);
     if (r < 0) return -ENOMEM; /* it did decode */
     s->inc = (inc > s->inc ? inc : s->inc) + 1;
     s->restored = true;
@@ -61,12 +61,12 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
         s->identities = who;
     else if (identities_forget_keys(s) < 0 || identities_vacate(s) < 0)
         return -ENOMEM;
-    if (tenants_part_with(s, &tenants, parts) < 0) return -ENOMEM;
+    if (tenants_after_restore(s, &tenants, parts) < 0) return -ENOMEM;
     s->next_member = next_member;
     s->members_idx = members_idx;
     apply__swaps_forget(s); /* first: a service that one holds wants no container */
     if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;
-    apply__jobs_begin_anew(s);
+    apply__reset_schedules(s);
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);
     return 0;

@@ -58,7 +58,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App app = *r->app;
     struct spec *p = NULL;
-    int e = contents_fill(s, &arena, &app, why);
+    int e = secret_store_fill(s, &arena, &app, why);
     if (!e) e = check_app_kept(&app, why);
     if (!e) e = apply__check_work(s, &app, why);
     if (!e) e = spec_copy(&app, 0, &p);
@@ -102,7 +102,7 @@ int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, s
     int e = prepare(s, r, def, &a, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, def->name, r->logins, r->n_logins, false};
-    e = apply__admit_room(s, &q, false, why);
+    e = apply__admit_capacity(s, &q, false, why);
     spec_unref(p);
     return e;
 }
@@ -122,7 +122,7 @@ int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r, struc
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App app = *r->app;
-    e = contents_fill(s, &arena, &app, why);
+    e = secret_store_fill(s, &arena, &app, why);
     if (!e) e = check_app(&app, why);
     arena_fini(&arena);
     return e ? e : apply__admits_oneoff(s, r, why);
@@ -135,20 +135,20 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
     int e = prepare(s, r, def, &a, &p, why);
     if (e < 0) return e;
     struct service *svc = NULL;
-    struct logins logins;
-    e = logins_merge(&a->logins, r->logins, r->n_logins, &logins, why);
+    struct credentials logins;
+    e = credentials_merge(&a->logins, r->logins, r->n_logins, &logins, why);
     if (!e)
-        e = apply__check_room(
+        e = apply__check_capacity(
             s, &(struct quota_nodes){a, p, def->name, r->logins, r->n_logins, false}, why);
     if (!e && state__add_service(s, a, def->name, &svc) < 0) e = -ENOMEM;
     if (e < 0) {
-        logins_fini(&logins);
+        credentials_fini(&logins);
         spec_unref(p);
         return e;
     }
     svc->oneoff = p;
-    logins_take(&a->logins, &logins);
-    apply__note_room(a);
+    credentials_take(&a->logins, &logins);
+    apply__note_usage(a);
     svc->id = s->next_service++;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);

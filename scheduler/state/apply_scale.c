@@ -47,6 +47,6 @@ void apply__take_scales(struct state *s, struct app *a, const struct spec *old) 
         if (scales) svc->scale.replicas = next;
         if (!now || next == before) continue;
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-        apply__end_rest(svc);
+        apply__clear_stopped(svc);
     }
 }

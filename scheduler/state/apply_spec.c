@@ -61,7 +61,7 @@ static int check_external(const struct state *s, const struct app *a, const stru
 /* The app left it to others, and is back: it goes on as it is, or not at all. */
 static int check_left(const struct state *s, const struct network *n, const Orlop__Network *def,
                       struct err *why) {
-    if (net_goes_on(s, n, def)) return check_gateway(n, def, why);
+    if (net_is_compatible(s, n, def)) return check_gateway(n, def, why);
     return err_say(why, -EBUSY,
                    "network %s was kept for other apps with its old settings: to change them, run "
                    "`orlop network rm %s`",
@@ -81,7 +81,7 @@ static int check_network(const struct state *s, const struct app *a, const struc
                        def->name, tenant_bare(named->app->name));
     const struct network *own = own_network(a, def->key);
     if (!*def->subnet) return 0;
-    if (own && net_goes_on(s, own, def)) return check_gateway(own, def, why);
+    if (own && net_is_compatible(s, own, def)) return check_gateway(own, def, why);
     uint32_t subnet, prefix_len;
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0)
         return err_say(why, -EINVAL,
@@ -101,7 +101,7 @@ static int check_joined(const struct state *s, const struct app *a, const struct
             const struct network *n = state_network(s, svc->vips[i].network);
             if (!n || n->app != a || n->retired) continue;
             const Orlop__Network *def = spec_network(p, n->key);
-            if (!def || def->external || !net_goes_on(s, n, def))
+            if (!def || def->external || !net_is_compatible(s, n, def))
                 return err_say(why, -EBUSY, "network %s cannot change: app %s is joined to it",
                                n->name, tenant_bare(svc->app->name));
         }
@@ -118,7 +118,7 @@ static int check_inside(const struct spec *p, struct err *why) {
             if (str_to_cidr4(app->networks[i]->subnet, &a, &al) < 0 ||
                 str_to_cidr4(app->networks[k]->subnet, &b, &bl) < 0)
                 continue;
-            if (value_subnets_meet(a, al, b, bl))
+            if (value_subnets_overlap(a, al, b, bl))
                 return err_say(why, -EADDRINUSE, "the subnets of networks %s and %s overlap",
                                app->networks[i]->key, app->networks[k]->key);
         }
@@ -132,7 +132,7 @@ static int check_pool(const struct state *s, const struct app *a, const struct s
     for (size_t i = 0; i < p->app->n_networks; i++) {
         const Orlop__Network *def = p->app->networks[i];
         const struct network *own = own_network(a, def->key);
-        bool is_new = own ? !net_goes_on(s, own, def) : !def->external;
+        bool is_new = own ? !net_is_compatible(s, own, def) : !def->external;
         wanted += is_new;
         unnamed += is_new && !def->external && !*def->subnet;
     }
@@ -175,7 +175,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
                        "x-orlop `schedule` and `scale` require all schedulers to be upgraded");
     if (p->takes_snapshots && s->rules < RULES_SNAPSHOTS)
         return err_say(why, -ENOTSUP, "x-orlop `snapshot` requires all schedulers to be upgraded");
-    int r = later ? apply__check_resting_ports(s, p, why) : apply__check_ports(s, p, why);
+    int r = later ? apply__check_stopped_ports(s, p, why) : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
     if (!r) r = check_oneoffs(s, a, p, why);
@@ -206,7 +206,7 @@ static int take_networks(struct state *s, struct app *a, struct err *why) {
     list_each_safe (it, &a->networks) {
         struct network *n = list_entry(it, struct network, app_link);
         const Orlop__Network *def = spec_network(a->spec, n->key);
-        if (n->retired || (def && !def->external && net_goes_on(s, n, def))) continue;
+        if (n->retired || (def && !def->external && net_is_compatible(s, n, def))) continue;
         int r = net_retire(s, n);
         if (r < 0) return r;
     }
@@ -226,11 +226,11 @@ static bool take_update(struct state *s, struct service *svc, struct spec *old,
     if (svc->removed || svc->app->removing) update_end(svc);
     if (forced && !edited && (update_has_failed(svc) || update_is_blocked(svc)))
         update_begin(s, svc, NULL);
-    if (edited && update_goes_home(svc, def)) return false;
+    if (edited && update_cancel_if_reverted(svc, def)) return false;
     /* What is being removed may still serve, but others may have its ports by now. */
     bool given_up = svc->app->removing && s->rules >= RULES_NO_WAY_BACK;
     if (edited) update_begin(s, svc, given_up ? NULL : old);
-    if (edited || state_spec_of(svc) == svc->app->spec || update_can_return(s, svc, NULL))
+    if (edited || state_spec_of(svc) == svc->app->spec || update_can_roll_back(s, svc, NULL))
         return edited;
     update_end(svc); /* what the one before needs has gone with this revision */
     return true;
@@ -250,7 +250,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     bool scaled = before && before->def->replicas != def->def->replicas;
     if (ret->fresh || edited || scaled || a->removing)
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-    if (ret->fresh || scaled || a->removing) apply__end_rest(svc);
+    if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
     ret->changed = take_update(s, svc, old, def, edited, ret->forced);
     svc->removed = false;
     state__touch_service(s, svc);
@@ -300,7 +300,7 @@ static void replace_more(struct state *s, struct app *a, const struct taken *tak
 static void keep_volumes(struct state *s, const struct app *a) {
     list_each_safe (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
-        if (!stay_removal_stands(s, t->name) && volname_in(a->spec, t->name))
+        if (!locality_removal_is_final(s, t->name) && volname_in(a->spec, t->name))
             state__volume_back(s, t->name);
     }
 }
@@ -313,7 +313,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         a->spec = spec_ref(p);
-        apply__note_room(a);
+        apply__note_usage(a);
         apply__take_scales(s, a, old);
         int r = state__push_history(a, old);
         if (!r) r = apply__take_jobs(s, a, old);

@@ -124,7 +124,9 @@ static int service_for(const struct state *s, const char *app, const char *name,
 static uint32_t tries_after(const struct task *old) {
     if (!old || !rule_current(old) || !rule_replaceable(old)) return 0;
     bool was_stopped = old->want == ORLOP__WANT__WANT_STOP && !old->lost;
-    return was_stopped && rules_are(old->service, RULES_STOP_IS_NO_TRY) ? 0 : old->tries + 1;
+    return was_stopped && state_version_at_least(old->service, RULES_STOP_IS_NO_TRY)
+               ? 0
+               : old->tries + 1;
 }
 
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
@@ -172,7 +174,7 @@ static int assign(struct state *s, struct task *t, struct node *n,
     t->status.state = ORLOP__TASK_STATE__ASSIGNED;
     t->assigned_idx = s->applied_idx;
     state__place(t, n, true);
-    r = stay_settle(s, t);
+    r = locality_record_task(s, t);
     if (r < 0) return r;
     state__touch_task(s, t);
     state__touch_service(s, t->service);
@@ -220,7 +222,7 @@ static void expect_tasks(const struct state *s, size_t n) {
     char bufs[AHEAD][STATE_TASK_ID_MAX];
     const char *ids[AHEAD];
     for (size_t i = 0; i < n; i++) ids[i] = nth_id(s, s->next_task + 1 + i, bufs[i]);
-    for (size_t i = 0; i < n; i++) map_expect(&s->tasks, ids[i]);
+    for (size_t i = 0; i < n; i++) map_prefetch(&s->tasks, ids[i]);
 }
 
 static void expect_next(const struct state *s, const Orlop__EntryTasksMake *e, size_t first,
@@ -398,17 +400,17 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     if (st->state < ORLOP__TASK_STATE__PREPARING || st->state > ORLOP__TASK_STATE__REJECTED ||
         !newer(&t->status, st))
         return 0;
-    bool ran_well = rule_runs_well(t);
+    bool ran_well = rule_healthy(t);
     size_t silent = t->status.n_silent_ports;
     struct task_status before = t->status; /* its numbers; its texts are gone after the next line */
     bool new_reason = !str_eq(t->status.reason, st->reason);
     int r = task__set_status(t, st);
     if (r < 0) return r;
-    if (!rule_runs_well(t))
+    if (!rule_healthy(t))
         t->ready_ms = 0;
     else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot)
         t->ready_ms = s->now_ms;
-    if (rule_final(t) || rule_runs_well(t) != ran_well || t->status.n_silent_ports != silent ||
+    if (rule_final(t) || rule_healthy(t) != ran_well || t->status.n_silent_ports != silent ||
         t->status.failures != before.failures)
         state__touch_service(s, t->service);
     if (rule_final(t)) {
@@ -440,7 +442,7 @@ static const char *phase_word(Orlop__UpdatePhase phase) {
 /* 1: it may go back. Where its tenant may not, C's reason says so. */
 static int may_go_back(const struct state *s, struct service *svc, struct update_count *c) {
     struct err why = {0};
-    if (!update_can_return(s, svc, NULL)) return 0;
+    if (!update_can_roll_back(s, svc, NULL)) return 0;
     if (!tenant_len(svc->app->name) || s->rules < RULES_BACK_IN_QUOTA) return 1;
     const struct spec *good = svc->update.good;
     int r = tenants_check_isolation(s, good->app->tenant, spec_find(good, svc->name)->def,

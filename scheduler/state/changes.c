@@ -26,7 +26,7 @@ void state__touch_node(struct state *s, struct node *n) {
     list_del(&n->changed);
     list_add_tail(&s->nodes_changed, &n->changed);
     n->ver = s->applied_idx;
-    derived_stir(n);
+    derived_mark_dirty(n);
 }
 
 void state__touch_network(struct state *s, struct network *n) {

@@ -11,8 +11,8 @@
 /* Lists of one app, with tokens of the greatest length. */
 enum { BUDGET_BYTES = 2 * CHECK_LOGINS_MAX * 4 * CHECK_LOGIN_BYTES };
 
-const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n,
-                                        const char *registry) {
+const Orlop__RegistryLogin *credentials_find(Orlop__RegistryLogin *const *v, size_t n,
+                                             const char *registry) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(v[i]->registry, registry)) return v[i];
     return NULL;
@@ -31,7 +31,7 @@ static uint64_t of_registry(Orlop__RegistryLogin *const *v, size_t n, const char
 
 _Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
 
-uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
+uint64_t credentials_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
     uint64_t bits = of_registry(v, n, s->image);
     for (size_t i = 0; n && i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
@@ -39,7 +39,7 @@ uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Se
     return bits;
 }
 
-static int add(struct logins *to, const Orlop__RegistryLogin *one) {
+static int add(struct credentials *to, const Orlop__RegistryLogin *one) {
     Orlop__RegistryLogin *copy = arena_copy(&to->arena, &one->base);
     if (!copy) return -ENOMEM;
     to->v[to->n++] = copy;
@@ -47,23 +47,24 @@ static int add(struct logins *to, const Orlop__RegistryLogin *one) {
 }
 
 /* L is empty; OLD are those of before. */
-static int fill(struct logins *l, const struct logins *old, Orlop__RegistryLogin *const *fresh,
-                size_t n) {
+static int fill(struct credentials *l, const struct credentials *old,
+                Orlop__RegistryLogin *const *fresh, size_t n) {
     size_t stay = 0, most = n < CHECK_LOGINS_MAX ? CHECK_LOGINS_MAX - n : 0;
     int r = 0;
     l->v = arena_alloc(&l->arena, (old->n + n) * sizeof *l->v);
     if (!l->v) return -ENOMEM;
-    for (size_t i = 0; i < old->n; i++) stay += !logins_find(fresh, n, old->v[i]->registry);
+    for (size_t i = 0; i < old->n; i++) stay += !credentials_find(fresh, n, old->v[i]->registry);
     for (size_t i = 0; i < old->n && !r; i++)
-        if (!logins_find(fresh, n, old->v[i]->registry) && stay-- <= most) r = add(l, old->v[i]);
+        if (!credentials_find(fresh, n, old->v[i]->registry) && stay-- <= most)
+            r = add(l, old->v[i]);
     for (size_t i = 0; i < n && !r; i++) r = add(l, fresh[i]);
     return r;
 }
 
-int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, size_t n,
-                 struct logins *ret, struct err *why) {
-    static const struct logins none = {0};
-    struct logins l = {0};
+int credentials_merge(const struct credentials *old, Orlop__RegistryLogin *const *fresh, size_t n,
+                      struct credentials *ret, struct err *why) {
+    static const struct credentials none = {0};
+    struct credentials l = {0};
     *ret = l;
     if (!n) return 0;
     arena_init(&l.arena, BUDGET_BYTES);
@@ -76,14 +77,14 @@ int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, s
     return 0;
 }
 
-void logins_take(struct logins *l, struct logins *merged) {
+void credentials_take(struct credentials *l, struct credentials *merged) {
     if (!merged->n) return;
-    logins_fini(l);
+    credentials_fini(l);
     *l = *merged;
-    *merged = (struct logins){0};
+    *merged = (struct credentials){0};
 }
 
-void logins_fini(struct logins *l) {
+void credentials_fini(struct credentials *l) {
     arena_fini(&l->arena);
-    *l = (struct logins){0};
+    *l = (struct credentials){0};
 }

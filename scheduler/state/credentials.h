@@ -11,7 +11,7 @@
 #include "proto/base/err.h"
 #include "proto/codec/arena.h"
 
-struct logins {
+struct credentials {
     struct arena arena;
     Orlop__RegistryLogin **v; /* the newest last */
     size_t n;
@@ -19,16 +19,16 @@ struct logins {
 
 /* Builds *RET from OLD (may be NULL), overridden per registry by FRESH; empty if nothing is fresh. OLD is unchanged,
  * so the entry can still be rejected. */
-must_use int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, size_t n,
-                          struct logins *ret, struct err *why);
+must_use int credentials_merge(const struct credentials *old, Orlop__RegistryLogin *const *fresh,
+                               size_t n, struct credentials *ret, struct err *why);
 /* Replaces L with MERGED, unless that is empty. */
-void logins_take(struct logins *l, struct logins *merged);
-void logins_fini(struct logins *l);
+void credentials_take(struct credentials *l, struct credentials *merged);
+void credentials_fini(struct credentials *l);
 
-const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n,
-                                        const char *registry);
+const Orlop__RegistryLogin *credentials_find(Orlop__RegistryLogin *const *v, size_t n,
+                                             const char *registry);
 
 /* Returns a bit mask of the credentials in V that S may need to pull its images. */
-uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
+uint64_t credentials_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
 
 #endif

@@ -8,12 +8,12 @@
 
 enum { MATES_LEAST = 8, HEADS = UINT16_MAX + 1, HEADS_ASKED_BEFORE = 8 };
 
-void derived_stir(struct node *n) {
+void derived_mark_dirty(struct node *n) {
     struct derived *d = &n->state->derived;
     if (d->fit && list_empty(&n->stirred)) list_add_tail(&d->stirred, &n->stirred);
 }
 
-void derived_forget(struct state *s) {
+void derived_invalidate(struct state *s) {
     struct derived *d = &s->derived;
     if (!d->fit) return;
     list_each_safe (it, &d->stirred) list_del(it);

@@ -57,9 +57,9 @@ struct derived {
 };
 
 /* Call when N's load or schedulability changes. */
-void derived_stir(struct node *n);
+void derived_mark_dirty(struct node *n);
 /* Call when the set of nodes or their attributes change. */
-void derived_forget(struct state *s);
+void derived_invalidate(struct state *s);
 /* Call when T may have been assigned or have ended. */
 void derived_task(struct task *t);
 /* Returns the tasks whose task_head() is HEAD, valid until a task is added or deleted. NULL: the caller must scan

@@ -6,8 +6,8 @@
 
 /* If the only node is down, its agent is restarting and the containers still serve. */
 bool leftovers_include(const struct task *t) {
-    return rules_are(t->service, RULES_DEAD_NODES) && t->holds && rule_slot_free(t) &&
-           map_len(&t->service->app->state->nodes) > 1 && !stay_ties(t, NULL);
+    return state_version_at_least(t->service, RULES_DEAD_NODES) && t->holds && rule_slot_free(t) &&
+           map_len(&t->service->app->state->nodes) > 1 && !locality_is_pinned(t, NULL);
 }
 
 const struct node *leftovers_node(const struct app *a) {
@@ -37,7 +37,7 @@ void leftovers_reset(struct app *a) {
     void *value;
     for (size_t i = 0; a->removing && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
-        bool runs_again = rules_are(svc, RULES_DEAD_NODES);
+        bool runs_again = state_version_at_least(svc, RULES_DEAD_NODES);
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->status.state == ORLOP__TASK_STATE__COMPLETE && !leftovers_include(t))

@@ -24,19 +24,19 @@ static bool is_below(const char *path, const char *const *roots, size_t n) {
     return false;
 }
 
-bool stay_is_everywhere(const Orlop__Mount *m) {
+bool locality_is_everywhere(const Orlop__Mount *m) {
     static const char *const roots[] = {"/dev", "/etc/localtime", "/etc/timezone", "/etc/ssl",
                                         "/lib", "/proc",          "/run",          "/sys",
                                         "/usr", "/var/run"};
     return m->is_socket || str_eq(m->source, "/") || is_below(m->source, roots, array_len(roots));
 }
 
-bool stay_is_common_device(const char *path) {
+bool locality_is_common_device(const char *path) {
     static const char *const common[] = {"/dev/fuse", "/dev/kvm", "/dev/net", "/dev/null"};
     return is_below(path, common, array_len(common));
 }
 
-bool stay_is_remote(const Orlop__Volume *v) {
+bool locality_is_remote(const Orlop__Volume *v) {
     static const char *const types[] = {"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "9p"};
     for (size_t i = 0; i < v->n_options; i++)
         for (size_t k = 0; str_eq(v->options[i]->key, "type") && k < array_len(types); k++)
@@ -53,22 +53,22 @@ static const char *local_volume(const struct spec *spec, const Orlop__Service *d
     const Orlop__Mount *m = def->mounts[i];
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source ? spec_volume(spec, m->source) : NULL;
-    return v && !stay_is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
+    return v && !locality_is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
 }
 
-bool stay_is_bound(const Orlop__Service *def, char *what) {
+bool locality_is_bound(const Orlop__Service *def, char *what) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__BIND || stay_is_everywhere(m)) continue;
-        snprintf(what, STAY_TEXT_MAX, "directory %s", m->source);
+        if (m->kind != ORLOP__MOUNT__KIND__BIND || locality_is_everywhere(m)) continue;
+        snprintf(what, LOCALITY_TEXT_MAX, "directory %s", m->source);
         return true;
     }
     for (size_t i = 0; i < def->n_devices; i++) {
-        if (stay_is_common_device(def->devices[i]->source)) continue;
-        snprintf(what, STAY_TEXT_MAX, "device %s", def->devices[i]->source);
+        if (locality_is_common_device(def->devices[i]->source)) continue;
+        snprintf(what, LOCALITY_TEXT_MAX, "device %s", def->devices[i]->source);
         return true;
     }
-    if (def->n_device_requests) snprintf(what, STAY_TEXT_MAX, "its GPU");
+    if (def->n_device_requests) snprintf(what, LOCALITY_TEXT_MAX, "its GPU");
     return def->n_device_requests > 0;
 }
 
@@ -77,21 +77,21 @@ static bool holds_address(const struct task *t, char *what) {
     const Orlop__Service *def = t->def->def;
     for (size_t i = 0; t->node && !t->node->up && i < def->n_networks; i++) {
         if (!*def->networks[i]->ipv4_address) continue;
-        snprintf(what, STAY_TEXT_MAX, "address %s", def->networks[i]->ipv4_address);
+        snprintf(what, LOCALITY_TEXT_MAX, "address %s", def->networks[i]->ipv4_address);
         return true;
     }
     return false;
 }
 
-bool stay_ties(const struct task *t, char *what) {
-    char text[STAY_TEXT_MAX], buf[TEMPLATE_VOLUME_MAX];
+bool locality_is_pinned(const struct task *t, char *what) {
+    char text[LOCALITY_TEXT_MAX], buf[TEMPLATE_VOLUME_MAX];
     if (!what) what = text;
     for (size_t i = 0; i < t->def->def->n_mounts; i++) {
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
+        if (volume) snprintf(what, LOCALITY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (volume) return true;
     }
-    return stay_is_bound(t->def->def, what) || holds_address(t, what);
+    return locality_is_bound(t->def->def, what) || holds_address(t, what);
 }
 
 /* Where its app was applied; of one that came from elsewhere, or from an older release, where the
@@ -103,67 +103,68 @@ static const struct node *host_of(const struct state *s, const struct service *s
     return n;
 }
 
-const struct node *stay_volume_home(const struct state *s, const struct spec *spec,
-                                    const struct spec_service *def, uint32_t slot,
-                                    char what[static STAY_TEXT_MAX]) {
+const struct node *locality_volume_home(const struct state *s, const struct spec *spec,
+                                        const struct spec_service *def, uint32_t slot,
+                                        char what[static LOCALITY_TEXT_MAX]) {
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
-        const char *node = volume ? stay_node(s, volume) : NULL;
-        if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
+        const char *node = volume ? locality_node(s, volume) : NULL;
+        if (volume) snprintf(what, LOCALITY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (node && state_node(s, node)) return state_node(s, node);
     }
     return NULL;
 }
 
-const struct node *stay_home(const struct state *s, const struct service *svc,
-                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static STAY_TEXT_MAX]) {
+const struct node *locality_home(const struct state *s, const struct service *svc,
+                                 const struct spec *spec, const struct spec_service *def,
+                                 uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     *what = '\0';
     if (spec_is_global(def)) return NULL; /* each node has its own */
-    const struct node *n = stay_volume_home(s, spec, def, slot, what);
+    const struct node *n = locality_volume_home(s, spec, def, slot, what);
     if (n) return n;
-    return stay_is_bound(def->def, what) ? host_of(s, svc) : NULL;
+    return locality_is_bound(def->def, what) ? host_of(s, svc) : NULL;
 }
 
 /* --- homes of volumes ------------------------------------------------------------------------ */
 
-const char *stay_node(const struct state *s, const char *volume) {
+const char *locality_node(const struct state *s, const char *volume) {
     const struct home *h = map_get(&s->homes, volume);
     return h ? h->node : NULL;
 }
 
-void stay_forget(struct state *s, const char *volume) {
+void locality_forget(struct state *s, const char *volume) {
     mem_free(map_del(&s->homes, volume));
 }
 
-const char *stay_copy(const char *volume, const char *node, char buf[static STAY_COPY_MAX]) {
-    snprintf(buf, STAY_COPY_MAX, "%s/%s", volume, node);
+const char *locality_copy_key(const char *volume, const char *node,
+                              char buf[static LOCALITY_COPY_MAX]) {
+    snprintf(buf, LOCALITY_COPY_MAX, "%s/%s", volume, node);
     return buf;
 }
 
-bool stay_is_on(const struct state *s, const char *volume, const char *node) {
-    char key[STAY_COPY_MAX];
-    const char *home = stay_node(s, volume);
-    return (home && str_eq(home, node)) || stay_node(s, stay_copy(volume, node, key));
+bool locality_is_on(const struct state *s, const char *volume, const char *node) {
+    char key[LOCALITY_COPY_MAX];
+    const char *home = locality_node(s, volume);
+    return (home && str_eq(home, node)) || locality_node(s, locality_copy_key(volume, node, key));
 }
 
-void stay_forget_everywhere(struct state *s, const char *volume) {
-    char key[STAY_COPY_MAX];
+void locality_forget_everywhere(struct state *s, const char *volume) {
+    char key[LOCALITY_COPY_MAX];
     const char *node;
-    stay_forget(s, volume);
+    locality_forget(s, volume);
     for (size_t i = 0; tenant_len(volume) && map_next(&s->nodes, &i, &node, NULL);)
-        stay_forget(s, stay_copy(volume, node, key));
+        locality_forget(s, locality_copy_key(volume, node, key));
 }
 
-void stay_forget_node(struct state *s, const char *node) {
+void locality_forget_node(struct state *s, const char *node) {
     const char *volume;
     void *home;
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
-        if (str_eq(((const struct home *) home)->node, node)) stay_forget(s, volume);
+        if (str_eq(((const struct home *) home)->node, node)) locality_forget(s, volume);
 }
 
-const char *stay_named_on(const struct state *s, const struct node *n) {
+const char *locality_named_on(const struct state *s, const struct node *n) {
     const char *volume;
     void *home;
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
@@ -188,25 +189,26 @@ static const char *to_forget(const struct state *s, const char *volume) {
     return all < STATE_HOMES_MAX ? NULL : own ? own : oldest;
 }
 
-bool stay_removal_stands(const struct state *s, const char *volume) {
+bool locality_removal_is_final(const struct state *s, const char *volume) {
     return tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES;
 }
 
 /* KEY is of a volume or of a copy, and new: a node that hears of its removal late would remove this one. */
 static void call_off_removal(struct state *s, const char *key) {
-    char volume[STAY_COPY_MAX];
+    char volume[LOCALITY_COPY_MAX];
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
     state__volume_back(s, volume);
 }
 
-int stay_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
-    if (stay_removal_stands(s, volume) && !stay_node(s, volume)) call_off_removal(s, volume);
-    const char *old = stay_node(s, volume) ? NULL : to_forget(s, volume);
-    if (old) stay_forget(s, old);
-    return stay_restore(s, volume, node, size_bytes);
+int locality_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+    if (locality_removal_is_final(s, volume) && !locality_node(s, volume))
+        call_off_removal(s, volume);
+    const char *old = locality_node(s, volume) ? NULL : to_forget(s, volume);
+    if (old) locality_forget(s, old);
+    return locality_restore(s, volume, node, size_bytes);
 }
 
-int stay_restore(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+int locality_restore(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
     size_t len = strlen(node) + 1;
     struct home *h = map_get(&s->homes, volume);
     if (h && size_bytes) h->size_bytes = size_bytes; /* it may have grown */
@@ -231,29 +233,29 @@ static uint64_t larger(uint64_t size_bytes, const struct home *h) {
     return h && h->size_bytes > size_bytes ? h->size_bytes : size_bytes;
 }
 
-uint64_t stay_size_on(const struct state *s, const char *volume, const char *node) {
-    char key[STAY_COPY_MAX];
+uint64_t locality_size_on(const struct state *s, const char *volume, const char *node) {
+    char key[LOCALITY_COPY_MAX];
     return larger(larger(0, map_get(&s->homes, volume)),
-                  map_get(&s->homes, stay_copy(volume, node, key)));
+                  map_get(&s->homes, locality_copy_key(volume, node, key)));
 }
 
 /* A tenant's quota counts each node's copy, with the largest size that it has had: a smaller limit removes no data. */
 static int settle_counted(struct state *s, const struct task *t, const char *volume,
                           const Orlop__Volume *v) {
-    char key[STAY_COPY_MAX];
+    char key[LOCALITY_COPY_MAX];
     const char *node = t->node->name;
     const struct home *home = map_get(&s->homes, volume);
-    const struct home *copy = map_get(&s->homes, stay_copy(volume, node, key));
+    const struct home *copy = map_get(&s->homes, locality_copy_key(volume, node, key));
     uint64_t size_bytes = larger(v->external ? 0 : v->size_bytes, copy);
     if (v->external && !copy) return 0; /* no node makes it */
     if (home ? !str_eq(home->node, node) : spec_is_global(t->def))
-        return stay_remember(s, key, node, size_bytes);
+        return locality_remember(s, key, node, size_bytes);
     size_bytes = larger(size_bytes, home);
-    stay_forget(s, key);
-    return stay_remember(s, volume, node, size_bytes);
+    locality_forget(s, key);
+    return locality_remember(s, volume, node, size_bytes);
 }
 
-int stay_settle(struct state *s, const struct task *t) {
+int locality_record_task(struct state *s, const struct task *t) {
     int r = 0;
     for (size_t i = 0; i < t->def->def->n_mounts && !r; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
@@ -262,14 +264,14 @@ int stay_settle(struct state *s, const struct task *t) {
         if (volume && tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES)
             r = settle_counted(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
-            r = stay_remember(s, volume, t->node->name, size_of(s, t->spec, key));
+            r = locality_remember(s, volume, t->node->name, size_of(s, t->spec, key));
     }
     return r;
 }
 
 /* --- volumes of a former disk ---------------------------------------------------------------- */
 
-void stay_set_lost(struct state *s, const char *volume, bool lost) {
+void locality_set_lost(struct state *s, const char *volume, bool lost) {
     struct home *h = map_get(&s->homes, volume);
     struct node *n = h ? state_node(s, h->node) : NULL;
     if (!n) return;
@@ -278,26 +280,26 @@ void stay_set_lost(struct state *s, const char *volume, bool lost) {
 }
 
 /* Nobody waits for a copy, and no quota is to count what is not there. */
-void stay_lose_disk(struct state *s, const struct node *n) {
+void locality_lose_disk(struct state *s, const struct node *n) {
     const char *key;
     void *home;
     for (size_t i = 0; s->rules >= RULES_LOST_VOLUMES && map_next(&s->homes, &i, &key, &home);) {
         if (!str_eq(((const struct home *) home)->node, n->name)) continue;
         if (strchr(key, '/'))
-            stay_forget(s, key);
+            locality_forget(s, key);
         else
-            stay_set_lost(s, key, true);
+            locality_set_lost(s, key, true);
     }
 }
 
-bool stay_is_lost(const struct state *s, const char *volume) {
+bool locality_is_lost(const struct state *s, const char *volume) {
     const struct home *h = map_get(&s->homes, volume);
     return h && h->lost;
 }
 
-int stay_check_volume(const struct state *s, const char *volume, struct err *why) {
-    if (!stay_is_lost(s, volume)) return 0;
-    const char *node = stay_node(s, volume);
+int locality_check_volume(const struct state *s, const char *volume, struct err *why) {
+    if (!locality_is_lost(s, volume)) return 0;
+    const char *node = locality_node(s, volume);
     return err_say(why, -ENODATA,
                    "volume %s was on the former disk of node %s: restore it with `orlop app "
                    "rollback --snapshot NAME`, or start empty after `orlop volume rm --node %s %s`",
@@ -309,16 +311,17 @@ int stay_check_volume(const struct state *s, const char *volume, struct err *why
 /* A global service has each node's own; but where that is the lost one, it would make it anew for who shares it. */
 static int check_lost(const struct state *s, const struct task *t, const char *volume,
                       struct err *why) {
-    if (!stay_is_lost(s, volume)) return 0;
-    const struct node *home = state_node(s, stay_node(s, volume));
+    if (!locality_is_lost(s, volume)) return 0;
+    const struct node *home = state_node(s, locality_node(s, volume));
     bool is_meant = !spec_is_global(t->def) || (home && home->number == t->slot);
-    return is_meant ? stay_check_volume(s, volume, why) : 0;
+    return is_meant ? locality_check_volume(s, volume, why) : 0;
 }
 
 static bool is_there_for(const struct state *s, const struct task *t, const char *volume) {
-    char key[STAY_COPY_MAX];
+    char key[LOCALITY_COPY_MAX];
     const struct node *n = spec_is_global(t->def) ? state_node_numbered(s, t->slot) : NULL;
-    return stay_node(s, volume) || (n && stay_node(s, stay_copy(volume, n->name, key)));
+    return locality_node(s, volume) ||
+           (n && locality_node(s, locality_copy_key(volume, n->name, key)));
 }
 
 static int check_swapped(const struct state *s, const struct task *t, const char *volume,
@@ -331,7 +334,7 @@ static int check_swapped(const struct state *s, const struct task *t, const char
                    snaps_swap_word(w), tenant_bare(w->app), tenant_bare(volume));
 }
 
-int stay_check_volumes(const struct task *t, struct err *why) {
+int locality_check_volumes(const struct task *t, struct err *why) {
     const struct state *s = t->service->app->state;
     int r = 0;
     for (size_t i = 0; !r && i < t->def->def->n_mounts; i++) {
@@ -344,15 +347,15 @@ int stay_check_volumes(const struct task *t, struct err *why) {
 }
 
 /* Older releases have made such copies: one without a size may come while nobody can be at the limit of their number. */
-int stay_check_copies(const struct state *s, const struct spec *spec,
-                      const struct spec_service *def, uint32_t slot, const struct node *n,
-                      struct err *why) {
+int locality_check_copies(const struct state *s, const struct spec *spec,
+                          const struct spec_service *def, uint32_t slot, const struct node *n,
+                          struct err *why) {
     if (!*spec->app->tenant || s->rules < RULES_VOLUMES_ON_NODES || spec_is_global(def)) return 0;
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
-        const char *home = volume ? stay_node(s, volume) : NULL;
-        if (!home || stay_is_on(s, volume, n->name)) continue;
+        const char *home = volume ? locality_node(s, volume) : NULL;
+        if (!home || locality_is_on(s, volume, n->name)) continue;
         const Orlop__Volume *v = spec_volume(spec, def->def->mounts[i]->source);
         if (!v->external && (v->size_bytes || map_len(&s->homes) >= PART))
             return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);
@@ -369,12 +372,12 @@ static bool is_unheard(const struct state *s, const char *volume, uint64_t acked
     return false;
 }
 
-int stay_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
+int locality_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
     const struct state *s = t->service->app->state;
     for (size_t i = 0; tenant_len(t->service->app->name) && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (volume && !stay_node(s, volume) && is_unheard(s, volume, acked_idx))
+        if (volume && !locality_node(s, volume) && is_unheard(s, volume, acked_idx))
             return err_say(why, -ENODATA, "waits until all nodes know that volume %s was removed",
                            tenant_bare(volume));
     }

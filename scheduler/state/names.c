@@ -86,8 +86,8 @@ static bool means_container(const struct state *s, const char *app, const struct
     return names_has(names, name) && !state_service(s, app, name);
 }
 
-bool names_mean(const struct state *s, const char *app, const struct names *names,
-                const struct task *t) {
+bool names_match(const struct state *s, const char *app, const struct names *names,
+                 const struct task *t) {
     char own[STATE_NAME_MAX], id[STATE_CONTAINER_MAX];
     const struct service *svc = t->service;
     if (!map_len(&names->said) || !tenant_same(app, svc->app->name)) return false;

@@ -24,8 +24,8 @@ must_use int names_init(struct names *names, char *const *v, size_t n);
 void names_fini(struct names *names);
 bool names_has(const struct names *names, const char *name);
 /* Whether one of NAMES refers to T. APP is the current app, or "". */
-bool names_mean(const struct state *s, const char *app, const struct names *names,
-                const struct task *t);
+bool names_match(const struct state *s, const char *app, const struct names *names,
+                 const struct task *t);
 
 /* Is NAME an id of T, or of its container? */
 bool names_id_of(const struct task *t, const char *name);

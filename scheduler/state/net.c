@@ -19,7 +19,7 @@
  */
 
 static bool rested(const struct state *s, const struct holding *h) {
-    return !h->held && s->now_ms - h->released_ms >= STATE_REST_MS;
+    return !h->held && s->now_ms - h->released_ms >= STATE_COOLDOWN_MS;
 }
 
 static int hold(struct state *s, uint32_t network, uint32_t address) {
@@ -67,7 +67,7 @@ static void forget(struct state *s, struct holding *h) {
 void net_expire(struct state *s) {
     while (!list_empty(&s->resting)) {
         struct holding *h = list_entry(s->resting.next, struct holding, rest);
-        if (s->now_ms - h->released_ms < STATE_REST_FORGET_MS) return;
+        if (s->now_ms - h->released_ms < STATE_COOLDOWN_EXPIRE_MS) return;
         forget(s, h);
     }
 }
@@ -93,7 +93,7 @@ static const struct network *in_the_way(const struct state *s, uint32_t subnet,
                                         uint32_t prefix_len) {
     list_each (it, &s->networks_changed) {
         const struct network *n = list_entry(it, struct network, changed);
-        if (value_subnets_meet(subnet, prefix_len, n->subnet, n->prefix_len)) return n;
+        if (value_subnets_overlap(subnet, prefix_len, n->subnet, n->prefix_len)) return n;
     }
     return NULL;
 }
@@ -112,7 +112,7 @@ int net_subnet_free(const struct state *s, uint32_t subnet, uint32_t prefix_len,
                    n->app ? tenant_bare(n->app->name) : "", *other ? " of tenant " : "", other);
 }
 
-bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Network *def) {
+bool net_is_compatible(const struct state *s, const struct network *n, const Orlop__Network *def) {
     uint32_t subnet, prefix_len;
     if (!str_eq(n->name, def->name) || n->internal != def->internal) return false;
     if (!*def->subnet)
@@ -125,11 +125,11 @@ int net_check_pools(const struct state *s, uint32_t subnet, uint32_t prefix_len,
     const struct pools *p = &s->pools;
     char text[POOLS_CIDR_MAX], pool[POOLS_CIDR_MAX];
     pools_cidr(subnet, prefix_len, text);
-    if (value_subnets_meet(subnet, prefix_len, p->vips, p->vips_len))
+    if (value_subnets_overlap(subnet, prefix_len, p->vips, p->vips_len))
         return err_say(why, -EINVAL, "subnet %s overlaps the services' virtual addresses, %s", text,
                        pools_cidr(p->vips, p->vips_len, pool));
     if (prefix_len <= p->networks_len &&
-        value_subnets_meet(subnet, prefix_len, p->networks, p->networks_len))
+        value_subnets_overlap(subnet, prefix_len, p->networks, p->networks_len))
         return err_say(why, -EINVAL, "subnet %s covers the whole default address pool, %s", text,
                        pools_cidr(p->networks, p->networks_len, pool));
     return 0;
@@ -143,7 +143,7 @@ struct net_use net_pools(const struct state *s) {
     return (struct net_use){pool_count(s), ~net_mask(s->pools.vips_len)};
 }
 
-struct net_use net_resting(const struct state *s, const char *tenant) {
+struct net_use net_in_cooldown(const struct state *s, const char *tenant) {
     struct net_use u = {0};
     uint64_t mark = tenant ? mark_of(tenant) : 0;
     list_each (it, &s->resting) {
@@ -156,7 +156,7 @@ struct net_use net_resting(const struct state *s, const char *tenant) {
     return u;
 }
 
-void net_forget_who_had(struct state *s) {
+void net_clear_former_owners(struct state *s) {
     list_each (it, &s->resting) list_entry(it, struct holding, rest)->had_by = 0;
 }
 
@@ -175,8 +175,8 @@ bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len)
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const Orlop__Inventory *m = ((const struct node *) value)->inventory;
         for (size_t k = 0; k < m->n_reaches; k++)
-            if (value_subnets_meet(m->reaches[k]->subnet, m->reaches[k]->prefix_len, subnet,
-                                   prefix_len))
+            if (value_subnets_overlap(m->reaches[k]->subnet, m->reaches[k]->prefix_len, subnet,
+                                      prefix_len))
                 return true;
     }
     return false;
@@ -296,7 +296,7 @@ static bool is_named_by(const Orlop__App *app, uint32_t subnet) {
     for (size_t i = 0; app && i < app->n_networks; i++)
         if (!app->networks[i]->external &&
             str_to_cidr4(app->networks[i]->subnet, &named, &len) == 0 &&
-            value_subnets_meet(named, len, subnet, NET_SUBNET_PREFIX))
+            value_subnets_overlap(named, len, subnet, NET_SUBNET_PREFIX))
             return true;
     return false;
 }
@@ -317,9 +317,9 @@ int net_check_room(const struct state *s, size_t count, struct err *why) {
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
                     char ret[static POOLS_TEXT_MAX]) {
     const Orlop__Reach *m = n->inventory->reaches[i];
-    struct reach r = {.subnet = m->subnet, .prefix_len = m->prefix_len};
+    struct host_subnet r = {.subnet = m->subnet, .prefix_len = m->prefix_len};
     snprintf(r.by, sizeof r.by, "%s", m->by);
-    return pools_meet(&s->pools, &r, ret);
+    return pools_overlap(&s->pools, &r, ret);
 }
 
 int apply__pools(struct state *s, const struct pools *p, struct err *why) {
@@ -436,7 +436,7 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
     return h && h->held ? -EINVAL : hold(s, 0, n->subnet);
 }
 
-int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m) {
+int net_restore_cooldown(struct state *s, const Orlop__SnapshotRest *m) {
     const struct network *n = state_network(s, m->network);
     if (state_holding(s, m->network, m->address) || (n && blocks_holder(n, m->address)))
         return 0; /* in use, or there twice: the first one counts */

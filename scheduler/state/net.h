@@ -37,7 +37,7 @@ must_use int net_check_around(const struct state *s, const struct network *n, ui
 must_use int net_widen(struct state *s, struct network *n, uint32_t prefix_len);
 
 /* Whether N can be kept under the new definition DEF. */
-bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Network *def);
+bool net_is_compatible(const struct state *s, const struct network *n, const Orlop__Network *def);
 
 /* Are COUNT subnets of the pool free? -ENOSPC. */
 must_use int net_check_room(const struct state *s, size_t count, struct err *why);
@@ -47,7 +47,7 @@ must_use int net_check_room_beside(const struct state *s, const Orlop__App *app,
 
 /* Whether any node reports an address, IP route or name server in the subnet. */
 bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len);
-/* Whether entry I of N's `reaches` overlaps a pool. If so, RET gets the message of pools_meet(). */
+/* Whether entry I of N's `reaches` overlaps a pool. If so, RET gets the message of pools_overlap(). */
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
                     char ret[static POOLS_TEXT_MAX]);
 
@@ -80,7 +80,7 @@ must_use int net_reserve_but(struct state *s, struct service *svc, uint32_t unre
 
 /* Loads a network from a Raft snapshot. A is NULL if it is standalone. -EINVAL: duplicate name. */
 must_use int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m);
-must_use int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m);
+must_use int net_restore_cooldown(struct state *s, const Orlop__SnapshotRest *m);
 
 must_use int net_release(struct state *s, uint32_t network, uint32_t address, uint64_t barrier_idx);
 must_use int net_release_task(struct state *s, struct task *t);
@@ -98,9 +98,9 @@ struct net_use {
 };
 struct net_use net_pools(const struct state *s);
 /* Counts the subnets and VIPs in cooldown that TENANT released; NULL: any tenant. */
-struct net_use net_resting(const struct state *s, const char *tenant);
+struct net_use net_in_cooldown(const struct state *s, const char *tenant);
 /* Clears the former owners of addresses in cooldown, so that all schedulers agree: older ones did not persist them. */
-void net_forget_who_had(struct state *s);
+void net_clear_former_owners(struct state *s);
 
 /* Deletes old cooldown records. */
 void net_expire(struct state *s);

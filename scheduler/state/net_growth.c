@@ -54,6 +54,6 @@ int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e, struc
     int r = net_may_grow(s, n, e->prefix_len, why);
     if (!r) r = net_widen(s, n, e->prefix_len);
     if (r < 0) return r;
-    net_tell(s, CHANGE_NETWORK_GROWN, n, pools_cidr(n->subnet, n->prefix_len, text));
+    net_emit(s, CHANGE_NETWORK_GROWN, n, pools_cidr(n->subnet, n->prefix_len, text));
     return 0;
 }

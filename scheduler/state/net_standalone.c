@@ -48,7 +48,7 @@ const struct app *net_user(const struct state *s, const struct network *n, const
 
 /* --- by hand --------------------------------------------------------------------------------- */
 
-void net_tell(struct state *s, enum change_kind kind, const struct network *n, const char *text) {
+void net_emit(struct state *s, enum change_kind kind, const struct network *n, const char *text) {
     const struct change c = {.kind = kind,
                              .idx = s->applied_idx,
                              .time_ms = s->now_ms,
@@ -60,7 +60,7 @@ void net_tell(struct state *s, enum change_kind kind, const struct network *n, c
 
 /* What counts against TENANT's next one. However many tenants have, they leave a part to the administrators. */
 static size_t count_standing(const struct state *s, const char *tenant) {
-    size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDING_MAX);
+    size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDALONE_MAX);
     list_each (it, &s->standing) {
         all++;
         of_tenants += *list_entry(it, struct network, app_link)->tenant != 0;
@@ -77,7 +77,7 @@ static int check_room(const struct state *s, const char *tenant, const Orlop__Ne
     if (*tenant) quota_sum(s, tenant, NULL, &use);
     if (*tenant && use.networks >= QUOTA_NETWORKS_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d networks", QUOTA_NETWORKS_MAX);
-    if (n >= NET_STANDING_MAX)
+    if (n >= NET_STANDALONE_MAX)
         return err_say(why, -ENOSPC, "the limit of %zu standalone networks is reached", n);
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0) return net_check_room(s, 1, why);
     int r = net_check_pools(s, subnet, prefix_len, why);
@@ -117,7 +117,7 @@ int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r,
     struct network *n;
     if (net_create(s, NULL, r->tenant, &def, &n, why) < 0 || net_define(n, &def, "") < 0)
         return -ENOMEM;
-    net_tell(s, CHANGE_NETWORK_CREATED, n, NULL);
+    net_emit(s, CHANGE_NETWORK_CREATED, n, NULL);
     return 0;
 }
 
@@ -150,7 +150,7 @@ int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r,
     int e = net_may_remove(s, r, why);
     if (e < 0) return e;
     struct network *n = find(s, r->tenant, r->name);
-    net_tell(s, CHANGE_NETWORK_REMOVED, n, NULL);
+    net_emit(s, CHANGE_NETWORK_REMOVED, n, NULL);
     return net_retire(s, n);
 }
 

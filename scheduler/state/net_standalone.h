@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Standalone networks: created by `network create`, or left by a removed app while others use them. Apps join them
- * as `external`, and only `network rm` deletes them. Users can create NET_STANDING_MAX. Event loop only. */
+ * as `external`, and only `network rm` deletes them. Users can create NET_STANDALONE_MAX. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_NET_STANDALONE_H
 #define ORLOP_SCHEDULER_STATE_NET_STANDALONE_H
 
 #include "state.h"
 
-enum { NET_STANDING_MAX = 1024, NET_DEFINITION_BYTES = 16 << 10 };
+enum { NET_STANDALONE_MAX = 1024, NET_DEFINITION_BYTES = 16 << 10 };
 
 /* Client writes. Return 0, -ENOMEM (fatal), or a rejection with a message in WHY. */
 must_use int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r,
@@ -24,7 +24,7 @@ must_use int net_may_remove(const struct state *s, const Orlop__NetworkRemoveReq
 const Orlop__Network *net_definition(const struct network *n);
 
 /* Emits an event. TEXT may be NULL. */
-void net_tell(struct state *s, enum change_kind kind, const struct network *n, const char *text);
+void net_emit(struct state *s, enum change_kind kind, const struct network *n, const char *text);
 
 /* Whether A has tasks on N, or names it in the current revision or a rollback target. */
 bool net_is_used(const struct network *n, const struct app *a);

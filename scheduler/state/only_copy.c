@@ -11,7 +11,7 @@
 
 enum { ITEM_MAX = 1024, SUMMARY_MAX = 120 };
 
-/* KEY is a volume's name, or that of a per-node copy (stay_copy). */
+/* KEY is a volume's name, or that of a per-node copy (locality_copy_key). */
 static int add_volume(struct strv *list, const char *key) {
     char item[ITEM_MAX];
     snprintf(item, sizeof item, "volume %.*s", (int) strcspn(key, "/"), key);
@@ -40,7 +40,7 @@ static int add_global_volumes(const struct node *n, const struct service *svc, s
     for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
         char name[TEMPLATE_VOLUME_MAX], item[ITEM_MAX];
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->def->mounts[i]);
-        if (!v || stay_is_remote(v)) continue;
+        if (!v || locality_is_remote(v)) continue;
         snprintf(item, sizeof item, "volume %s", volname_of(v, def->def, n->number, name));
         if (!strv_has(list, item)) r = strv_add(list, item);
     }
@@ -136,7 +136,7 @@ static int list_missing(const struct state *s, const struct state *backup, struc
         r = strv_add(ret, item);
     }
     for (size_t i = 0; !r && map_len(&s->nodes) > 1 && map_next(&s->homes, &i, &key, NULL);)
-        if (!stay_is_lost(s, key) && !stay_is_on(backup, key, stay_node(s, key)))
+        if (!locality_is_lost(s, key) && !locality_is_on(backup, key, locality_node(s, key)))
             r = add_volume(ret, key);
     strv_sort(ret);
     return r;

@@ -6,30 +6,30 @@
 
 #include "state.h"
 
-#define PLACING_DEFAULT ((struct placing){.cpu_percent = 100, .memory_percent = 100})
+#define PLACE_POLICY_DEFAULT ((struct placing){.cpu_percent = 100, .memory_percent = 100})
 
 /* PERCENT of a node's reported capacity, which is untrusted and could overflow. */
-static inline uint64_t placing_share(uint64_t has, uint32_t percent) {
+static inline uint64_t place_policy_share(uint64_t has, uint32_t percent) {
     return percent == 100 || has > UINT64_MAX / LIMIT_OVERCOMMIT_PERCENT ? has
                                                                          : has * percent / 100;
 }
 
 /* N's reservable capacity. */
-static inline uint64_t placing_cpu_millis(const struct node *n) {
-    return placing_share(n->inventory->cpu_millis, n->state->placing.cpu_percent);
+static inline uint64_t place_policy_cpu_millis(const struct node *n) {
+    return place_policy_share(n->inventory->cpu_millis, n->state->placing.cpu_percent);
 }
-static inline uint64_t placing_memory_bytes(const struct node *n) {
-    return placing_share(n->inventory->memory_bytes, n->state->placing.memory_percent);
+static inline uint64_t place_policy_memory_bytes(const struct node *n) {
+    return place_policy_share(n->inventory->memory_bytes, n->state->placing.memory_percent);
 }
 
-void placing_put(const struct placing *p, Orlop__Placing *ret);
+void place_policy_put(const struct placing *p, Orlop__Placing *ret);
 /* Merges M (may be NULL) into P. On -EINVAL, P is unchanged. */
-must_use int placing_take(struct placing *p, const Orlop__Placing *m, struct err *why);
+must_use int place_policy_take(struct placing *p, const Orlop__Placing *m, struct err *why);
 must_use int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r,
                                    struct err *why);
 /* Returns -ENOTSUP, naming the feature WHAT, until all schedulers support placement policies. */
-must_use int placing_is_known(const struct state *s, const char *what, struct err *why);
+must_use int place_policy_is_known(const struct state *s, const char *what, struct err *why);
 /* The same if A uses priority, prefer or avoid. */
-must_use int placing_admits(const struct state *s, const Orlop__App *a, struct err *why);
+must_use int place_policy_admits(const struct state *s, const Orlop__App *a, struct err *why);
 
 #endif

@@ -54,9 +54,9 @@ uint32_t preemption_rank(const struct claimant *c, const struct service *victim)
 
 /* It would not come back by itself, or not alone. */
 static bool is_fixed(const struct task *t) {
-    const char *joined[JOIN_MAX];
+    const char *joined[SHARED_NS_MAX];
     return t->service->oneoff || spec_is_global(t->def) || t->def->sharers ||
-           join_services(t->def->def, joined);
+           shared_ns_services(t->def->def, joined);
 }
 
 /* Its service is being updated or restarted, or it is on its way to another node. */
@@ -89,7 +89,7 @@ void preemption__free(struct task *t) {
         p->node->cpu_claimed_millis -= p->room.cpu_millis;
         p->node->memory_claimed_bytes -= p->room.memory_bytes;
         list_del(&p->link);
-        derived_stir(p->node);
+        derived_mark_dirty(p->node);
     }
     mem_free(p);
     task__more(t)->preemption = NULL; /* it has its own already */
@@ -119,7 +119,7 @@ int preemption__claim(struct task *t, struct node *n) {
     n->cpu_claimed_millis += p->room.cpu_millis;
     n->memory_claimed_bytes += p->room.memory_bytes;
     list_add_tail(&n->claims, &p->link);
-    derived_stir(n);
+    derived_mark_dirty(n);
     return 0;
 }
 
@@ -183,7 +183,7 @@ static int take(struct state *s, struct task *victim, const struct task *t) {
 int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why) {
     struct task *t = state_task(s, e->task);
     struct node *n = state_node(s, e->node);
-    int r = placing_is_known(s, "priorities", why);
+    int r = place_policy_is_known(s, "priorities", why);
     if (r < 0) return r;
     if (!t || t->node || !rule_lives(t))
         return err_say(why, -ECANCELED, "task %s is not pending", e->task);

@@ -15,7 +15,7 @@ struct preemption {
     struct task *task;
     struct node *node; /* claimed by a pending task; NULL: it is a victim */
     struct list link;  /* in node.claims */
-    struct room_for room;
+    struct reservation room;
     char left_for[]; /* victims: the claimant, redacted for other tenants */
 };
 

@@ -138,13 +138,13 @@ static int go_on(struct running *r, Orlop__SnapshotTask *m) {
     m->revision = same ? state_spec_of(svc)->revision : p->revision;
     if (same || m->generation > svc->generation) m->generation = svc->generation;
     struct err err = {0};
-    if (!e) e = snapshot_task(r->s, m, &err);
+    if (!e) e = state_decode_task(r->s, m, &err);
     return e;
 }
 
 int restore_running(struct state *s, const uint8_t *old, size_t len) {
     struct arena a;
-    arena_init(&a, SNAPSHOT_BUDGET(len));
+    arena_init(&a, STATE_DECODE_BUDGET(len));
     Orlop__Snapshot *m = arena_unpack(&a, &orlop__snapshot__descriptor, old, len);
     struct running r = {.s = s, .old = m};
     int e = m ? 0 : -ENOMEM;

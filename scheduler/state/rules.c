@@ -24,10 +24,11 @@ bool rule_oneoff_over(const struct service *svc) {
     return rule_final(list_entry(svc->tasks.prev, struct task, service_link));
 }
 
-const struct spec_service *rule_gone_back(const struct service *svc) {
+const struct spec_service *rule_reverted_def(const struct service *svc) {
     if (!svc || state_spec_of(svc) == state_newest_spec(svc)) return NULL;
-    return tenant_len(svc->app->name) && rules_are(svc, RULES_BACK_IN_QUOTA) ? rule_wanted(svc)
-                                                                             : NULL;
+    return tenant_len(svc->app->name) && state_version_at_least(svc, RULES_BACK_IN_QUOTA)
+               ? rule_wanted(svc)
+               : NULL;
 }
 
 /* What the newest revision says of SVC. WANTED: rule_wanted. */
@@ -41,7 +42,7 @@ static uint32_t replicas_by(const struct service *svc, const struct spec_service
     if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     const struct state *s = svc->app->state;
-    const struct spec_service *back = rule_gone_back(svc);
+    const struct spec_service *back = rule_reverted_def(svc);
     /* Quotas count one for each node, and numbers have gaps: only a global service leaves those out. */
     return back && !spec_is_global(back) ? (uint32_t) map_len(&s->nodes) : s->last_number;
 }
@@ -107,34 +108,35 @@ static struct wish wish_of_people(const struct service *svc) {
 }
 
 bool rule_slots_are_nodes(const struct service *svc) {
-    return rules_are(svc, RULES_SHARES_HOLD) && wish_of_people(svc).last_slot == UINT32_MAX;
+    return state_version_at_least(svc, RULES_SHARES_HOLD) &&
+           wish_of_people(svc).last_slot == UINT32_MAX;
 }
 
 bool rule_is_gap(const struct service *svc, uint32_t slot) {
     return !state_node_numbered(svc->app->state, slot) && rule_slots_are_nodes(svc);
 }
 
-struct wish rule_wish(const struct service *svc) {
+struct wish rule_desired(const struct service *svc) {
     return svc->held ? (struct wish){svc, rule_wanted(svc), 0} : wish_of_people(svc);
 }
 
-bool rule_wishes(const struct wish *w, uint32_t slot) {
+bool rule_desires(const struct wish *w, uint32_t slot) {
     if (!w->def || slot < 1 || slot > w->last_slot || slots_has(&w->svc->resting, slot))
         return false;
     return !spec_is_global(w->def) || wants_on(w->svc, w->def, slot);
 }
 
 bool rule_wants(const struct service *svc, uint32_t slot) {
-    const struct wish w = rule_wish(svc);
-    return rule_wishes(&w, slot);
+    const struct wish w = rule_desired(svc);
+    return rule_desires(&w, slot);
 }
 
 static uint32_t active_nodes(const struct service *svc) {
-    const struct wish w = rule_wish(svc);
+    const struct wish w = rule_desired(svc);
     uint32_t n = 0;
     list_each (it, &svc->app->state->nodes_changed) {
         const struct node *node = list_entry(it, struct node, changed);
-        n += node->up && rule_wishes(&w, node->number);
+        n += node->up && rule_desires(&w, node->number);
     }
     return n;
 }
@@ -153,8 +155,8 @@ static const struct task *mate(const struct task *t, const char *service) {
 }
 
 int rule_joined_node(const struct task *t, const struct node **ret, struct err *why) {
-    const char *joined[JOIN_MAX];
-    size_t n = join_services(t->def->def, joined);
+    const char *joined[SHARED_NS_MAX];
+    size_t n = shared_ns_services(t->def->def, joined);
     *ret = NULL;
     for (size_t i = 0; i < n; i++) {
         const struct task *o = mate(t, joined[i]);
@@ -171,9 +173,10 @@ int rule_joined_node(const struct task *t, const struct node **ret, struct err *
 
 /* Those whose namespaces it shares have moved. */
 static bool left_behind(const struct task *t) {
-    const char *joined[JOIN_MAX];
-    if (t->service->oneoff && rules_are(t->service, RULES_ONEOFFS_RUN_ONCE)) return false;
-    size_t n = t->node ? join_services(t->def->def, joined) : 0;
+    const char *joined[SHARED_NS_MAX];
+    if (t->service->oneoff && state_version_at_least(t->service, RULES_ONEOFFS_RUN_ONCE))
+        return false;
+    size_t n = t->node ? shared_ns_services(t->def->def, joined) : 0;
     for (size_t i = 0; i < n; i++) {
         const struct task *o = mate(t, joined[i]);
         if (o && o->node && o->node != t->node && rule_started(o)) return true;
@@ -198,7 +201,7 @@ bool rule_is_oneshot(const struct service *svc) {
 bool rule_displaced(const struct task *t) {
     return t->node && t->node->up && rule_lives(t) && !spec_is_global(t->def) &&
            (t->move || t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING) &&
-           !rule_is_oneshot(t->service) && !stay_ties(t, NULL);
+           !rule_is_oneshot(t->service) && !locality_is_pinned(t, NULL);
 }
 
 /* Nothing of T runs on its node, which is down, if it must not run twice (I14). */
@@ -208,7 +211,8 @@ static bool is_fenced(const struct task *t) {
 
 bool rule_abandoned(const struct task *t) {
     return t->node && !t->node->up && !t->node->returning_idx && rule_lives(t) &&
-           !spec_is_global(t->def) && !t->service->oneoff && is_fenced(t) && !stay_ties(t, NULL);
+           !spec_is_global(t->def) && !t->service->oneoff && is_fenced(t) &&
+           !locality_is_pinned(t, NULL);
 }
 
 bool rule_paused(const struct task *t) {
@@ -223,7 +227,7 @@ bool rule_continues(const struct task *old) {
            old->generation >= old->service->fresh_from && spec_is_alike(w, old->def);
 }
 
-bool rule_runs_well(const struct task *t) {
+bool rule_healthy(const struct task *t) {
     return t->want == ORLOP__WANT__WANT_RUN && !rule_paused(t) &&
            t->status.state == ORLOP__TASK_STATE__RUNNING &&
            (t->status.health == ORLOP__HEALTH__HEALTH_NONE ||
@@ -231,11 +235,11 @@ bool rule_runs_well(const struct task *t) {
 }
 
 bool rule_serving(const struct task *t) {
-    return rule_runs_well(t) && t->node && t->node->up;
+    return rule_healthy(t) && t->node && t->node->up;
 }
 
 bool rule_serving_to(const struct task *t, const struct node *n) {
-    return rule_runs_well(t) && t->node && (t->node->up || t->node == n);
+    return rule_healthy(t) && t->node && (t->node->up || t->node == n);
 }
 
 static bool ended_with_0(const struct task *t) {
@@ -243,19 +247,19 @@ static bool ended_with_0(const struct task *t) {
 }
 
 static bool may_complete(const struct task *t) {
-    return !rules_are(t->service, RULES_SERVING_STAYS) || rule_is_oneshot(t->service);
+    return !state_version_at_least(t->service, RULES_SERVING_STAYS) || rule_is_oneshot(t->service);
 }
 
 bool rule_ready(const struct task *t) {
     return rule_serving(t) || (ended_with_0(t) && may_complete(t));
 }
 
-bool rule_ended_well(const struct task *t) {
+bool rule_exited_ok(const struct task *t) {
     return ended_with_0(t) && !may_complete(t);
 }
 
 bool rule_went_with_node(const struct task *t) {
-    return t->lost || (rules_are(t->service, RULES_SERVING_STAYS) &&
+    return t->lost || (state_version_at_least(t->service, RULES_SERVING_STAYS) &&
                        t->status.state == ORLOP__TASK_STATE__FAILED && !t->status.attempt &&
                        map_len(&t->service->app->state->nodes) > 1);
 }
@@ -298,13 +302,14 @@ const struct task *rule_container(const struct state *s, const struct service *s
 }
 
 bool rule_has_ports(const struct service *svc) {
-    if (!svc->app->spec->app->ports_at_run || !rules_are(svc, RULES_PORTS_AT_RUN)) return true;
+    if (!svc->app->spec->app->ports_at_run || !state_version_at_least(svc, RULES_PORTS_AT_RUN))
+        return true;
     list_each (it, &svc->tasks)
         if (!rule_final(list_entry(it, struct task, service_link))) return true;
     const struct wish w = wish_of_people(svc);
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
         const struct task *t = rule_newest(svc->app->state, svc, slot);
-        if (rule_wishes(&w, slot) && !(t && rule_over(t))) return true;
+        if (rule_desires(&w, slot) && !(t && rule_over(t))) return true;
     }
     return false;
 }

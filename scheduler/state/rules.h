@@ -8,7 +8,7 @@
 #include "state.h"
 
 /* Whether the state version (proto/model/state_version.h) is at least NUMBER. */
-static inline bool rules_are(const struct service *svc, uint32_t number) {
+static inline bool state_version_at_least(const struct service *svc, uint32_t number) {
     return svc->app->state->rules >= number;
 }
 
@@ -34,7 +34,7 @@ bool rule_is_oneshot(const struct service *svc);
 /* Whether SVC is a finished one-off, which no longer publishes ports. */
 bool rule_oneoff_over(const struct service *svc);
 /* For quotas: the definition that a tenant's SVC has reverted to after a failed update; otherwise NULL. */
-const struct spec_service *rule_gone_back(const struct service *svc);
+const struct spec_service *rule_reverted_def(const struct service *svc);
 uint32_t rule_replicas(const struct service *svc); /* the last slot; 0 when removed */
 /* Whether SVC's slots are node numbers. Unused numbers are gaps, which have no tasks and use no quota. */
 bool rule_slots_are_nodes(const struct service *svc);
@@ -47,8 +47,8 @@ struct wish {
     const struct spec_service *def; /* rule_wanted */
     uint32_t last_slot;             /* for a global service, each slot also depends on its node */
 };
-struct wish rule_wish(const struct service *svc);
-bool rule_wishes(const struct wish *w, uint32_t slot);
+struct wish rule_desired(const struct service *svc);
+bool rule_desires(const struct wish *w, uint32_t slot);
 uint32_t rule_active(const struct service *svc); /* the number of wanted slots */
 /* Whether T is up to date: it has the desired spec and generation, and is with the tasks whose namespaces it shares. */
 bool rule_current(const struct task *t);
@@ -71,13 +71,13 @@ static inline bool rule_forgotten(const struct task *t) {
 static inline bool rule_out(const struct task *t) {
     if (rule_final(t)) return true;
     if (t->want != ORLOP__WANT__WANT_STOP || !t->node || t->node->up) return false;
-    return !t->node->returning_idx || !rules_are(t->service, RULES_RETURNING_TELLS);
+    return !t->node->returning_idx || !state_version_at_least(t->service, RULES_RETURNING_TELLS);
 }
 /* Whether a user has paused the current attempt. */
 bool rule_paused(const struct task *t);
 /* Whether OLD's replacement reuses its files. */
 bool rule_continues(const struct task *old);
-bool rule_runs_well(const struct task *t); /* regardless of its node's state */
+bool rule_healthy(const struct task *t); /* regardless of its node's state */
 /* Whether T takes requests: running, healthy or without a check, on a node that is up, and not draining. */
 bool rule_serving(const struct task *t);
 /* The same in N's view, where N itself counts as up. Otherwise a reconnecting node would drop its own running tasks
@@ -86,7 +86,7 @@ bool rule_serving_to(const struct task *t, const struct node *n);
 /* Whether T is serving or, for a one-shot service, has completed. */
 bool rule_ready(const struct task *t);
 /* Whether T exited with 0 and its restart policy leaves it so: neither ready nor failed. */
-bool rule_ended_well(const struct task *t);
+bool rule_exited_ok(const struct task *t);
 /* Whether T ended because its node shut down or lost power. */
 bool rule_went_with_node(const struct task *t);
 /* Whether T, the newest of its slot, is live or has finished its work. */

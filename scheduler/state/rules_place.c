@@ -23,14 +23,14 @@ uint64_t rule_memory(const Orlop__Service *s) {
     return s->resources ? s->resources->memory_reservation_bytes : 0;
 }
 
-struct room_for rule_room(const struct spec_service *def) {
+struct reservation rule_room(const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
-    return (struct room_for){r ? r->cpu_reservation_millis : 0, rule_memory(def->def)};
+    return (struct reservation){r ? r->cpu_reservation_millis : 0, rule_memory(def->def)};
 }
 
 struct node rule_node_for(const struct node *n, const struct task *t) {
     const struct preemption *own = t ? preemption_claim(t) : NULL;
-    const struct room_for less = own && own->node == n ? own->room : (struct room_for){0};
+    const struct reservation less = own && own->node == n ? own->room : (struct reservation){0};
     return (struct node){.name = n->name,
                          .state = n->state,
                          .inventory = n->inventory,
@@ -46,25 +46,25 @@ static const char *kept_note(uint64_t claimed) {
 }
 
 int rule_fits(const struct node *n, const struct spec_service *def, struct err *why) {
-    const struct room_for want = rule_room(def);
+    const struct reservation want = rule_room(def);
     uint64_t memory = n->memory_reserved_bytes + n->memory_claimed_bytes;
     uint64_t cpu = n->cpu_reserved_millis + n->cpu_claimed_millis;
-    if (!fits(want.memory_bytes, memory, placing_memory_bytes(n)))
+    if (!fits(want.memory_bytes, memory, place_policy_memory_bytes(n)))
         return err_say(
             why, -ENOSPC, "%s needs %lu MiB of memory; %lu of %lu MiB are reserved on node %s%s",
             def->def->name, (unsigned long) (want.memory_bytes >> 20),
-            (unsigned long) (memory >> 20), (unsigned long) (placing_memory_bytes(n) >> 20),
+            (unsigned long) (memory >> 20), (unsigned long) (place_policy_memory_bytes(n) >> 20),
             n->name, kept_note(n->memory_claimed_bytes));
-    if (!fits(want.cpu_millis, cpu, placing_cpu_millis(n)))
+    if (!fits(want.cpu_millis, cpu, place_policy_cpu_millis(n)))
         return err_say(
             why, -ENOSPC, "%s needs %.10g CPUs; %.10g of %.10g are reserved on node %s%s",
             def->def->name, (double) want.cpu_millis / 1000, (double) cpu / 1000,
-            (double) placing_cpu_millis(n) / 1000, n->name, kept_note(n->cpu_claimed_millis));
+            (double) place_policy_cpu_millis(n) / 1000, n->name, kept_note(n->cpu_claimed_millis));
     return 0;
 }
 
-int rule_hears(const struct node *n, const struct spec_service *def, struct err *why) {
-    const uint64_t most = RULE_HEARS_BYTES;
+int rule_spec_fits(const struct node *n, const struct spec_service *def, struct err *why) {
+    const uint64_t most = RULE_SPEC_BYTES;
     if (def->task_bytes <= most && n->told_bytes <= most - def->task_bytes) return 0;
     return err_say(why, -ENOSPC,
                    "%s needs %lu KiB for its definition, secrets and configs; node %s allows %lu "
@@ -101,8 +101,8 @@ static bool may_be_one(const char *a, const char *b) {
            (x.v4 == y.v4 && memcmp(x.v6, y.v6, sizeof x.v6) == 0);
 }
 
-bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
-                     bool strangers) {
+bool rule_ports_conflict(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
+                         bool strangers) {
     if (!a->published || a->published != b->published || a->protocol != b->protocol) return false;
     if (strangers && s->rules >= RULES_PORTS_OF_OTHERS) return may_be_one(a->host_ip, b->host_ip);
     return !*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip);
@@ -111,7 +111,7 @@ bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__P
 static bool publishes(const struct state *s, const struct spec_service *def,
                       const Orlop__Port *port) {
     for (size_t i = 0; def && i < def->def->n_ports; i++)
-        if (rule_ports_meet(s, def->def->ports[i], port, true)) return true;
+        if (rule_ports_conflict(s, def->def->ports[i], port, true)) return true;
     return false;
 }
 
@@ -132,7 +132,7 @@ static const struct task *has_port(const struct node *n, const struct service *b
         for (size_t i = 0; i < t->def->def->n_ports; i++) {
             const Orlop__Port *other = t->def->def->ports[i];
             bool strangers = !tenant_same(but->app->name, t->service->app->name);
-            if (!other->host || !rule_ports_meet(n->state, other, port, strangers)) continue;
+            if (!other->host || !rule_ports_conflict(n->state, other, port, strangers)) continue;
             if (!strangers || !has_given_up(t->service, port)) return t;
         }
     }
@@ -193,32 +193,32 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
 static const struct node *pinned_by_swap(const struct state *s, const struct service *svc,
                                          const struct spec_service *def, uint32_t slot) {
     const struct node *n = spec_is_global(def) ? NULL : snaps_swap_node(s, svc, slot);
-    if (!n || !rules_are(svc, RULES_INDEPENDENT)) return n;
+    if (!n || !state_version_at_least(svc, RULES_INDEPENDENT)) return n;
     if (n->up && rule_belongs(n, svc, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0) return n;
     return swaps_needs_node(svc, slot) ? n : NULL;
 }
 
 const struct node *rule_home(const struct state *s, const struct service *svc,
                              const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static STAY_TEXT_MAX]) {
+                             char what[static LOCALITY_TEXT_MAX]) {
     const struct node *pinned = pinned_by_swap(s, svc, def, slot);
-    if (!pinned || stay_volume_home(s, spec, def, slot, what))
-        return stay_home(s, svc, spec, def, slot, what);
-    snprintf(what, STAY_TEXT_MAX, "its restored data");
+    if (!pinned || locality_volume_home(s, spec, def, slot, what))
+        return locality_home(s, svc, spec, def, slot, what);
+    snprintf(what, LOCALITY_TEXT_MAX, "its restored data");
     return pinned;
 }
 
 /* What only one node has, and the slot of a global service, which is that of a node. */
 static int is_where_it_must(const struct state *s, const struct task *t, const struct node *n,
                             struct err *why) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     const struct node *home = rule_home(s, t->service, t->spec, t->def, t->slot, what);
     if (home && home != n)
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
     if (spec_is_global(t->def) && n->number != t->slot)
         return err_say(why, -ESTALE, "replica %u does not belong on node %s", t->slot, n->name);
-    int r = stay_check_volumes(t, why);
-    return r ? r : stay_check_copies(s, t->spec, t->def, t->slot, n, why);
+    int r = locality_check_volumes(t, why);
+    return r ? r : locality_check_copies(s, t->spec, t->def, t->slot, n, why);
 }
 
 static int has_room_for(const struct node *n, const struct task *t, struct err *why) {

@@ -9,7 +9,8 @@
 
 /* It may take requests, though its node is not heard. */
 static bool may_serve(const struct task *t) {
-    return rule_ready(t) || (rules_are(t->service, RULES_SERVING_STAYS) && rule_runs_well(t));
+    return rule_ready(t) ||
+           (state_version_at_least(t->service, RULES_SERVING_STAYS) && rule_healthy(t));
 }
 
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
@@ -18,12 +19,13 @@ const struct task *rule_stays(const struct task *old, const struct task *newer, 
     if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
         return NULL;
     if (rule_settled(newer))
-        return update_stands(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
-    if (rules_are(old->service, RULES_LAST_GOOD) && rule_abandoned(old) && rule_ready(newer))
+        return update_is_stable(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
+    if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_abandoned(old) &&
+        rule_ready(newer))
         return newer; /* OLD cannot take over again; NEWER is replaced in turn */
     if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
-    if (rules_are(old->service, RULES_LAST_GOOD) && rule_ready(old) && update_is_last_good(old) &&
-        !update_is_last_good(newer))
+    if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_ready(old) &&
+        update_is_last_good(old) && !update_is_last_good(newer))
         return old; /* NEWER was superseded before it had stood */
     return rule_ready(newer) ? newer : old;
 }
@@ -32,10 +34,10 @@ bool rule_blocks(const struct task *old) {
     return !rule_slot_free(old) && !update_starts_first(old);
 }
 
-bool rule_is_called_off(const struct task *t) {
+bool rule_move_cancelled(const struct task *t) {
     const struct task *old = !t->node && t->older ? rule_beside(t->service, t->slot, t) : NULL;
-    return old && rules_are(t->service, RULES_MOVE_CALLED_OFF) && rule_settled(old) &&
-           rule_runs_well(old) && rule_blocks(old);
+    return old && state_version_at_least(t->service, RULES_MOVE_CALLED_OFF) && rule_settled(old) &&
+           rule_healthy(old) && rule_blocks(old);
 }
 
 /* Slots with two tasks that live. */
@@ -54,11 +56,11 @@ static uint64_t entries_within(uint64_t spare) {
     return spare / 2;
 }
 
-static void look_at(struct leeway *l, const struct service *svc) {
-    if (l->svc != svc) *l = (struct leeway){.svc = svc};
+static void look_at(struct budget_cache *l, const struct service *svc) {
+    if (l->svc != svc) *l = (struct budget_cache){.svc = svc};
 }
 
-void rule_use_leeway(struct leeway *l) {
+void rule_use_budget(struct budget_cache *l) {
     l->beside -= l->beside > 0;
     l->away -= l->away > 0;
 }
@@ -70,7 +72,7 @@ bool rule_lets_in(const struct task *old) {
 
 /* Start first: a second task in the slot of SERVES, which goes on until that one stands. */
 static int may_create_beside(const struct state *s, const struct task *serves,
-                             const struct task *newest, struct leeway *l, struct err *why) {
+                             const struct task *newest, struct budget_cache *l, struct err *why) {
     const struct service *svc = serves->service;
     bool alone = newest == serves || rule_out(newest);
     if (!alone || !rule_lets_in(serves))
@@ -88,7 +90,8 @@ static int may_create_beside(const struct state *s, const struct task *serves,
 }
 
 struct task *rule_kept_is_abandoned(const struct task *newest) {
-    if (!rules_are(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest) || rule_over(newest))
+    if (!state_version_at_least(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest) ||
+        rule_over(newest))
         return NULL;
     struct task *kept = newest->older;
     while (kept && !rule_lives(kept)) kept = kept->older;
@@ -96,7 +99,7 @@ struct task *rule_kept_is_abandoned(const struct task *newest) {
 }
 
 int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                    const char *replaces, struct leeway *l, struct err *why) {
+                    const char *replaces, struct budget_cache *l, struct err *why) {
     look_at(l, svc);
     if (!rule_wants(svc, slot))
         return err_say(why, -ECANCELED, "slot %u of %s is not wanted", slot, svc->name);
@@ -121,7 +124,7 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
 /* Its node says when, by a clock of its own: but it was not after the schedulers heard of it. */
 static int64_t started_ms(const struct task *t) {
     int64_t said = t->status.started_unix_ms;
-    if (!rules_are(t->service, RULES_STARTS_ARE_PAST)) return said;
+    if (!state_version_at_least(t->service, RULES_STARTS_ARE_PAST)) return said;
     if (t->ready_ms) return said < t->ready_ms ? said : t->ready_ms;
     return said <= t->service->app->state->now_ms ? said : t->created_ms;
 }
@@ -150,10 +153,10 @@ bool rule_is_left(const struct task *t) {
 static int64_t spare_beside(const struct state *s, const struct task *victim) {
     uint32_t ready = 0;
     struct slots seen = {0};
-    const struct wish wish = rule_wish(victim->service);
+    const struct wish wish = rule_desired(victim->service);
     list_each (it, &victim->service->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t != victim && rule_wishes(&wish, t->slot) && update_counts(t, s->now_ms) &&
+        if (t != victim && rule_desires(&wish, t->slot) && update_counts(t, s->now_ms) &&
             slots_add(&seen, t->slot))
             ready++;
     }
@@ -161,8 +164,8 @@ static int64_t spare_beside(const struct state *s, const struct task *victim) {
            rule_active(victim->service);
 }
 
-static int may_replace(const struct state *s, const struct task *t, bool alone, struct leeway *l,
-                       struct err *why) {
+static int may_replace(const struct state *s, const struct task *t, bool alone,
+                       struct budget_cache *l, struct err *why) {
     if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_is_left(t))
         return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
@@ -178,7 +181,7 @@ static int may_replace(const struct state *s, const struct task *t, bool alone, 
     return 0;
 }
 
-int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct leeway *l,
+int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct budget_cache *l,
                    struct err *why) {
     look_at(l, t->service);
     if (!rule_lives(t) || !t->node)
@@ -199,7 +202,7 @@ int rule_may_stop(const struct state *s, const struct task *t, struct err *why) 
         return err_say(why, -ECANCELED, "task %s is stopping", t->id);
     if (rule_final(t) && !t->holds) return err_say(why, -ECANCELED, "task %s has ended", t->id);
     if (t->want == ORLOP__WANT__WANT_DRAIN) return 0;
-    if (rule_wants(t->service, t->slot) && rule_current(t) && !rule_is_called_off(t))
+    if (rule_wants(t->service, t->slot) && rule_current(t) && !rule_move_cancelled(t))
         return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_final(t) || !t->node || !t->node->up) return 0;
     return err_say(why, -EBUSY, "task %s is not drained", t->id);

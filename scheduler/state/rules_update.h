@@ -11,7 +11,7 @@ bool rule_blocks(const struct task *t);
 /* Whether a replacement may be created while OLD is live. */
 bool rule_lets_in(const struct task *old);
 /* Whether T is the pending replacement for a move that was cancelled. The two tasks would otherwise deadlock. */
-bool rule_is_called_off(const struct task *t);
+bool rule_move_cancelled(const struct task *t);
 /* Returns the task to keep. NULL: undecided, and *WAKE_MS (may be NULL) is lowered to the next check. */
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
                               int64_t *wake_ms);
@@ -26,11 +26,11 @@ int64_t rule_update_at_ms(const struct service *svc);
 /* L caches the update budget across consecutive entries, without affecting results. The caller must zero it after
  * any change other than those that these two functions allowed. */
 must_use int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                             const char *replaces, struct leeway *l, struct err *why);
+                             const char *replaces, struct budget_cache *l, struct err *why);
 /* ALONE: no node has room for its successor beside it. */
 must_use int rule_may_drain(const struct state *s, const struct task *t, bool alone,
-                            struct leeway *l, struct err *why);
-void rule_use_leeway(struct leeway *l); /* after each such entry */
+                            struct budget_cache *l, struct err *why);
+void rule_use_budget(struct budget_cache *l); /* after each such entry */
 must_use int rule_may_stop(const struct state *s, const struct task *t, struct err *why);
 
 #endif

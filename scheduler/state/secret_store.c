@@ -33,15 +33,15 @@ static const char *key_of(const char *tenant, bool config, const char *name,
     return buf;
 }
 
-const struct stored_content *contents_find(const struct state *s, const char *tenant, bool config,
-                                           const char *name) {
+const struct stored_content *secret_store_find(const struct state *s, const char *tenant,
+                                               bool config, const char *name) {
     char key[KEY_MAX];
     return strlen(name) > CHECK_RESOURCE_NAME_MAX
                ? NULL
                : map_get(&s->contents, key_of(tenant, config, name, key));
 }
 
-void contents_free(struct stored_content *c) {
+void secret_store_free(struct stored_content *c) {
     if (!c) return;
     if (c->m && c->m->data.len) explicit_bzero(c->m->data.data, c->m->data.len);
     arena_fini(&c->arena);
@@ -62,7 +62,7 @@ static int check(const struct state *s, const Orlop__StoredContent *m, struct er
     if (m->data.len > CHECK_CONTENT_BYTES)
         return err_say(why, -EINVAL, "%s %s has %zu bytes; at most %d", word(m->config), m->name,
                        m->data.len, CHECK_CONTENT_BYTES);
-    if (contents_find(s, m->tenant, m->config, m->name))
+    if (secret_store_find(s, m->tenant, m->config, m->name))
         return err_say(why, -EEXIST, "%s %s already exists: remove it, or choose another name",
                        word(m->config), m->name);
     if (*m->tenant && count_of(s, m->tenant) >= TENANT_CONTENTS_MAX)
@@ -75,7 +75,7 @@ static int check(const struct state *s, const Orlop__StoredContent *m, struct er
     return 0;
 }
 
-int contents_restore(struct state *s, const Orlop__StoredContent *m, struct err *why) {
+int secret_store_restore(struct state *s, const Orlop__StoredContent *m, struct err *why) {
     char key[KEY_MAX];
     int r = check(s, m, why);
     if (r < 0) return r;
@@ -88,7 +88,7 @@ int contents_restore(struct state *s, const Orlop__StoredContent *m, struct err 
     else
         r = map_set(&s->contents, key_of(m->tenant, m->config, m->name, key), c);
     if (r < 0) {
-        contents_free(c);
+        secret_store_free(c);
         return r;
     }
     s->contents_bytes += c->m->data.len;
@@ -127,7 +127,8 @@ static int may_create(const struct state *s, const Orlop__ContentCreateRequest *
     return check_share(s, r->tenant, ret->data.len, why);
 }
 
-int contents_admit(const struct state *s, const Orlop__ContentCreateRequest *r, struct err *why) {
+int secret_store_admit(const struct state *s, const Orlop__ContentCreateRequest *r,
+                       struct err *why) {
     if (!r->content) return err_say(why, -EINVAL, "the request has no content");
     pb_forget_unknown(&r->content->base);
     Orlop__StoredContent bare = *r->content;
@@ -143,10 +144,10 @@ int contents_admit(const struct state *s, const Orlop__ContentCreateRequest *r, 
 int apply__content_create(struct state *s, const Orlop__ContentCreateRequest *r, struct err *why) {
     Orlop__StoredContent m;
     int e = may_create(s, r, &m, why);
-    return e ? e : contents_restore(s, &m, why);
+    return e ? e : secret_store_restore(s, &m, why);
 }
 
-bool contents_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
+bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
     const Orlop__App *app = a->spec->app;
     if (!str_eq(app->tenant, tenant)) return false;
     Orlop__Content *const *list = config ? app->configs : app->secrets;
@@ -155,25 +156,25 @@ bool contents_is_used(const struct app *a, const char *tenant, bool config, cons
     return false;
 }
 
-int contents_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,
-                        struct err *why) {
-    const struct stored_content *c = contents_find(s, r->tenant, r->config, r->name);
+int secret_store_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,
+                            struct err *why) {
+    const struct stored_content *c = secret_store_find(s, r->tenant, r->config, r->name);
     if (!c) return err_say(why, -ENOENT, "there is no %s %.255s", word(r->config), r->name);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (contents_is_used(value, r->tenant, r->config, r->name))
+        if (secret_store_is_used(value, r->tenant, r->config, r->name))
             return err_say(why, -EBUSY, "%s %s is in use by app %s", word(r->config), r->name,
                            tenant_bare(((const struct app *) value)->name));
     return 0;
 }
 
 int apply__content_remove(struct state *s, const Orlop__ContentRemoveRequest *r, struct err *why) {
-    int e = contents_may_remove(s, r, why);
+    int e = secret_store_may_remove(s, r, why);
     if (e < 0) return e;
     char key[KEY_MAX];
     struct stored_content *c = map_del(&s->contents, key_of(r->tenant, r->config, r->name, key));
     s->contents_bytes -= c ? c->m->data.len : 0;
-    contents_free(c);
+    secret_store_free(c);
     return 0;
 }
 
@@ -184,7 +185,7 @@ static int fill(const struct state *s, struct arena *a, const char *tenant, Orlo
     for (size_t i = 0; i < n; i++) {
         filled[i] = (*list)[i];
         if (!*filled[i]->external) continue;
-        const struct stored_content *c = contents_find(s, tenant, config, filled[i]->external);
+        const struct stored_content *c = secret_store_find(s, tenant, config, filled[i]->external);
         if (!c)
             return err_say(why, -ENOENT,
                            "there is no %s %.255s: create it with `orlop secret create%s`",
@@ -199,7 +200,7 @@ static int fill(const struct state *s, struct arena *a, const char *tenant, Orlo
     return 0;
 }
 
-int contents_fill(const struct state *s, struct arena *a, Orlop__App *app, struct err *why) {
+int secret_store_fill(const struct state *s, struct arena *a, Orlop__App *app, struct err *why) {
     int r = fill(s, a, app->tenant, &app->secrets, app->n_secrets, false, why);
     return r < 0 ? r : fill(s, a, app->tenant, &app->configs, app->n_configs, true, why);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The store of `external` secrets and configs. Event loop only.
- * Items are immutable, so a revision holds copies (contents_fill) and treats them like inline ones. The limits are
+ * Items are immutable, so a revision holds copies (secret_store_fill) and treats them like inline ones. The limits are
  * STATE_CONTENTS_MAX, STATE_CONTENTS_BYTES and 64 KiB of labels per item. Tenants get shares of the first two. */
 #ifndef ORLOP_SCHEDULER_STATE_SECRET_STORE_H
 #define ORLOP_SCHEDULER_STATE_SECRET_STORE_H
@@ -13,10 +13,10 @@ struct stored_content {
 };
 
 /* Admission: checks capacity and metadata size, and strips unknown fields from R. */
-must_use int contents_admit(const struct state *s, const Orlop__ContentCreateRequest *r,
-                            struct err *why);
-must_use int contents_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,
-                                 struct err *why);
+must_use int secret_store_admit(const struct state *s, const Orlop__ContentCreateRequest *r,
+                                struct err *why);
+must_use int secret_store_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,
+                                     struct err *why);
 
 /* Client writes. Return 0, -ENOMEM (fatal), or a rejection with a message in WHY. */
 must_use int apply__content_create(struct state *s, const Orlop__ContentCreateRequest *r,
@@ -25,14 +25,14 @@ must_use int apply__content_remove(struct state *s, const Orlop__ContentRemoveRe
                                    struct err *why);
 
 /* Fills in the external secrets and configs of APP, a shallow copy, allocating in A. -ENOENT: one is missing. */
-must_use int contents_fill(const struct state *s, struct arena *a, Orlop__App *app,
-                           struct err *why);
+must_use int secret_store_fill(const struct state *s, struct arena *a, Orlop__App *app,
+                               struct err *why);
 
 /* TENANT is "" for administrators. */
-const struct stored_content *contents_find(const struct state *s, const char *tenant, bool config,
-                                           const char *name);
-bool contents_is_used(const struct app *a, const char *tenant, bool config, const char *name);
-must_use int contents_restore(struct state *s, const Orlop__StoredContent *m, struct err *why);
-void contents_free(struct stored_content *c);
+const struct stored_content *secret_store_find(const struct state *s, const char *tenant,
+                                               bool config, const char *name);
+bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name);
+must_use int secret_store_restore(struct state *s, const Orlop__StoredContent *m, struct err *why);
+void secret_store_free(struct stored_content *c);
 
 #endif

@@ -265,8 +265,8 @@ static struct spec_service *service_of(const struct spec *p, const char *name) {
 /* What others say of a service. */
 static int note_uses(struct spec *p, const struct spec_service *user) {
     const Orlop__Service *s = user->def;
-    const char *joined[JOIN_MAX];
-    size_t n = join_services(s, joined);
+    const char *joined[SHARED_NS_MAX];
+    size_t n = shared_ns_services(s, joined);
     for (size_t i = 0; i < n; i++) {
         struct spec_service *of = service_of(p, joined[i]);
         if (!of) continue;

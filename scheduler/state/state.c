@@ -11,7 +11,7 @@
 
 void state_init(struct state *s) {
     *s = (struct state){
-        .inc = 0, .next_service = 1, .pools = POOLS_FIXED, .placing = PLACING_DEFAULT};
+        .inc = 0, .next_service = 1, .pools = POOLS_FIXED, .placing = PLACE_POLICY_DEFAULT};
     list_init(&s->derived.stirred);
     list_init(&s->resting);
     list_init(&s->clients_by_age);

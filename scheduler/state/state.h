@@ -43,8 +43,8 @@ enum {
     STATE_IMAGES_MAX = 4096,   /* names of images */
     STATE_CONTENTS_MAX = 1000, /* secrets and configs in the store */
     STATE_CONTENTS_BYTES = 16 << 20,
-    STATE_REST_MS = 120000, /* cooldown before an address is reused */
-    STATE_REST_FORGET_MS = 600000,
+    STATE_COOLDOWN_MS = 120000, /* cooldown before an address is reused */
+    STATE_COOLDOWN_EXPIRE_MS = 600000,
     STATE_MEMBERS_MAX = 9,
 };
 
@@ -67,7 +67,7 @@ struct app {
     struct spec *spec;     /* the newest revision */
     struct spec **history; /* older ones, newest first */
     size_t n_history;
-    struct logins logins; /* of all revisions */
+    struct credentials logins; /* of all revisions */
     bool removing, remove_volumes, leave_networks;
     int64_t updated_ms;
     uint64_t mod;
@@ -193,7 +193,7 @@ struct holding {
     bool held;
     int64_t released_ms;
     uint64_t barrier_idx; /* reuse needs every node that is not down to have applied this */
-    uint64_t had_by;  /* in cooldown: the former tenant, for net_resting(); 0: none or unknown */
+    uint64_t had_by; /* in cooldown: the former tenant, for net_in_cooldown(); 0: none or unknown */
     struct list rest; /* in state.resting, oldest first */
 };
 
@@ -299,7 +299,7 @@ struct placing {
 };
 
 /* The update budget of one service, cached across consecutive entries: rules_update.h. */
-struct leeway {
+struct budget_cache {
     const struct service *svc;
     uint64_t beside, away; /* lower bounds on further start-first creations, and on drains */
 };
@@ -330,9 +330,9 @@ struct state {
     struct pools pools; /* for subnets and VIPs; fixed while any network exists */
     uint32_t next_network, next_vip, next_node;
     uint64_t next_service;
-    uint32_t next_task;       /* within the entry that is being applied */
-    struct leeway leeway;     /* within its batch */
-    struct list volumes_gone; /* struct tomb, TOMB_VOLUME */
+    uint32_t next_task;         /* within the entry that is being applied */
+    struct budget_cache leeway; /* within its batch */
+    struct list volumes_gone;   /* struct tomb, TOMB_VOLUME */
     size_t n_volumes_gone;
     struct map contents; /* secret_store.h */
     size_t contents_bytes;

@@ -197,7 +197,8 @@ static int put_tasks(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     return 0;
 }
 
-int snapshot_labels(struct arena *a, const struct node *n, Orlop__KeyValue ***ret, size_t *ret_n) {
+int state_encode_labels(struct arena *a, const struct node *n, Orlop__KeyValue ***ret,
+                        size_t *ret_n) {
     const char *name;
     void *value;
     Orlop__KeyValue **v = arena_alloc(a, (map_len(&n->labels) + 1) * sizeof *v);
@@ -231,7 +232,7 @@ static int put_nodes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
         m->returning_idx = n->returning_idx;
         m->leased = n->leased;
         m->down_unix_ms = n->down_ms;
-        if (snapshot_labels(a, n, &m->labels, &m->n_labels) < 0) return -ENOMEM;
+        if (state_encode_labels(a, n, &m->labels, &m->n_labels) < 0) return -ENOMEM;
         out->nodes[out->n_nodes++] = m;
     }
     return 0;
@@ -353,16 +354,16 @@ static int put_contents(struct arena *a, const struct state *s, Orlop__Snapshot 
     return 0;
 }
 
-int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
-    return snapshot_encode_with_journal(s, (ProtobufCBinaryData){0}, ret, ret_len);
+int state_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
+    return state_encode_with_journal(s, (ProtobufCBinaryData){0}, ret, ret_len);
 }
 
-int snapshot_encode_with_journal(const struct state *s, ProtobufCBinaryData journal, uint8_t **ret,
-                                 size_t *ret_len) {
+int state_encode_with_journal(const struct state *s, ProtobufCBinaryData journal, uint8_t **ret,
+                              size_t *ret_len) {
     struct arena a;
     arena_init(&a, SIZE_MAX / 2); /* lists only: as large as the state */
     Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
-    m.format = SNAPSHOT_FORMAT;
+    m.format = STATE_CODEC_FORMAT;
     m.journal = journal;
     m.inc = s->inc;
     m.restored = s->restored;
@@ -375,7 +376,7 @@ int snapshot_encode_with_journal(const struct state *s, ProtobufCBinaryData jour
     pools_put(&s->pools, &pools);
     if (s->pools.chosen) m.pools = &pools;
     Orlop__Placing placing;
-    placing_put(&s->placing, &placing);
+    place_policy_put(&s->placing, &placing);
     if (s->rules >= RULES_CHOICE) m.placing = &placing;
     m.next_node = s->next_node;
     m.time_unix_ms = s->now_ms;
@@ -395,12 +396,12 @@ int snapshot_encode_with_journal(const struct state *s, ProtobufCBinaryData jour
     if (!r) r = identities_put(&a, s, &m);
     if (!r) r = put_homes(&a, s, &m);
     if (!r) r = tenants_put(&a, s, &m);
-    if (!r) r = routing_put(&a, s, &m);
+    if (!r) r = ingress_put(&a, s, &m);
     if (!r) r = images_put(&a, s, &m);
     if (!r) r = snaps_put(&a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);
     if (!r && !*ret) r = -ENOMEM;
-    if (!r) (void) mend_texts(m.base.descriptor, *ret, *ret_len);
+    if (!r) (void) sanitize_strings(m.base.descriptor, *ret, *ret_len);
     arena_fini(&a);
     return r;
 }

@@ -79,7 +79,7 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     if (*m->files && !(a->files = mem_strdup(m->files))) return -ENOMEM;
     if (check_logins(m->logins, m->n_logins, NULL) < 0)
         return BAD(err, "registry credentials are damaged");
-    r = logins_merge(NULL, m->logins, m->n_logins, &a->logins, err);
+    r = credentials_merge(NULL, m->logins, m->n_logins, &a->logins, err);
     return r < 0 ? r : get_history(a, m, err);
 }
 
@@ -240,7 +240,7 @@ static int get_preemption(struct state *s, struct task *t, const Orlop__Snapshot
     return preemption__claim(t, n);
 }
 
-int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err) {
+int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err) {
     int r = check_task(s, m, err);
     if (r < 0) return r;
     struct service *svc = state_service(s, m->app, m->service);
@@ -307,13 +307,13 @@ static int get_fact(struct state *s, const Orlop__ViewFact *m, struct err *err) 
 static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *err) {
     if (!*m->volume || !check_is_name(m->node, CHECK_NAME_MAX))
         return BAD(err, "the location of a volume is damaged");
-    int r = stay_restore(s, m->volume, m->node, m->size_bytes);
-    if (!r && m->lost) stay_set_lost(s, m->volume, true);
+    int r = locality_restore(s, m->volume, m->node, m->size_bytes);
+    if (!r && m->lost) locality_set_lost(s, m->volume, true);
     return r;
 }
 
 static int get_content(struct state *s, const Orlop__StoredContent *m, struct err *err) {
-    int r = contents_restore(s, m, err);
+    int r = secret_store_restore(s, m, err);
     return r < 0 && r != -ENOMEM ? BAD(err, "a secret or config is damaged") : r;
 }
 
@@ -342,7 +342,7 @@ static int settle_all(struct state *s) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->tasks, &i, NULL, &value);)
-        if (((struct task *) value)->node) r = stay_settle(s, value);
+        if (((struct task *) value)->node) r = locality_record_task(s, value);
     return r;
 }
 
@@ -359,14 +359,14 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     s->next_node = m->next_node; /* what is free from there on is not in the snapshot */
     s->node_up_ms = m->node_up_unix_ms;
     s->pools = pools_take(m->pools);
-    if (placing_take(&s->placing, m->placing, NULL) < 0)
+    if (place_policy_take(&s->placing, m->placing, NULL) < 0)
         return BAD(err, "the placement settings are damaged");
     EACH(m->tenants, m->n_tenants, get_tenant);
     EACH(m->apps, m->n_apps, get_app);
     EACH(m->networks, m->n_networks, get_network);
     EACH(m->services, m->n_services, get_service);
     EACH(m->nodes, m->n_nodes, get_node);
-    EACH(m->tasks, m->n_tasks, snapshot_task);
+    EACH(m->tasks, m->n_tasks, state_decode_task);
     for (size_t i = 0; i < m->n_volumes_gone && !r; i++)
         r = state__volume_gone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
     EACH(m->homes, m->n_homes, get_home);
@@ -377,9 +377,9 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->webhooks, m->n_webhooks, get_webhook);
     EACH(m->images, m->n_images, get_image);
     if (!r && m->snaps) r = get_snaps(s, m->snaps, err);
-    if (!r) r = routing_restore(s, m, err);
+    if (!r) r = ingress_restore(s, m, err);
     if (!r) r = identities_restore(s, m, err);
-    for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_rest(s, m->resting[i]);
+    for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_cooldown(s, m->resting[i]);
     if (!r) r = members_restore(s, m, err);
     s->next_network = m->next_network;
     s->next_service = m->next_service;
@@ -421,20 +421,20 @@ static Orlop__Snapshot *unpack(struct arena *a, const uint8_t *data, size_t len)
     arena_fini(a);
     auto_free uint8_t *copy = mem_dup(data, len);
     a->exhausted = !copy;
-    return copy && mend_texts(desc, copy, len) ? arena_unpack(a, desc, copy, len) : NULL;
+    return copy && sanitize_strings(desc, copy, len) ? arena_unpack(a, desc, copy, len) : NULL;
 }
 
 static int decode(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
                   ProtobufCBinaryData *ret_journal, struct err *err) {
     struct arena a;
-    arena_init(&a, SNAPSHOT_BUDGET(len));
+    arena_init(&a, STATE_DECODE_BUDGET(len));
     Orlop__Snapshot *m = unpack(&a, data, len);
     int r;
     if (!m && a.exhausted && !a.over)
         r = -ENOMEM; /* others may have had it */
     else if (!m)
         r = BAD(err, "invalid encoding");
-    else if (m->format != SNAPSHOT_FORMAT)
+    else if (m->format != STATE_CODEC_FORMAT)
         r = BAD(err, "format %u is from another version of orlop", m->format);
     else {
         if (idx != UINT64_MAX) cap_indices(&m->base, idx);
@@ -449,17 +449,17 @@ static int decode(struct state *s, uint64_t idx, const uint8_t *data, size_t len
     return r;
 }
 
-int snapshot_decode(struct state *s, const uint8_t *data, size_t len, struct err *err) {
+int state_decode(struct state *s, const uint8_t *data, size_t len, struct err *err) {
     return decode(s, UINT64_MAX, data, len, NULL, err);
 }
 
-int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
-                          struct err *err) {
+int state_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
+                       struct err *err) {
     return decode(s, idx, data, len, NULL, err);
 }
 
-int snapshot_decode_with_journal(struct state *s, const uint8_t *data, size_t len,
-                                 ProtobufCBinaryData *ret_journal, struct err *err) {
+int state_decode_with_journal(struct state *s, const uint8_t *data, size_t len,
+                              ProtobufCBinaryData *ret_journal, struct err *err) {
     *ret_journal = (ProtobufCBinaryData){0};
     return decode(s, UINT64_MAX, data, len, ret_journal, err);
 }

@@ -46,7 +46,7 @@ static void free_node(struct node *n) {
 
 void state_fini(struct state *s) {
     void *value;
-    derived_forget(s);
+    derived_invalidate(s);
     derived_forget_heads(s);
     for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -61,13 +61,13 @@ void state_fini(struct state *s) {
         state__delete_client(s, list_entry(it, struct client, age));
     list_each_safe (it, &s->tombs) state__free_tomb(list_entry(it, struct tomb, link));
     list_each_safe (it, &s->volumes_gone) state__free_tomb(list_entry(it, struct tomb, link));
-    for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) contents_free(value);
+    for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) secret_store_free(value);
     for (size_t i = 0; map_next(&s->homes, &i, NULL, &value);) mem_free(value);
     map_fini(&s->homes);
     images_fini(s);
     snaps_fini(s);
     webhooks_fini(s);
-    routing_fini(s);
+    ingress_fini(s);
     tenants_fini(s);
     mem_free(s->numbered);
     map_fini(&s->contents);
@@ -102,7 +102,7 @@ void state__free_app(struct app *a) {
     spec_unref(a->spec);
     for (size_t i = 0; i < a->n_history; i++) spec_unref(a->history[i]);
     mem_free(a->history);
-    logins_fini(&a->logins);
+    credentials_fini(&a->logins);
     map_fini(&a->services);
     mem_free(a->origin);
     mem_free(a->files);
@@ -211,7 +211,7 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
     list_init(&n->claims);
     list_init(&n->stirred);
     n->state = s;
-    derived_forget(s);
+    derived_invalidate(s);
     arena_init(&n->arena, 0);
     n->name = mem_strdup(name);
     if (!n->name || map_set(&s->nodes, name, n) < 0) {
@@ -228,7 +228,7 @@ void state__delete_node(struct state *s, struct node *n) {
     ensure(list_empty(&n->tasks));
     list_each_safe (it, &n->claims)
         preemption__give_up(list_entry(it, struct preemption, link)->task);
-    derived_forget(s);
+    derived_invalidate(s);
     map_del(&s->nodes, n->name);
     s->numbered[n->number] = NULL;
     find_last_number(s, 0);
@@ -329,7 +329,7 @@ static void account(struct node *n, const struct task *t, int sign) {
     const Orlop__Resources *r = t->def->def->resources;
     uint64_t cpu = r ? r->cpu_reservation_millis : 0;
     uint64_t memory = rule_memory(t->def->def);
-    derived_stir(n);
+    derived_mark_dirty(n);
     if (sign > 0) {
         n->n_tasks++;
         n->n_global += spec_is_global(t->def);
@@ -362,7 +362,7 @@ enum { INVENTORY_BUDGET_BYTES = 16 << 20 };
 
 int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
-    derived_forget(n->state);
+    derived_invalidate(n->state);
     arena_fini(&n->arena);
     arena_init(&n->arena, INVENTORY_BUDGET_BYTES);
     n->inventory = arena_copy(&n->arena, inv ? &inv->base : &none.base);
@@ -372,7 +372,7 @@ int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
 int state__set_label(struct node *n, const char *name, const char *value) {
     char *copy = value ? mem_strdup(value) : NULL;
     if (value && !copy) return -ENOMEM;
-    derived_forget(n->state);
+    derived_invalidate(n->state);
     mem_free(map_get(&n->labels, name));
     if (copy) return map_set(&n->labels, name, copy);
     map_del(&n->labels, name);

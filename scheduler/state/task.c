@@ -35,7 +35,7 @@ uint16_t task_head(struct task *t) {
 
 /* --- as messages ----------------------------------------------------------------------------- */
 
-void task_tell_status(const struct task *t, Orlop__TaskStatus *ret) {
+void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     const struct task_status *st = &t->status;
     const struct task_more *more = t->more;
     orlop__task_status__init(ret);
@@ -73,7 +73,7 @@ void task_tell_status(const struct task *t, Orlop__TaskStatus *ret) {
 
 Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a) {
     Orlop__TaskStatus *m = arena_alloc(a, sizeof *m);
-    if (m) task_tell_status(t, m);
+    if (m) task_export_status(t, m);
     return m;
 }
 

@@ -70,7 +70,7 @@ struct task {
     bool has_head : 1;
     struct task_status status;
     const struct task_more *more; /* never NULL */
-    int64_t ready_ms;             /* since when rule_runs_well() holds, or 0 */
+    int64_t ready_ms;             /* since when rule_healthy() holds, or 0 */
     char *id;                     /* the key of state.tasks */
     struct spec *spec;            /* of its revision */
     struct task_address *addresses, only_address;
@@ -95,7 +95,7 @@ uint16_t task_head(struct task *t);
 int32_t task_head_of(const char *prefix);
 
 /* Convert to messages, which borrow strings and ports from T. NULL: out of memory. */
-void task_tell_status(const struct task *t, Orlop__TaskStatus *ret);
+void task_export_status(const struct task *t, Orlop__TaskStatus *ret);
 Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
 Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 

@@ -46,9 +46,9 @@ static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
 /* MOVES: to another node, which has ports of its own. */
 static const char *keeps_to_itself(const struct spec_service *s, bool moves, bool newer) {
     const Orlop__Service *def = s->def;
-    const char *joined[JOIN_MAX];
+    const char *joined[SHARED_NS_MAX];
     if (newer && !moves && s->sharers) return "the namespaces that others share";
-    if (newer && !moves && join_services(def, joined)) return "the namespaces that it shares";
+    if (newer && !moves && shared_ns_services(def, joined)) return "the namespaces that it shares";
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
         if (newer && !moves && *m->of_service && !m->read_only) return m->of_service;
@@ -75,7 +75,7 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         err_say(why, -EBUSY, "the new container reuses the files of the old one");
         return false;
     }
-    bool newer = rules_are(old->service, RULES_SERVING_STAYS);
+    bool newer = state_version_at_least(old->service, RULES_SERVING_STAYS);
     if (newer && !moves && old->status.anonymous && !old->more->orders.renew_volumes) {
         err_say(why, -EBUSY, "the new container reuses the anonymous volumes of the old one");
         return false;
@@ -88,7 +88,7 @@ bool update_can_overlap(const struct task *old, struct err *why) {
 }
 
 bool update_starts_first(const struct task *old) {
-    return (rules_are(old->service, RULES_SERVING_STAYS) ||
+    return (state_version_at_least(old->service, RULES_SERVING_STAYS) ||
             update_config(old->service)->start_first || rule_displaced(old)) &&
            update_can_overlap(old, NULL);
 }
@@ -113,8 +113,8 @@ static bool returns_to_older(const struct task *t, const struct spec_service *wa
 
 bool update_reverts_crashed(const struct task *t) {
     const struct service *svc = t->service;
-    if (!t->status.failures || !rules_are(svc, RULES_LAST_GOOD) || !rule_lives(t) || !t->node ||
-        !t->node->up || update_is_blocked(svc) || rule_is_oneshot(svc))
+    if (!t->status.failures || !state_version_at_least(svc, RULES_LAST_GOOD) || !rule_lives(t) ||
+        !t->node || !t->node->up || update_is_blocked(svc) || rule_is_oneshot(svc))
         return false;
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted || spec_is_alike(t->def, wanted)) return false;
@@ -126,9 +126,10 @@ bool update_reverts_crashed(const struct task *t) {
 /* --- what the new tasks do ------------------------------------------------------------------- */
 
 bool update_is_silent(const struct task *t) {
-    if (!t->status.n_silent_ports || !rules_are(t->service, RULES_SERVING_STAYS)) return false;
+    if (!t->status.n_silent_ports || !state_version_at_least(t->service, RULES_SERVING_STAYS))
+        return false;
     const struct task *old = rule_beside(t->service, t->slot, t);
-    return old && rule_runs_well(old) && old->status.n_silent_ports < t->status.n_silent_ports;
+    return old && rule_healthy(old) && old->status.n_silent_ports < t->status.n_silent_ports;
 }
 
 bool update_never_listened(const struct task *t, int64_t now_ms) {
@@ -152,9 +153,10 @@ static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
     if (how != &one_by_one || !update_is_advancing(svc) ||
-        now_ms >= t->ready_ms + UPDATE_CANARY_MS || !rules_are(svc, RULES_FIRST_IS_TRIED))
+        now_ms >= t->ready_ms + UPDATE_CANARY_MS ||
+        !state_version_at_least(svc, RULES_FIRST_IS_TRIED))
         return (int64_t) how->monitor_ms;
-    if (rules_are(svc, RULES_LAST_GOOD) && rule_replicas(svc) > 1)
+    if (state_version_at_least(svc, RULES_LAST_GOOD) && rule_replicas(svc) > 1)
         return is_tried(svc, now_ms, UPDATE_CANARY_MS) ? (int64_t) how->monitor_ms
                                                        : UPDATE_CANARY_MS;
     bool checked = t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY && !t->status.n_silent_ports;
@@ -162,7 +164,7 @@ static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
                                                                 : DEFAULT_MONITOR_MS;
 }
 
-bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
+bool update_is_stable(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
     if (!rule_ready(t)) return false;
     if (rule_final(t)) return true; /* completed */
     bool silent = update_is_silent(t);
@@ -175,7 +177,8 @@ bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
 
 bool update_counts(const struct task *t, int64_t now_ms) {
     if (!rule_ready(t)) return false;
-    return !update_is_under_way(t->service) || !rule_current(t) || update_stands(t, now_ms, NULL);
+    return !update_is_under_way(t->service) || !rule_current(t) ||
+           update_is_stable(t, now_ms, NULL);
 }
 
 /* The time within which a check of S that is due now has told. */
@@ -218,7 +221,8 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
 static bool ended_badly(const struct task *t) {
     const struct task_status *st = &t->status;
     if (st->state == ORLOP__TASK_STATE__COMPLETE)
-        return rules_are(t->service, RULES_SERVING_STAYS) && !rule_is_oneshot(t->service);
+        return state_version_at_least(t->service, RULES_SERVING_STAYS) &&
+               !rule_is_oneshot(t->service);
     return st->state == ORLOP__TASK_STATE__FAILED || st->state == ORLOP__TASK_STATE__REJECTED;
 }
 
@@ -236,8 +240,8 @@ static bool is_disturbed(struct disturbed *d, const struct task *t, int64_t now_
 /* The node restarts its count of failures after a long run, which may still be too short to stand. */
 static uint32_t crashes(const struct task *t) {
     const struct task_status *st = &t->status;
-    bool all =
-        st->failures && st->restarts > st->failures && rules_are(t->service, RULES_LAST_GOOD);
+    bool all = st->failures && st->restarts > st->failures &&
+               state_version_at_least(t->service, RULES_LAST_GOOD);
     return all ? st->restarts : st->failures;
 }
 
@@ -249,7 +253,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
     if (update_is_silent(t) && rule_ready(t)) return update_never_listened(t, now_ms);
     if (st->state == ORLOP__TASK_STATE__RUNNING)
         return st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
-               !(rules_are(t->service, RULES_SERVING_STAYS) &&
+               !(state_version_at_least(t->service, RULES_SERVING_STAYS) &&
                  now_ms < t->created_ms + UPDATE_PROGRESS_MS &&
                  is_disturbed(d, t, now_ms, wake_ms));
     if (!t->node ? waits : !t->node->up) return false;
@@ -321,14 +325,14 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
     struct slots failed = {0};
     struct disturbed disturbed = {0};
     *ret = (struct update_count){.wake_ms = INT64_MAX};
-    const struct wish wish = rule_wish(svc);
+    const struct wish wish = rule_desired(svc);
     for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
         const struct task *newest = svc->newest[slot];
-        if (!newest || !rule_wishes(&wish, slot)) continue;
+        if (!newest || !rule_desires(&wish, slot)) continue;
         const struct task *t = judged(newest, &wish);
         bool done = is_away(newest);
         ret->away += done && !spec_is_global(newest->def); /* rule_active has not counted those */
-        if (t && update_stands(t, now_ms, &ret->wake_ms)) {
+        if (t && update_is_stable(t, now_ms, &ret->wake_ms)) {
             ret->standing++;
         } else if (t && fails(s, t, now_ms, waits, &disturbed, &ret->wake_ms)) {
             ret->failed += slots_add(&failed, slot);
@@ -351,7 +355,7 @@ void update_has_no_place(const struct service *svc, const char *why, struct upda
 static bool has_failed(const struct state *s, const struct task *t) {
     int64_t wake_ms = INT64_MAX;
     return t->want == ORLOP__WANT__WANT_RUN && rule_current(t) &&
-           !update_stands(t, s->now_ms, NULL) &&
+           !update_is_stable(t, s->now_ms, NULL) &&
            fails(s, t, s->now_ms, false, &(struct disturbed){0}, &wake_ms);
 }
 
@@ -363,7 +367,8 @@ uint64_t update_budget(const struct state *s, const struct service *svc, int64_t
     if (!update_is_under_way(svc) || (!goes_on && !how->max_failure_permille)) return most;
     struct update_count c;
     update_count(s, svc, now_ms, false, &c);
-    if (but && c.failed && rules_are(svc, RULES_SERVING_STAYS) && has_failed(s, but)) c.failed--;
+    if (but && c.failed && state_version_at_least(svc, RULES_SERVING_STAYS) && has_failed(s, but))
+        c.failed--;
     return most + c.failed;
 }
 
@@ -402,7 +407,7 @@ static const Orlop__Service *taker(const struct service *svc, const Orlop__Port 
     return NULL;
 }
 
-bool update_can_return(const struct state *s, const struct service *svc, struct err *why) {
+bool update_can_roll_back(const struct state *s, const struct service *svc, struct err *why) {
     const struct spec *good = svc->update.good;
     const struct spec_service *def = good ? spec_find(good, svc->name) : NULL;
     if (!def) return false;
@@ -428,13 +433,14 @@ static bool served(const struct service *svc, const struct spec *old) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         /* A revision is no worse for its node being down. */
-        bool serves = rules_are(svc, RULES_LAST_GOOD) ? rule_runs_well(t) : rule_serving(t);
+        bool serves =
+            state_version_at_least(svc, RULES_LAST_GOOD) ? rule_healthy(t) : rule_serving(t);
         if (def && serves && str_eq(t->def->hash, def->hash)) return true;
     }
     return false;
 }
 
-bool update_goes_home(struct service *svc, const struct spec_service *def) {
+bool update_cancel_if_reverted(struct service *svc, const struct spec_service *def) {
     const struct spec_service *good =
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (!good || !str_eq(good->hash, def->hash)) return false;

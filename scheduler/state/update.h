@@ -75,7 +75,7 @@ bool update_is_silent(const struct task *t);
 bool update_never_listened(const struct task *t, int64_t now_ms);
 
 /* Whether T has been ready for its monitoring period. Lowers *WAKE_MS (may be NULL) to the period's end. */
-bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms);
+bool update_is_stable(const struct task *t, int64_t now_ms, int64_t *wake_ms);
 
 /* Whether T counts as available: ready and, if new in this update, stable. */
 bool update_counts(const struct task *t, int64_t now_ms);
@@ -101,10 +101,10 @@ uint64_t update_budget(const struct state *s, const struct service *svc, int64_t
 Orlop__UpdatePhase update_next(const struct service *svc, const struct update_count *c);
 
 /* Whether the networks and ports of the rollback target are still available. */
-bool update_can_return(const struct state *s, const struct service *svc, struct err *why);
+bool update_can_roll_back(const struct state *s, const struct service *svc, struct err *why);
 
 /* If the new definition DEF equals the rollback target, ends the update, keeps the target's tasks and returns true. */
-bool update_goes_home(struct service *svc, const struct spec_service *def);
+bool update_cancel_if_reverted(struct service *svc, const struct spec_service *def);
 /* Starts an update from revision OLD (NULL: a retry), and records the serving revision as the rollback target. */
 void update_begin(struct state *s, struct service *svc, struct spec *old);
 

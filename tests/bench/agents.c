@@ -73,7 +73,7 @@ static void send_up(struct agent *a, Orlop__AgentUp *m) {
     if (a->line && !a->mute) line_send(a->line, &m->base);
 }
 
-static void say_hello(void *ctx) {
+static void session_send_hello(void *ctx) {
     struct agent *a = ctx;
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
@@ -97,7 +97,7 @@ static void say_hello(void *ctx) {
     send_up(a, &up);
 }
 
-static void say_report(struct agent *a) {
+static void session_send_report(struct agent *a) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Report r = ORLOP__REPORT__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
@@ -109,7 +109,7 @@ static void say_report(struct agent *a) {
     send_up(a, &up);
 }
 
-static void say_applied(struct agent *a) {
+static void session_send_applied(struct agent *a) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Applied m = ORLOP__APPLIED__INIT;
     m.idx = a->idx;
@@ -166,7 +166,7 @@ static void take_set(struct agent *a, const Orlop__Wanted *w) {
     a->idx = w->to ? w->to->idx : a->idx;
     if (w->more) return;
     n_sets++;
-    say_applied(a);
+    session_send_applied(a);
     if (a->synced) return;
     a->synced = true;
     n_synced++;
@@ -223,7 +223,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         ensure(d);
         a->inc = d->welcome->inc;
         a->session = d->welcome->session;
-        say_report(a);
+        session_send_report(a);
     }
     arena_fini(&arena);
 }
@@ -255,7 +255,7 @@ static void open_stream(struct agent *a) {
     if (bus_request(a->conn, ORLOP__METHOD__SESSION, NULL, 0, &session_ops, a, &a->stream) < 0)
         return;
     bus_stream_urgent(a->stream);
-    say_hello(a);
+    session_send_hello(a);
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
@@ -270,7 +270,7 @@ static void start_agent(struct agent *a, bool works) {
     uv_timer_init(&loop, &a->timer);
     a->timer.data = a;
     if (works) {
-        a->line = line_dial(&loop, PORT, a->identity, &session_ops, say_hello, a);
+        a->line = line_dial(&loop, PORT, a->identity, &session_ops, session_send_hello, a);
         return;
     }
     snprintf(url, sizeof url, "tls://127.0.0.1:%d", PORT);

@@ -120,7 +120,7 @@ static void on_readable(uv_poll_t *poll, int status, int events) {
     t->in.len += (size_t) n;
     t->dry = false;
     l->reading = true;
-    if (!t->up) ensure(tls_shake(t, &err) >= 0);
+    if (!t->up) ensure(tls_handshake(t, &err) >= 0);
     if (t->up && !l->stream) line_open(l);
     while (t->up && !t->dry) {
         ensure(bytes_make_room(&l->rx, l->need) == 0 && tls_open(t, &l->rx, &err) >= 0);
@@ -142,7 +142,7 @@ struct line *line_dial(uv_loop_t *loop, uint16_t port, const struct identity *id
     *l = (struct line){.fd = fd, .ops = ops, .opened = opened, .ctx = ctx};
     ensure(tls_contexts_init(&l->contexts, id, NULL) == 0);
     l->tls = tls_new(&l->contexts, false);
-    ensure(l->tls && tls_shake(l->tls, &err) == 0 && uv_poll_init(loop, &l->poll, fd) == 0);
+    ensure(l->tls && tls_handshake(l->tls, &err) == 0 && uv_poll_init(loop, &l->poll, fd) == 0);
     l->poll.data = l;
     ensure(uv_poll_start(&l->poll, UV_READABLE, on_readable) == 0);
     write_records(l);

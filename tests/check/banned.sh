@@ -14,6 +14,6 @@ ban 'strcpy|strcat|sprintf|vsprintf|strtok|atoi|atol|gets|alloca|system|popen|sl
 ban 'signal' 'signal\([^,]*, SIG_(IGN|DFL)\)'
 ban 'malloc|calloc|realloc|strdup|strndup' '^proto/base/mem.c:|^deploy/examples/'
 ban 'mount|umount|umount2|pivot_root' '^proto/platform/sys.c:'
-# For a link that is missing the kernel runs modprobe: names_index.
+# For a link that is missing the kernel runs modprobe: ifname_index.
 ban 'if_nametoindex'
 exit $bad

@@ -39,7 +39,7 @@ static void proc(const uint8_t *data, size_t size) {
     struct rlimit limits[RLIM_NLIMITS];
     struct cgroup_forest f;
     if (!text) return;
-    (void) !limits_parse(text, limits);
+    (void) !rlimits_parse(text, limits);
     cgroup__parse_mountinfo(text, &f);
     for (size_t i = 0; i < f.n_v1; i++) ensure(memchr(f.v1[i].path, 0, sizeof f.v1[i].path));
     (void) cgroup__v1_with(&f, "memory");
@@ -51,10 +51,10 @@ static void criu(const uint8_t *data, size_t size) {
     struct strv outside = {0};
     char cause[64];
     if (!mounts || !log) return;
-    (void) !texts_outside(mounts, log, &outside, NULL);
+    (void) !criu_parse_mounts(mounts, log, &outside, NULL);
     for (size_t i = 0; i < outside.n; i++) ensure(!strchr(outside.v[i], ']'));
     strv_fini(&outside);
-    texts_cause(log, cause, sizeof cause);
+    criu_parse_error(log, cause, sizeof cause);
     ensure(!strchr(cause, '\033'));
 }
 
@@ -78,6 +78,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     ensure(id.home[0] == '/' && memchr(id.home, 0, sizeof id.home));
     uint32_t number;
     user[strcspn(user, ":")] = 0;
-    if (words_uid(user, &number) == 0) ensure(id.uid == number);
+    if (os_uid(user, &number) == 0) ensure(id.uid == number);
     return 0;
 }

@@ -16,9 +16,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void show(const Orlop__App *app) {
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     const Orlop__TaskInspectAnswer a = {.info = &t, .spec = app->services[0]};
-    const struct docker_around x = {.app = app, .api = true};
+    const struct docker_related x = {.app = app, .api = true};
     t.app = app->name;
-    json_decref(docker_whole_container(&a, &x, NULL));
+    json_decref(docker_container_full(&a, &x, NULL));
 }
 
 static bool is_empty(const char *folder) {
@@ -34,10 +34,11 @@ static void migrate(json_t *found) {
     Orlop__App *app = NULL;
     json_t *warnings = json_array();
     create_set(found, "Name", json_string("app"));
-    if (shape_flag(found, "Stack"))
-        found_sort_stack(found, json_object_get(found, "All"), json_object_get(found, "AllTasks"));
+    if (schema_flag(found, "Stack"))
+        inventory_sort_stack(found, json_object_get(found, "All"),
+                             json_object_get(found, "AllTasks"));
     else
-        found_sort_project(found, json_object_get(found, "All"));
+        inventory_sort_project(found, json_object_get(found, "All"));
     json_t *file = describe_app(found, &p.obstacles);
     arena_init(&a, 64 << 20);
     if (create_load(&(struct create_file){.file = file, .app = "app", .service = " "}, &a, &app,
@@ -58,7 +59,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     json_t *others = json_pack("{s:{s:s, s:s, s:[{s:s, s:s, s:s}]}}", "a", "Name", "/a", "Id",
                                "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef",
                                "Mounts", "Type", "volume", "Name", "v", "Destination", "/v");
-    const struct docker_wish wish = {.container = "web", .app = "web-1", .others = others};
+    const struct docker_create_options wish = {
+        .container = "web", .app = "web-1", .others = others};
     json_t *body = json_loadb((const char *) data, size, JSON_REJECT_DUPLICATES, NULL),
            *warnings = json_array();
     struct err err = {0};

@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void show(const Orlop__App *app, const json_t *sent) {
     struct err err = {0};
     json_t *shown = swarm_spec(app, app->services[0]),
-           *again = shape_read(shown, swarm_service_shape, &err);
+           *again = schema_validate(shown, swarm_service_schema, &err);
     ensure(again);
     (void) swarm_only_scales(shown, sent);
     json_decref(again);
@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct arena a;
     Orlop__App *app = NULL;
     json_t *body = json_loadb((const char *) data, size, JSON_REJECT_DUPLICATES, NULL),
-           *spec = body ? shape_read(body, swarm_service_shape, &err) : NULL,
+           *spec = body ? schema_validate(body, swarm_service_schema, &err) : NULL,
            *warnings = json_array();
     arena_init(&a, 64 << 20);
     if (spec && swarm_read_service(spec, &a, &app, warnings, &err) == 0) {

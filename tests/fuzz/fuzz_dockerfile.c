@@ -44,14 +44,14 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
 static void dockerfile(const char *text, bool heredocs) {
     char *const contexts[] = {(char[]){"a=/dir"}, (char[]){"b=docker-image://c"}, NULL};
     char *const arguments[] = {(char[]){"V=1.2.3"}, NULL};
-    const struct dockerfile_asks asks = {.heredocs = heredocs,
-                                         .arguments = arguments,
-                                         .architecture = "amd64",
-                                         .contexts = contexts,
-                                         .digest = digest,
-                                         .find = find,
-                                         .is_dir = is_dir,
-                                         .show = show};
+    const struct dockerfile_ops asks = {.heredocs = heredocs,
+                                        .arguments = arguments,
+                                        .architecture = "amd64",
+                                        .contexts = contexts,
+                                        .digest = digest,
+                                        .find = find,
+                                        .is_dir = is_dir,
+                                        .show = show};
     struct dockerfile d;
     struct err err = {0};
     auto_free char *needed = NULL;
@@ -60,7 +60,7 @@ static void dockerfile(const char *text, bool heredocs) {
     ensure(r < 0 ? *err.text : d.names.n == d.contents.n);
     if (r < 0) return;
     auto_free char *plain = need(mem_strdup(buf_str(&d.text)));
-    dockerfile_plain(plain);
+    dockerfile_clean_output(plain);
     ensure(strlen(plain) <= d.text.len);
     dockerfile_fini(&d);
 }

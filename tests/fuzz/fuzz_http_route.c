@@ -19,23 +19,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void path(const char *text) {
     static const char *const patterns[] = {"/info", "/containers/*/json", "/networks/*"};
-    char name[ROUTE_NAME_MAX];
+    char name[ENDPOINT_NAME_MAX];
     struct err err = {0};
-    const char *rest = route_path(text, &err);
+    const char *rest = endpoint_path(text, &err);
     ensure(rest ? rest >= text && rest <= text + strlen(text) : err.code < 0);
     for (size_t i = 0; rest && i < array_len(patterns); i++)
-        if (route_fits(patterns[i], rest, name) && strchr(patterns[i], '*'))
+        if (endpoint_matches(patterns[i], rest, name) && strchr(patterns[i], '*'))
             ensure(name[0] && strstr(rest, name));
 }
 
 static void filters(const char *text) {
     struct err err = {0};
-    json_t *f = route_filters(text, ",id,label,name,status,", &err);
+    json_t *f = endpoint_filters(text, ",id,label,name,status,", &err);
     ensure(f ? json_is_object(f) : err.code < 0);
     if (!f) return;
-    (void) route_allows(f, "status", "running");
-    (void) route_allows_part(f, "name", "/shop-web-1");
-    (void) route_allows_labels(f, f); /* values are lists: none is a label's */
+    (void) endpoint_allows(f, "status", "running");
+    (void) endpoint_allows_part(f, "name", "/shop-web-1");
+    (void) endpoint_allows_labels(f, f); /* values are lists: none is a label's */
     json_decref(f);
 }
 
@@ -44,9 +44,9 @@ static void build(char *text) {
     struct strv query = {0};
     struct err err = {0};
     for (char *part; (part = strsep(&text, "&"));) ensure(strv_add(&query, part) == 0);
-    json_t *wish = docker_build_wish(&query, NULL, "unnamed", &err),
-           *again = wish ? shape_read(wish, docker_build_shape, &err) : NULL;
-    ensure(wish ? json_equal(wish, again) && !shape_flag(wish, "prune") : err.code < 0);
+    json_t *wish = docker_build_options(&query, NULL, "unnamed", &err),
+           *again = wish ? schema_validate(wish, docker_build_schema, &err) : NULL;
+    ensure(wish ? json_equal(wish, again) && !schema_flag(wish, "prune") : err.code < 0);
     if (wish) mem_free(docker_build_file(wish, "context"));
     json_decref(again);
     json_decref(wish);
@@ -55,11 +55,11 @@ static void build(char *text) {
 
 /* What is typed is the text that names them. */
 static void keys(const char *text) {
-    struct docker_keys k;
+    struct detach_keys k;
     struct buf passed;
     buf_init(&passed, 8192);
-    if (docker_keys_read(text, &k)) {
-        (void) docker_keys_pass(&k, text, strlen(text), &passed);
+    if (detach_keys_read(text, &k)) {
+        (void) detach_keys_pass(&k, text, strlen(text), &passed);
         ensure(k.seen < k.n && passed.len <= strlen(text));
     }
     buf_fini(&passed);
@@ -89,24 +89,24 @@ static void json(const char *text) {
 }
 
 static void headers(const char *text) {
-    const struct gate_headers h = {.host = text, .origin = text, .protocols = text};
+    const struct http_auth_headers h = {.host = text, .origin = text, .protocols = text};
     uint8_t secret[TOKEN_SECRET_LEN];
     char tenant[TENANT_NAME_MAX];
-    (void) gate_is_loopback(text);
-    ensure(!gate_is_own_site(&h, false));
-    ensure(gate_read_bearer(&h, secret, tenant, NULL) < 0 || strstr(text, "orlop-api-"));
+    (void) http_auth_is_loopback(text);
+    ensure(!http_auth_same_origin(&h, false));
+    ensure(http_auth_read_bearer(&h, secret, tenant, NULL) < 0 || strstr(text, "orlop-api-"));
 }
 
 static void websocket(const uint8_t *data, size_t size) {
-    struct frames f;
-    struct frames_message m;
+    struct ws_frame_reader f;
+    struct ws_frame_message m;
     int r = 0;
-    frames_init(&f);
+    ws_frame_init(&f);
     for (size_t at = 0; at < size && r == 0; at += 7) {
         (void) buf_add(&f.in, data + at, size - at < 7 ? size - at : 7);
-        while ((r = frames_next(&f, &m)) > 0) ensure(m.len < size && m.kind != FRAMES_MORE);
+        while ((r = ws_frame_next(&f, &m)) > 0) ensure(m.len < size && m.kind != WS_FRAME_MORE);
     }
-    frames_fini(&f);
+    ws_frame_fini(&f);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

@@ -37,10 +37,10 @@ static void read_pem(const char *text) {
     struct site_times times;
     struct buf clean;
     buf_init(&clean, 1 << 20);
-    if (site_read(text, strlen(text), "shop.test", &times, &clean, NULL) == 0)
+    if (route_cert_read(text, strlen(text), "shop.test", &times, &clean, NULL) == 0)
         ensure(!strstr(clean.data, "\n\n") && !strchr(clean.data, ';'));
     buf_fini(&clean);
-    if (cert_look(text, &info, NULL) == 0) ensure(strlen(info.name) <= CERT_NAME_MAX);
+    if (cert_inspect(text, &info, NULL) == 0) ensure(strlen(info.name) <= CERT_NAME_MAX);
     if (identity_new(text, text, text, &id, NULL) == 0) identity_free(id);
 }
 
@@ -54,13 +54,13 @@ static void open_sealed(const uint8_t *data, size_t size) {
         ensure(mkdtemp(dir) && seal_new(dir, &s, NULL) == 0 && seal_key(s, key, NULL) == 0);
         ensure(fd_remove_tree(AT_FDCWD, dir) == 0); /* it has read it */
     }
-    int r = seal_open(s, data, size, &plain, &n, NULL);
+    int r = seal_decrypt(s, data, size, &plain, &n, NULL);
     ensure(!plain && (r < 0) == (size > 0 && data[0] == 0));
 }
 
 /* An encrypted backup. The passphrase's own key would cost a second for each input. */
 static void open_backup(const uint8_t *data, size_t size) {
-    static struct age_who who;
+    static struct age_keys who;
     uint8_t *plain;
     size_t n;
     if (!who.n_keys)
@@ -69,7 +69,7 @@ static void open_backup(const uint8_t *data, size_t size) {
                                "LTS70YRA9",
                                NULL) == 0);
     if (age_open(data, size, &who, &plain, &n, NULL) < 0) return;
-    ensure(n < size && age_look(data, size) != AGE_OPEN);
+    ensure(n < size && age_detect(data, size) != AGE_OPEN);
     mem_free(plain);
 }
 

@@ -90,10 +90,10 @@ static int open_log(int at) {
 static void carry(int at) {
     struct strv said = {0};
     struct err err = {0};
-    int r = carry_over(at, true, &said, &err);
+    int r = convert_old_log(at, true, &said, &err);
     ensure(r == 0 || err.text[0]);
     if (r == 0) ensure(open_log(at) == 0);
-    carry_clean(at);
+    convert_clean(at);
     strv_fini(&said);
 }
 

@@ -21,13 +21,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct state s, again;
     struct err err = {0};
     state_init(&s);
-    if (snapshot_decode(&s, data, size, &err) == 0) {
+    if (state_decode(&s, data, size, &err) == 0) {
         uint8_t *bytes;
         size_t len;
         plan_all(&s);
-        ensure(snapshot_encode(&s, &bytes, &len) == 0);
+        ensure(state_encode(&s, &bytes, &len) == 0);
         state_init(&again);
-        ensure(snapshot_decode(&again, bytes, len, &err) == 0);
+        ensure(state_decode(&again, bytes, len, &err) == 0);
         state_fini(&again);
         mem_free(bytes);
     }

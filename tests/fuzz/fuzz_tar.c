@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < TAR_BLOCK) {
         auto_free char *text = mem_zalloc(size + 1);
         if (size) memcpy(text, data, size);
-        for (const char *t = "xLKg"; *t; t++) (void) !tar_learn(&x, *t, text, size, &err);
+        for (const char *t = "xLKg"; *t; t++) (void) !tar_parse_extra(&x, *t, text, size, &err);
     } else if (tar_get(data, &m, &err) != 1) {
         return 0;
     }

@@ -71,13 +71,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (data[0] & 1) { /* the input alone */
         struct wire_bytes in = {.p = (uint8_t *) (uintptr_t) data + 1, .len = size - 1};
         (void) carry(&in, &listener->in);
-        l = tls_shake(listener, &err);
+        l = tls_handshake(listener, &err);
     }
     for (int i = 0; i < FLIGHTS && l == 0 && !(data[0] & 1); i++) {
-        d = d ? d : tls_shake(dialer, &err);
+        d = d ? d : tls_handshake(dialer, &err);
         if (i == data[0] >> 1) change(&dialer->out, data + 1, size - 1);
         (void) carry(&dialer->out, &listener->in);
-        l = tls_shake(listener, &err);
+        l = tls_handshake(listener, &err);
         (void) carry(&listener->out, &dialer->in);
     }
     if (l > 0) {

@@ -358,7 +358,7 @@ int main(int argc, char **argv) {
     memset(text, 'x', HUGE_BYTES);
     ensure(paths_init(&cli.paths, "/nowhere", argv[1], &err) == 0);
     if (client_open(&cli, &client) != 0) return 1;
-    client_set_patience(client, 0);
+    client_set_retry_ms(client, 0);
     try_manifests();
     try_requests();
     client_close(client);

@@ -132,12 +132,12 @@ static struct answer ask(struct client *c, uint32_t method, const ProtobufCMessa
     bus_end(s);
     ensure(uv_timer_init(client_loop(c), &timer) == 0 &&
            uv_timer_start(&timer, on_time, PATIENCE_MS, 0) == 0);
-    while (!a.over && !late) client_turn(c);
+    while (!a.over && !late) client_run_once(c);
     if (!a.over) bus_cancel(s);
-    while (!a.over) client_turn(c);
+    while (!a.over) client_run_once(c);
     uv_close((uv_handle_t *) &timer, NULL);
-    while (uv_is_active((uv_handle_t *) &timer)) client_turn(c);
-    client_turn(c); /* its memory is ours again */
+    while (uv_is_active((uv_handle_t *) &timer)) client_run_once(c);
+    client_run_once(c); /* its memory is ours again */
     return a;
 }
 

@@ -102,7 +102,7 @@ static void nodes_add_up(const struct state *s) {
             memory += rule_memory(t->def->def);
         }
         ensure(tasks == n->n_tasks && memory == n->memory_reserved_bytes);
-        ensure(memory <= placing_memory_bytes(n));
+        ensure(memory <= place_policy_memory_bytes(n));
     }
 }
 
@@ -147,15 +147,15 @@ static void reservations_are_asked_for(const struct state *s) {
 void invariants_snapshot(const struct state *s) {
     uint8_t *first, *second;
     size_t n, m;
-    ensure(snapshot_encode(s, &first, &n) == 0);
+    ensure(state_encode(s, &first, &n) == 0);
     struct state copy;
     struct err err = {0};
     state_init(&copy);
-    if (snapshot_decode(&copy, first, n, &err) < 0) {
+    if (state_decode(&copy, first, n, &err) < 0) {
         fprintf(stderr, "%s\n", err.text);
         ensure(false);
     }
-    ensure(snapshot_encode(&copy, &second, &m) == 0);
+    ensure(state_encode(&copy, &second, &m) == 0);
     ensure(n == m && memcmp(first, second, n) == 0);
     state_fini(&copy);
     mem_free(first);

@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "runtime/image/image.h"
 
-static void say(void *ctx, const struct image_pull_news *n) {
+static void say(void *ctx, const struct image_pull_event *n) {
     static const char *const states[] = {
         [IMAGE_LAYER_WAITING] = "waiting", [IMAGE_LAYER_LOADING] = "loading",
         [IMAGE_LAYER_LOADED] = "loaded",   [IMAGE_LAYER_UNPACKING] = "unpacking",

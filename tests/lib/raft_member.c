@@ -143,7 +143,7 @@ static void call_closed(void *ctx, struct bus_stream *stream, const struct err *
 
 static void say(struct call *c, int status, uint64_t value) {
     struct store_view v;
-    store_look(me.store, &v);
+    store_get_view(me.store, &v);
     struct raft_said said = {status, (uint32_t) v.leader, value};
     c->busy = false;
     if (c->stream && bus_send(c->stream, &said, sizeof said) == 0) bus_end(c->stream);

@@ -38,7 +38,7 @@
 
 enum { UID = 64321, HIGH = 100 }; /* HIGH: above the numbers that descriptors get in the jail */
 enum {
-    FD_KERNEL = ORDER_FD + 1,
+    FD_KERNEL = VM_SPEC_FD + 1,
     FD_INITRD,
     FD_ROOT,
     FD_REPORT,
@@ -183,7 +183,7 @@ static _Noreturn void become(int out) {
     if (out != 1) must(dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0), "stdin");
     must(dup2(out, 1), "stdout");
     enter_root();
-    for (int i = ORDER_FD; i < FD__END; i++)
+    for (int i = VM_SPEC_FD; i < FD__END; i++)
         if (vm.fds[i] >= 0) must(dup2(vm.fds[i], i), "dup2");
     must(setresgid(UID, UID, UID), "gid");
     must(setresuid(UID, UID, UID), "uid");
@@ -196,12 +196,12 @@ static pid_t start(unsigned number, int out) {
     struct clone_args a = {.flags = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWIPC |
                                     CLONE_NEWUTS,
                            .exit_signal = SIGCHLD};
-    vm.fds[ORDER_FD] = high(make_order(number), "order");
+    vm.fds[VM_SPEC_FD] = high(make_order(number), "order");
     if (vm.links) vm.fds[FD_TAP] = high(make_tap(number), "tap");
     pid_t pid = sys_clone3(&a, sizeof a);
     must(pid, "clone");
     if (pid == 0) become(out);
-    fd_close(&vm.fds[ORDER_FD]);
+    fd_close(&vm.fds[VM_SPEC_FD]);
     fd_close(&vm.fds[FD_TAP]);
     return pid;
 }

@@ -51,7 +51,7 @@ static void conn_request(void *ctx, struct bus_conn *c, struct bus_stream *s, ui
         orlop__volume_info__init(list[m.n_volumes] = &all[m.n_volumes]);
         all[m.n_volumes].name = (char *) (uintptr_t) name;
     }
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 static const struct bus_conn_ops conn_ops = {
@@ -82,7 +82,7 @@ static void check_stop(const struct core *c) {
 static void settled(void *ctx) {
     struct agent *a = ctx;
     actions_remove_volumes(a);
-    asession_look(a->session);
+    asession_poll(a->session);
     check_stop(&a->core);
 }
 
@@ -90,7 +90,7 @@ static const struct core_ops core_ops = {.perform = perform, .settled = settled}
 
 static void answered(void *ctx, int64_t sent_ms, bool needed) {
     struct agent *a = ctx;
-    alease_answered(a->lease, sent_ms, needed);
+    alease_renew(a->lease, sent_ms, needed);
 }
 
 static const struct asession_ops session_ops = {.answered = answered};
@@ -98,8 +98,8 @@ static const struct asession_ops session_ops = {.answered = answered};
 static void start_parts(struct agent *a) {
     core_init(&a->core, &core_ops, a);
     ensure(alease_new(&a->core, &a->lease, NULL) == 0);
-    ensure(akernel_new(&a->core, a->net, NULL, NULL, &a->kernel) == 0);
-    ensure(parts_new(a, &session_ops) == 0);
+    ensure(net_thread_new(&a->core, a->net, NULL, NULL, &a->kernel) == 0);
+    ensure(wiring_new(a, &session_ops) == 0);
     if (astore_info(a->core.store)->idx) aview_changed(a->view);
     for (unsigned i = 0; i < sim.schedulers; i++) sim_dial(SIM_AGENT, i, &conn_ops, a);
 }
@@ -156,7 +156,7 @@ bool sim_agent_halting(void) {
 
 void sim_agent_stop(bool halt) {
     struct agent *a = sim_agent;
-    enum core_stop how = halt ? CORE_HALTS : CORE_LEAVES;
+    enum core_stop how = halt ? CORE_HALTS : CORE_EXITS;
     if (!a || a->core.stop >= how || sim_is_paused(SIM_AGENT)) return;
     sim_say("the agent is told to %s", halt ? "stop the node" : "end");
     enum sim_role was = sim_as(SIM_AGENT);

@@ -339,7 +339,7 @@ void bus_cancel(struct bus_stream *s) {
     bus_fail(s, -ECANCELED, "cancelled");
 }
 
-void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     int r = bus_send_pb(s, m);
     if (r < 0)
         bus_fail(s, r, "the answer cannot be sent");
@@ -379,19 +379,19 @@ struct bus_conn *bus_stream_conn(struct bus_stream *s) {
     return s->conn;
 }
 
-void bus_hang_up(struct bus *b, const char *name) {
+void bus_disconnect(struct bus *b, const char *name) {
     (void) b;
     (void) name;
 }
 
-void bus_hang_up_others(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
-                        void *ctx) {
+void bus_disconnect_unless(struct bus *b, bool (*stays)(void *ctx, const struct bus_peer *p),
+                           void *ctx) {
     (void) b;
     (void) stays;
     (void) ctx;
 }
 
-void bus_conn_disown(struct bus_conn *c) {
+void bus_conn_revoke(struct bus_conn *c) {
     (void) c;
 }
 
@@ -427,7 +427,7 @@ int bus_relay_first(struct bus_stream *to, const void *body, size_t len) {
     return bus_send(to, body, len);
 }
 
-void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     const struct err over = {.code = -ENOSYS};
     ops->closed(ctx, s, &over);
 }
@@ -438,7 +438,7 @@ void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ct
     ensure(false);
 }
 
-int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
+int http_worker_open(const struct desk_config *c, struct http_worker **ret, struct err *err) {
     (void) ret;
     return err_set(err, -ENOSYS, "listen in %s", c->dir);
 }
@@ -448,7 +448,7 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     bus_fail(stream, -ENOSYS, "the simulation has no ports");
 }
 
-void desk_close(struct desk *d, bool leaving) {
+void http_worker_close(struct http_worker *d, bool leaving) {
     (void) d, (void) leaving;
 }
 

@@ -38,8 +38,8 @@ static bool is_removed_without_force(const struct node *n) {
     struct state copy;
     struct err result = {0};
     state_init(&copy);
-    ensure(snapshot_encode(&check_truth, &data, &len) == 0);
-    ensure(snapshot_decode(&copy, data, len, &result) == 0);
+    ensure(state_encode(&check_truth, &data, &len) == 0);
+    ensure(state_decode(&copy, data, len, &result) == 0);
     ensure(apply_batch(&copy, copy.applied_idx + 1, &batch, &result) == 0);
     bool removed = !state_node(&copy, n->name);
     state_fini(&copy);
@@ -49,7 +49,8 @@ static bool is_removed_without_force(const struct node *n) {
 static const char *volume_on(const struct node *n) {
     const char *volume;
     for (size_t i = 0; (volume = check_next_volume(&i));)
-        if (stay_is_on(&check_truth, volume, n->name) && !stay_is_lost(&check_truth, volume))
+        if (locality_is_on(&check_truth, volume, n->name) &&
+            !locality_is_lost(&check_truth, volume))
             return volume;
     return NULL;
 }

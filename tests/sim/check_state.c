@@ -91,7 +91,7 @@ static void assigned(const struct change *c) {
         t->addresses[t->n_addresses++] = c->task->addresses[i].address;
         uintptr_t at = (uintptr_t) map_get(
             &check.rests, address_key(c->task->addresses[i].network, t->addresses[i], key));
-        if (at && c->time_ms - (int64_t) at < STATE_REST_MS)
+        if (at && c->time_ms - (int64_t) at < STATE_COOLDOWN_MS)
             sim_violated("I18", "task %s has an address that rests since %lld ms", t->id,
                          (long long) (c->time_ms - (int64_t) at));
     }
@@ -464,7 +464,7 @@ static void same_state(const struct state *s) {
     enum sim_role was = sim_as(SIM_WORLD);
     uint8_t *a, *b;
     size_t n, m;
-    ensure(snapshot_encode(s, &a, &n) == 0 && snapshot_encode(&check_truth, &b, &m) == 0);
+    ensure(state_encode(s, &a, &n) == 0 && state_encode(&check_truth, &b, &m) == 0);
     if (n != m || memcmp(a, b, n) != 0) {
         char where[64];
         differ(a, n, b, m, where);

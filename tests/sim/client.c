@@ -63,11 +63,11 @@ static void closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (got) result.code = 0;
     sim_trace("the answer: %d %s", result.code, result.text);
     if (unknown(result.code)) {
-        client.unsure = client.unsure || result.code != -EAGAIN || unsure_is(&result);
+        client.unsure = client.unsure || result.code != -EAGAIN || write_outcome_unknown(&result);
         again();
         return;
     }
-    if (client.unsure) unsure_say(&result);
+    if (client.unsure) write_outcome_warn(&result);
     sim_say("the user's write %llu: %s", (unsigned long long) client.number,
             result.code ? result.text : "done");
     if (!result.code || !client.unsure) check_answered(client_id, client.number, &result);

@@ -25,7 +25,7 @@ bool cluster_lacks_leader(const struct cluster *c) {
     return false;
 }
 
-bool cluster_leader_hears_askers(const struct cluster *c) {
+bool cluster_leader_checks_callers(const struct cluster *c) {
     (void) c;
     return false;
 }
@@ -78,7 +78,7 @@ void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     cluster_list(s, stream, req);
 }
 
-void renew_meet(struct sched *s, const struct bus_peer *peer) {
+void renew_record_key(struct sched *s, const struct bus_peer *peer) {
     (void) s, (void) peer;
 }
 

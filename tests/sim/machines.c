@@ -6,21 +6,21 @@
 
 #include "agent/prepare/microvm_task.h"
 
-bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e) {
     (void) core;
     (void) t;
     (void) e;
     return false;
 }
 
-bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e) {
     (void) core;
     (void) t;
     (void) e;
     return false;
 }
 
-void machines_let_go(struct task *t) {
+void vm_startup_unwatch(struct task *t) {
     (void) t;
 }
 

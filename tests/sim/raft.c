@@ -377,7 +377,7 @@ uint64_t store_last_applied(const struct store *s) {
     return s->applied;
 }
 
-void store_look(struct store *s, struct store_view *ret) {
+void store_get_view(struct store *s, struct store_view *ret) {
     (void) s;
     *ret = (struct store_view){0};
 }

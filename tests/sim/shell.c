@@ -70,7 +70,7 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
     return 0;
 }
 
-int folders_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
     (void) p;
     (void) err;
     ensure(!t->st->orders.swap); /* nobody rolls back here */
@@ -94,7 +94,7 @@ bool memory_container_is_held(const struct paths *paths, const struct task *t) {
     return false;
 }
 
-void prepare_memory_tell(const struct paths *p, const char *task, const char *why_not) {
+void prepare_memory_record(const struct paths *p, const char *task, const char *why_not) {
     (void) p;
     (void) task;
     (void) why_not;
@@ -121,7 +121,7 @@ int prepare_inherit(const struct paths *p, const char *part, const char *from, c
     return sim_chance(25) ? -EIO : (int) sim_below(2);
 }
 
-int remains_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     (void) p;
     (void) task;
     (void) err;
@@ -151,13 +151,13 @@ Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
     return NULL; /* nobody deletes links here */
 }
 
-void prepared_spend(struct prepared *p) {
+void prepared_trim(struct prepared *p) {
     p->n_fds = 0;
 }
 
 void prepared_end(struct prepared *p) {
     if (!p) return;
-    prepared_spend(p);
+    prepared_trim(p);
     p->merged = (struct spec_merged){.stop_signal = p->merged.stop_signal};
 }
 
@@ -169,7 +169,7 @@ void prepared_free(struct prepared *p) {
 
 /* --- places: their server hangs for a while, and then who waits is refused ----------------------- */
 
-bool prepare_may_pass(int code) {
+bool prepare_is_transient(int code) {
     return code == -EAGAIN;
 }
 
@@ -184,7 +184,7 @@ static bool hangs(void) {
 }
 
 struct placing {
-    places_cb cb;
+    mount_helper_cb cb;
     void *ctx;
     bool hangs;
 };
@@ -197,19 +197,21 @@ static void placed(void *arg) {
     x.cb(x.ctx, x.hangs ? -EAGAIN : NO_FD, false, &err);
 }
 
-void places_mount(struct places *p, const struct prepared_place *what, int root, places_cb cb,
-                  void *ctx) {
+void mount_helper_mount(struct places *p, const struct prepared_mount *what, int root,
+                        mount_helper_cb cb, void *ctx) {
     (void) p;
     (void) what;
     (void) root;
     if (sim_chance(50)) hangs_until_us[sim.machine] = sim.now_us + sim_delay_us(0, 60000000);
     struct placing *x = mem_zalloc(sizeof *x);
     *x = (struct placing){cb, ctx, hangs()};
-    sim_after_us(SIM_AGENT, x->hangs ? PLACES_STILL_MS * INT64_C(1000) : sim_delay_us(100, 20000),
+    sim_after_us(SIM_AGENT,
+                 x->hangs ? MOUNT_HELPER_STALL_MS * INT64_C(1000) : sim_delay_us(100, 20000),
                  placed, x);
 }
 
-bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static ERR_TEXT_MAX]) {
+bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
+                       char text[static ERR_TEXT_MAX]) {
     (void) p;
     snprintf(text, ERR_TEXT_MAX, "a server does not answer");
     return task->spec->n_mounts && hangs();
@@ -327,7 +329,7 @@ bool net_refuses(const struct net *n, uint32_t network) {
     return false;
 }
 
-size_t net_crowded(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
+size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
     (void) n;
     (void) ret;
     return 0;
@@ -445,12 +447,12 @@ void afirewall_view(struct afirewall *f) {
     (void) f;
 }
 
-void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret) {
+void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     (void) f;
     orlop__firewall__init(ret);
 }
 
-void aconns_drain_check(struct aconns *c, const Orlop__TaskSpec *task) {
+void conntrack_queue_drain_check(struct conntrack_queue *c, const Orlop__TaskSpec *task) {
     (void) c;
     if (sim_chance(500)) return; /* still some open; asked again soon */
     struct drain *d = mem_zalloc(sizeof *d);
@@ -458,7 +460,8 @@ void aconns_drain_check(struct aconns *c, const Orlop__TaskSpec *task) {
     sim_after_us(SIM_AGENT, sim_delay_us(1000, 60000), drained, d);
 }
 
-void aconns_forget(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget what) {
+void conntrack_queue_flush(struct conntrack_queue *c, const Orlop__TaskSpec *task,
+                           enum net_forget what) {
     (void) c;
     (void) task;
     (void) what;
@@ -471,8 +474,8 @@ static void ports_answered(void *arg) {
     core_event(&sim_agent->core, &(struct rec_event){.kind = REC_EV_RESUME});
 }
 
-enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
-                            char text[static ERR_TEXT_MAX]) {
+enum ports_answer ports_task_status(const struct ports *p, const Orlop__TaskSpec *task,
+                                    char text[static ERR_TEXT_MAX]) {
     (void) p;
     (void) task;
     *text = 0;
@@ -492,12 +495,12 @@ bool ports_settled(const struct ports *p) {
     return !sim_chance(100);
 }
 
-bool ports_asking(const struct ports *p) {
+bool ports_pending(const struct ports *p) {
     (void) p;
     return false;
 }
 
-size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD]) {
+size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
     (void) p;
     (void) ret;
     return 0;
@@ -557,9 +560,9 @@ int __wrap_fd_replace_file(int dirfd, const char *path, const void *data, size_t
     return 0;
 }
 
-int reach_look(struct reaches *ret, struct err *err) {
+int host_subnets_scan(struct host_subnets *ret, struct err *err) {
     (void) err;
-    *ret = (struct reaches){0};
+    *ret = (struct host_subnets){0};
     return 0;
 }
 
@@ -599,15 +602,15 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
     return false;
 }
 
-void log_forward_look(struct log_forwards *l, struct log_forward **member,
-                      const Orlop__TaskSpec *task, const char *name) {
+void log_forward_update(struct log_forwards *l, struct log_forward **member,
+                        const Orlop__TaskSpec *task, const char *name) {
     (void) member;
     (void) l;
     (void) task;
     (void) name;
 }
 
-bool log_forward_last(struct log_forward *f) {
+bool log_forward_flush(struct log_forward *f) {
     (void) f;
     return false;
 }
@@ -618,11 +621,11 @@ void logs_task_changed(struct logs *l, const char *task) {
 }
 
 /* Whatever is published is listened on. */
-void silent_watch(struct core *core, struct task *t) {
+void listen_check_watch(struct core *core, struct task *t) {
     (void) core;
     (void) t;
 }
 
-void silent_unwatch(struct task *t) {
+void listen_check_unwatch(struct task *t) {
     (void) t;
 }

@@ -123,7 +123,7 @@ void uv_update_time(uv_loop_t *loop) {
 }
 
 /* The pool, as small as the real one. */
-enum { POOL_THREADS = THREADS_ALL };
+enum { POOL_THREADS = WORKQ_ALL };
 static struct pool {
     uint64_t life;             /* of its process */
     unsigned busy;             /* some for ever, by jobs that never end */
@@ -192,33 +192,34 @@ int uv_queue_work(uv_loop_t *loop, uv_work_t *w, uv_work_cb run, uv_after_work_c
 
 /* --- a thread of its own ----------------------------------------------------------------------- */
 
-struct lane {
-    lane_cb run, after;
+struct work_thread {
+    work_thread_cb run, after;
     void *ctx;
 };
 
-int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane **ret) {
+int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, void *ctx,
+                    struct work_thread **ret) {
     (void) loop;
     *ret = mem_zalloc(sizeof **ret);
-    **ret = (struct lane){run, after, ctx};
+    **ret = (struct work_thread){run, after, ctx};
     return 0;
 }
 
 static void lane_done(void *arg) {
-    struct lane *l = arg;
+    struct work_thread *l = arg;
     l->after(l->ctx);
 }
 
 static void lane_run(void *arg) {
-    struct lane *l = arg;
+    struct work_thread *l = arg;
     l->run(l->ctx);
     sim_after_us(sim.who, sim_delay_us(50, 20000), lane_done, l);
 }
 
-void lane_go(struct lane *l) {
+void work_thread_run(struct work_thread *l) {
     sim_after_us(sim.who, sim_delay_us(100, 300000), lane_run, l);
 }
 
-void lane_close(struct lane *l) {
+void work_thread_close(struct work_thread *l) {
     mem_free(l);
 }

@@ -24,7 +24,7 @@ struct api_call {
 extern const struct api_call api_calls[]; /* ends with a NULL name */
 
 static inline bool api_call_is_socket(const struct api_call *c) {
-    return c->flow == FLOW_TALK || c->flow == FLOW_PIPE;
+    return c->flow == FLOW_INTERACTIVE || c->flow == FLOW_PIPE;
 }
 
 /* The type of the client's WebSocket messages after the request. */

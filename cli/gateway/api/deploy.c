@@ -83,7 +83,7 @@ static bool refuse_if_wrong(struct call *c) {
     json_t *issue;
     size_t i;
     json_array_foreach(d->issues, i, issue) {
-        const char *file = shape_text(issue, "file"), *text = shape_text(issue, "text");
+        const char *file = schema_text(issue, "file"), *text = schema_text(issue, "text");
         long long line = json_integer_value(json_object_get(issue, "line")),
                   column = json_integer_value(json_object_get(issue, "column"));
         if (json_is_true(json_object_get(issue, "warning"))) continue;
@@ -91,7 +91,7 @@ static bool refuse_if_wrong(struct call *c) {
                      : err_say(&err, -EINVAL, "%s", text));
         json_t *answer = reply_error(&err);
         ensure(json_object_set(answer, "issues", d->issues) == 0);
-        call_answer(c, 422, answer);
+        call_respond(c, 422, answer);
         return true;
     }
     return false;
@@ -137,7 +137,7 @@ static void tell_deployed(struct call *c) {
     }
     json_t *answer = render_json_of(&m.base);
     ensure(json_object_set(answer, "issues", d->issues) == 0);
-    call_answer(c, 200, answer);
+    call_respond(c, 200, answer);
 }
 
 /* --- the write --------------------------------------------------------------------------------- */
@@ -194,8 +194,8 @@ static void look_at_app(struct call *c) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     if (refuse_if_wrong(c)) return;
     q.app = d->app->name;
-    call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-             &d->before);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+                 &d->before);
     call_then(c, write_app);
 }
 
@@ -310,9 +310,9 @@ static void pin_images(struct call *c) {
 static int load_sent(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__DeployRequest *wish = d->wish;
-    struct compose_sent *sent = need(arena_alloc(&c->arena, (wish->n_files + 1) * sizeof *sent));
+    struct compose_upload *sent = need(arena_alloc(&c->arena, (wish->n_files + 1) * sizeof *sent));
     for (size_t i = 0; i < wish->n_files; i++)
-        sent[i] = (struct compose_sent){wish->files[i]->key, wish->files[i]->value};
+        sent[i] = (struct compose_upload){wish->files[i]->key, wish->files[i]->value};
     const struct compose_options o = {.sent = sent,
                                       .n_sent = wish->n_files,
                                       .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,

@@ -32,10 +32,10 @@ static void give_answer(struct call *c) {
     reply_message(c, ((struct relayed *) c->data)->answer);
 }
 
-void relay_one(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void api_forward_unary(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     Orlop__RequestId id;
     fill_request_id(c, request, &id);
-    call_ask(c, what->method, request, what->answer, &begin_relay(c, what)->answer);
+    call_request(c, what->method, request, what->answer, &begin_relay(c, what)->answer);
     call_then(c, give_answer);
 }
 
@@ -55,7 +55,7 @@ static void on_uploaded(struct call *c, const struct err *err) {
         reply_status(c, 502, -EBADMSG, "malformed response from the scheduler");
 }
 
-void relay_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void api_forward_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     Orlop__RequestId id;
     fill_request_id(c, request, &id);
     (void) begin_relay(c, what);
@@ -64,7 +64,7 @@ void relay_upload(struct call *c, const struct api_call *what, ProtobufCMessage 
 }
 
 static void on_download(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_is_answered(c->http)) call_stream(c, "application/octet-stream");
+    if (!http_has_responded(c->http)) call_stream(c, "application/octet-stream");
     http_write(c->http, body, len);
 }
 
@@ -77,6 +77,6 @@ static void on_downloaded(struct call *c, const struct err *err) {
     http_end(c->http);
 }
 
-void relay_download(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void api_forward_download(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     call_feed(c, what->method, request, on_download, on_downloaded);
 }

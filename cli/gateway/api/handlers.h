@@ -11,17 +11,17 @@
 typedef void api_handler(struct call *c, const struct api_call *what, ProtobufCMessage *request);
 
 /* The scheduler's methods, by their flow. */
-api_handler relay_one, relay_upload, relay_download; /* forward.c */
-api_handler scrape_metrics, scrape_targets;          /* scrape.c */
+api_handler api_forward_unary, api_forward_upload, api_forward_download; /* forward.c */
+api_handler scrape_metrics, scrape_targets;                              /* scrape.c */
 api_handler sse_begin;
-api_handler talk_begin;
+api_handler websocket_begin;
 
 /* Operations that the CLI implements on the client side. */
 api_handler deploy_begin, rollback_begin;
 
 /* session.c */
 api_handler session_login, session_logout, session_whoami, session_make_token;
-/* Looks up the call's token, like call_ask. */
+/* Looks up the call's token, like call_request. */
 void session_ask(struct call *c, const Orlop__TokenInfo **ret);
 
 #endif

@@ -9,7 +9,7 @@
 
 enum { WORD_MAX = 128 };
 
-bool gate_is_loopback(const char *host) {
+bool http_auth_is_loopback(const char *host) {
     static const char *const names[] = {"127.0.0.1", "localhost", "[::1]"};
     for (size_t i = 0; host && i < array_len(names); i++) {
         size_t n = strlen(names[i]);
@@ -20,7 +20,7 @@ bool gate_is_loopback(const char *host) {
     return false;
 }
 
-bool gate_is_own_site(const struct gate_headers *h, bool secure) {
+bool http_auth_same_origin(const struct http_auth_headers *h, bool secure) {
     const char *scheme = secure ? "https://" : "http://";
     if (h->site && !str_eq(h->site, "same-origin") && !str_eq(h->site, "none")) return false;
     if (!h->origin) return true;
@@ -40,7 +40,7 @@ static const char *behind_prefix(const char *list, const char *prefix, char ret[
     return NULL;
 }
 
-bool gate_lists(const char *list, const char *word) {
+bool http_auth_lists(const char *list, const char *word) {
     for (size_t n; list && *(list += strspn(list, ", \t")); list += n) {
         n = strcspn(list, ", \t");
         if (n == strlen(word) && strncasecmp(list, word, n) == 0) return true;
@@ -48,8 +48,9 @@ bool gate_lists(const char *list, const char *word) {
     return false;
 }
 
-int gate_read_bearer(const struct gate_headers *h, uint8_t ret_secret[static TOKEN_SECRET_LEN],
-                     char ret_tenant[static TENANT_NAME_MAX], struct err *err) {
+int http_auth_read_bearer(const struct http_auth_headers *h,
+                          uint8_t ret_secret[static TOKEN_SECRET_LEN],
+                          char ret_tenant[static TENANT_NAME_MAX], struct err *err) {
     static const char scheme[] = "Bearer ";
     char words[2][WORD_MAX];
     bool in_header = h->authorization && strncasecmp(h->authorization, scheme, strlen(scheme)) == 0;

@@ -36,10 +36,10 @@ void reply_refuse(struct call *c, const struct err *err) {
     unsigned status = status_for(err->code);
     if (status == 401) {
         http_set_header(c->http, "WWW-Authenticate", "Bearer");
-        http_disown(c->http);
+        http_deauthenticate(c->http);
     }
     if (status == 429 || status == 503) http_set_header(c->http, "Retry-After", "1");
-    call_answer(c, status, reply_error(err));
+    call_respond(c, status, reply_error(err));
 }
 
 void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...) {
@@ -48,7 +48,7 @@ void reply_status(struct call *c, unsigned status, int code, const char *fmt, ..
     va_start(ap, fmt);
     vsnprintf(err.text, sizeof err.text, fmt, ap);
     va_end(ap);
-    call_answer(c, status, reply_error(&err));
+    call_respond(c, status, reply_error(&err));
 }
 
 /* --- messages: as render_json_of has them, but no tree is made, which takes some hundred times the bytes of the wire --- */
@@ -105,11 +105,11 @@ static void add_message(struct buf *to, const ProtobufCMessage *m) {
 
 void reply_message(struct call *c, const ProtobufCMessage *m) {
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     add_message(&b, m);
     (void) buf_putc(&b, '\n');
     if (!c->fini) call_forget(c); /* the client may never read */
-    http_answer(c->http, 200, "application/json", &b);
+    http_respond(c->http, 200, "application/json", &b);
 }
 
 bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, const void *body,
@@ -122,7 +122,7 @@ bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, co
     return m != NULL;
 }
 
-void reply_complain(struct buf *to, const char *sentence) {
+void reply_format_error(struct buf *to, const char *sentence) {
     struct err err = {0};
     (void) err_say(&err, -E2BIG, "%s", sentence);
     json_t *j = reply_error(&err);

@@ -19,6 +19,6 @@ void reply_message(struct call *c, const ProtobufCMessage *m);
 /* BODY, a packed DESC, as JSON. False: it is malformed, or too large. */
 must_use bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc,
                                const void *body, size_t len);
-void reply_complain(struct buf *to, const char *sentence); /* http_ops.complain */
+void reply_format_error(struct buf *to, const char *sentence); /* http_ops.complain */
 
 #endif

@@ -5,7 +5,7 @@
 #include "handlers.h"
 
 static void on_scraped_text(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_is_answered(c->http)) call_stream(c, "text/plain; version=0.0.4; charset=utf-8");
+    if (!http_has_responded(c->http)) call_stream(c, "text/plain; version=0.0.4; charset=utf-8");
     http_write(c->http, body, len);
 }
 
@@ -39,11 +39,12 @@ static void give_targets(struct call *c) {
     add_target(all, host, host, "__param_cluster", "true");
     for (size_t i = 0; i < m->n_nodes; i++)
         add_target(all, host, m->nodes[i]->name, "__param_node", m->nodes[i]->name);
-    call_answer(c, 200, all);
+    call_respond(c, 200, all);
 }
 
 void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what;
-    call_ask(c, ORLOP__METHOD__NODE_LIST, request, &orlop__node_list_answer__descriptor, &c->data);
+    call_request(c, ORLOP__METHOD__NODE_LIST, request, &orlop__node_list_answer__descriptor,
+                 &c->data);
     call_then(c, give_targets);
 }

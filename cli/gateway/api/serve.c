@@ -88,8 +88,9 @@ static bool is_at(const struct api_call *call, const char *path) {
 /* *RET: its handler, and whether it is open. NULL: there is none. */
 static const struct api_call *find_call(const char *path, struct endpoint *ret) {
     static api_handler *const by_flow[] = {
-        [FLOW_ONE] = relay_one,       [FLOW_MANY] = sse_begin,          [FLOW_TALK] = talk_begin,
-        [FLOW_UPLOAD] = relay_upload, [FLOW_DOWNLOAD] = relay_download, [FLOW_PIPE] = talk_begin};
+        [FLOW_ONE] = api_forward_unary,         [FLOW_MANY] = sse_begin,
+        [FLOW_INTERACTIVE] = websocket_begin,   [FLOW_UPLOAD] = api_forward_upload,
+        [FLOW_DOWNLOAD] = api_forward_download, [FLOW_PIPE] = websocket_begin};
     for (size_t i = 0; i < array_len(own); i++) {
         *ret = own[i];
         if (is_at(&own[i].call, path)) return &own[i].call;
@@ -111,11 +112,11 @@ static void give_description(struct call *c, const struct api_call *what,
             if (*own[i].call.name != '/') openapi_add(document, &own[i].call, own[i].open);
         for (const struct api_call *call = api_calls; call->name; call++)
             openapi_add(document, call, false);
-        buf_init(&text, HTTP_ANSWER_MAX);
+        buf_init(&text, HTTP_RESPONSE_MAX);
         dump_json(document, &text);
         json_decref(document);
     }
-    call_answer_text(c, 200, "application/json", buf_str(&text));
+    call_respond_text(c, 200, "application/json", buf_str(&text));
 }
 
 /* --- the way of a request ---------------------------------------------------------------------- */
@@ -148,7 +149,7 @@ static ProtobufCMessage *read_request(struct call *c, const struct api_call *wha
 static const char *payer_of(const struct call *c, bool socket) {
     const char *group = http_group(c->http);
     bool small = !socket && http_body_len(c->http) <= SERVE_SMALL_BODY;
-    return small && str_eq(group, PACE_VIEWERS) ? "" : group;
+    return small && str_eq(group, HTTP_RATE_VIEWERS) ? "" : group;
 }
 
 static void call_handler(struct call *c) {
@@ -156,14 +157,14 @@ static void call_handler(struct call *c) {
     bool socket = api_call_is_socket(in->what);
     struct err err = {0};
     struct arena a;
-    struct pace_work work;
+    struct http_rate_work work;
     c->data = NULL;
     snprintf(c->group, sizeof c->group, "%s", payer_of(c, socket));
-    if (pace_admit(c->group, clock_mono_ns(), &err) < 0) {
+    if (http_rate_admit(c->group, clock_mono_ns(), &err) < 0) {
         call_fail(c, &err);
         return;
     }
-    pace_begin(&work, c->group);
+    http_rate_begin(&work, c->group);
     arena_init(&a, MESSAGE_BYTES);
     ProtobufCMessage *m = socket ? NULL : read_request(c, in->what, &a, &err);
     if (m || socket)
@@ -171,7 +172,7 @@ static void call_handler(struct call *c) {
     else
         call_fail(c, &err);
     arena_fini(&a);
-    pace_end(&work);
+    http_rate_end(&work);
 }
 
 static void give_place(struct call *c) {
@@ -180,22 +181,26 @@ static void give_place(struct call *c) {
     unsigned most = admin          ? HTTP_CONNECTIONS_MAX
                     : *who->tenant ? SERVE_OF_TENANT
                                    : SERVE_OF_VIEWERS;
-    if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : PACE_VIEWERS, most)) {
+    if (!http_authenticate(c->http,
+                           admin          ? ""
+                           : *who->tenant ? who->tenant
+                                          : HTTP_RATE_VIEWERS,
+                           most)) {
         call_fail(c, &(struct err){.code = -EMFILE,
                                    .text = "too many open connections for this tenant or role"});
         return;
     }
-    bearers_add(c);
+    token_recheck_add(c);
     call_handler(c);
 }
 
-static void admit(struct call *c, const struct gate_headers *h, const struct api_call *what,
+static void admit(struct call *c, const struct http_auth_headers *h, const struct api_call *what,
                   const struct endpoint *e) {
     struct admission *in = c->data = need(arena_alloc(&c->arena, sizeof *in));
     struct err err = {0};
     *in = (struct admission){.what = what, .handler = e->handler};
     if (!e->open)
-        (void) !gate_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
+        (void) !http_auth_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
     else if (http_body_len(c->http) > SERVE_LOGIN_MAX)
         (void) err_say(&err, -E2BIG, "the request body is too large");
     if (err.code) {
@@ -204,14 +209,14 @@ static void admit(struct call *c, const struct gate_headers *h, const struct api
     }
     c->bearer.is = !e->open;
     if (what->flow == FLOW_UPLOAD) call_upload(c, true);
-    bool known = e->open || http_is_vouched(c->http);
+    bool known = e->open || http_is_authenticated(c->http);
     if (!known) session_ask(c, &in->who);
     call_then(c, known ? call_handler : give_place);
 }
 
 static void begin_request(struct call *c) {
     const struct http_request *r = c->http;
-    const struct gate_headers h = {
+    const struct http_auth_headers h = {
         http_header(r, "Host"),           http_header(r, "Origin"),
         http_header(r, "Sec-Fetch-Site"), http_header(r, "Authorization"),
         http_header(r, "Orlop-Tenant"),   http_header(r, "Sec-WebSocket-Protocol")};
@@ -219,11 +224,11 @@ static void begin_request(struct call *c) {
     struct endpoint e;
     const struct api_call *what = find_call(http_path(r), &e);
     c->arena.budget = REPLY_ARENA_BYTES;
-    if (!secure && !gate_is_loopback(h.host)) {
+    if (!secure && !http_auth_is_loopback(h.host)) {
         reply_status(c, 403, -EPERM, "without TLS, the Host header must be 127.0.0.1 or localhost");
     } else if (!what && (get || str_eq(http_method(r), "HEAD"))) {
         www_serve(c); /* a link to the page may stand anywhere */
-    } else if (!gate_is_own_site(&h, secure)) {
+    } else if (!http_auth_same_origin(&h, secure)) {
         reply_status(c, 403, -EPERM, "requests from other sites are refused");
     } else if (!what) {
         reply_status(c, 404, -ENOENT, "no such endpoint");
@@ -267,4 +272,4 @@ const struct http_ops serve_ops = {.request = on_api_request,
                                    .streams = is_upload,
                                    .headers = guards,
                                    .strangers = true,
-                                   .complain = reply_complain};
+                                   .complain = reply_format_error};

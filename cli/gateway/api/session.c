@@ -27,7 +27,7 @@ static Orlop__OwnTokenRequest own_token(struct call *c) {
 
 void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
     Orlop__OwnTokenRequest q = own_token(c);
-    call_ask(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, &orlop__token_info__descriptor, ret);
+    call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, &orlop__token_info__descriptor, ret);
 }
 
 static void give_info(struct call *c) {
@@ -73,14 +73,14 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
     call_request_id(c, &id);
     q.request = &id;
     q.hash = make_secret(s);
-    call_ask(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &orlop__write_answer__descriptor,
-             &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &orlop__write_answer__descriptor,
+                 &s->written);
     call_then(c, give_token);
 }
 
 static void give_nothing(struct call *c) {
-    http_disown(c->http);
-    call_answer(c, 200, json_object());
+    http_deauthenticate(c->http);
+    call_respond(c, 200, json_object());
 }
 
 void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
@@ -89,8 +89,8 @@ void session_logout(struct call *c, const struct api_call *what, ProtobufCMessag
     (void) what, (void) request;
     call_request_id(c, &id);
     q.request = &id;
-    call_ask(c, ORLOP__METHOD__TOKEN_END, &q.base, &orlop__write_answer__descriptor,
-             &begin_session(c)->written);
+    call_request(c, ORLOP__METHOD__TOKEN_END, &q.base, &orlop__write_answer__descriptor,
+                 &begin_session(c)->written);
     call_then(c, give_nothing);
 }
 
@@ -106,7 +106,7 @@ void session_make_token(struct call *c, const struct api_call *what, ProtobufCMe
     q.role = wish->role;
     q.ttl_ms = wish->ttl_ms;
     q.hash = make_secret(s);
-    call_ask(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
-             &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
+                 &s->written);
     call_then(c, give_token);
 }

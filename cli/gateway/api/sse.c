@@ -26,7 +26,7 @@ struct sse {
 static void on_sse_drained(void *ctx);
 
 static void begin_events(struct sse *s) {
-    if (!http_is_answered(s->call->http))
+    if (!http_has_responded(s->call->http))
         http_stream(s->call->http, 200, "text/event-stream", on_sse_drained);
 }
 
@@ -42,7 +42,7 @@ static void write_event(struct sse *s, struct buf *b, bool whole) {
 
 static void write_message(struct sse *s, const void *body, size_t len) {
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     buf_puts(&b, "data: ");
     write_event(s, &b, reply_add_packed(&b, s->answer, body, len));
 }
@@ -50,7 +50,7 @@ static void write_message(struct sse *s, const void *body, size_t len) {
 static void write_end(struct sse *s) {
     json_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     buf_printf(&b, "event: %s\ndata: ", s->end.code ? "error" : "end");
     dump_json(data, &b);
     json_decref(data);
@@ -66,7 +66,7 @@ static void write_waiting(struct sse *s) {
     }
     if (at) buf_consume(&s->waiting, at);
     if (!s->waiting.len) buf_fini(&s->waiting); /* a page needs much only at first */
-    http_keeps(s->call->http, s->waiting.cap);
+    http_charge_memory(s->call->http, s->waiting.cap);
     if (s->waiting.len || !s->over || s->ended) return;
     s->ended = true;
     write_end(s);
@@ -76,10 +76,10 @@ static void write_waiting(struct sse *s) {
 static void on_sse_drained(void *ctx) {
     struct call *c = ctx;
     struct sse *s = c->data;
-    struct pace_work work;
-    pace_begin(&work, c->group);
+    struct http_rate_work work;
+    http_rate_begin(&work, c->group);
     write_waiting(s);
-    pace_end(&work);
+    http_rate_end(&work);
     if (!s->waiting.len) call_drained(c);
 }
 
@@ -99,11 +99,11 @@ static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
 static void on_sse_over(struct call *c, const struct err *err) {
     struct sse *s = c->data;
     (void) uv_timer_stop(&s->beat);
-    if (err->code && !http_is_answered(c->http)) {
+    if (err->code && !http_has_responded(c->http)) {
         call_fail(c, err);
         return;
     }
-    if (err->code == -ENOKEY) http_disown(c->http);
+    if (err->code == -ENOKEY) http_deauthenticate(c->http);
     begin_events(s);
     s->over = true;
     s->end = *err;

@@ -23,7 +23,7 @@ static void on_bearer_shown(void *ctx, struct bus_stream *s, const struct err *e
     struct bearer *b = ctx;
     (void) s;
     b->asked = false;
-    if (err->code == -ENOKEY) http_server_disown(b->orlop->server, b);
+    if (err->code == -ENOKEY) http_server_deauthenticate(b->orlop->server, b);
 }
 
 static void ask_for_bearer(struct bearer *b) {
@@ -61,10 +61,10 @@ static struct bearer *bearer_of(const struct call *c) {
     return b;
 }
 
-void bearers_add(struct call *c) {
+void token_recheck_add(struct call *c) {
     static uv_timer_t timer;
     if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
     if (list_empty(&bearers))
-        (void) uv_timer_start(&timer, look_at_bearers, BEARERS_LOOK_MS, BEARERS_LOOK_MS);
+        (void) uv_timer_start(&timer, look_at_bearers, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS);
     http_set_bearer(c->http, bearer_of(c));
 }

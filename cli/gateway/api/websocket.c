@@ -17,18 +17,18 @@ enum { TALK_PIECE = 32 << 10, CLOSE_WELL = 1000, CLOSE_BADLY = 1008 };
 
 struct talk {
     const struct api_call *what;
-    struct frames frames;
-    struct frames_message held; /* what Orlop has not taken of it yet */
+    struct ws_frame_reader frames;
+    struct ws_frame_message held; /* what Orlop has not taken of it yet */
     bool holds, asked, closed;
 };
 
 /* --- downwards --------------------------------------------------------------------------------- */
 
 /* STREAM 0: no byte before the data. */
-static void send_frame(struct call *c, enum frames_kind kind, uint8_t stream, const void *data,
+static void send_frame(struct call *c, enum ws_frame_kind kind, uint8_t stream, const void *data,
                        size_t len) {
-    uint8_t head[FRAMES_HEAD_MAX + 1];
-    size_t n = frames_head(kind, len + (stream != 0), head);
+    uint8_t head[WS_FRAME_HEAD_MAX + 1];
+    size_t n = ws_frame_head(kind, len + (stream != 0), head);
     if (stream) head[n++] = stream;
     http_write(c->http, head, n);
     http_write(c->http, data, len);
@@ -37,9 +37,9 @@ static void send_frame(struct call *c, enum frames_kind kind, uint8_t stream, co
 /* J is taken. */
 static void send_json(struct call *c, json_t *j) {
     struct buf b;
-    buf_init(&b, FRAMES_MESSAGE_MAX);
+    buf_init(&b, WS_FRAME_MESSAGE_MAX);
     dump_json(j, &b);
-    send_frame(c, FRAMES_TEXT, 0, buf_str(&b), b.len);
+    send_frame(c, WS_FRAME_TEXT, 0, buf_str(&b), b.len);
     buf_fini(&b);
     json_decref(j);
 }
@@ -52,7 +52,7 @@ static void close_talk(struct call *c, const struct err *err) {
     t->closed = true;
     call_feed_stop(c);
     if (err->code) send_json(c, reply_error(err));
-    send_frame(c, FRAMES_CLOSE, 0, bytes, sizeof bytes);
+    send_frame(c, WS_FRAME_CLOSE, 0, bytes, sizeof bytes);
     http_end(c->http);
 }
 
@@ -63,9 +63,9 @@ static void on_output(struct call *c, const uint8_t *body, size_t len) {
     if (!m)
         close_talk(c, &(struct err){.code = -EBADMSG});
     else if (m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT)
-        send_frame(c, FRAMES_BINARY, 1, m->out.data, m->out.len);
+        send_frame(c, WS_FRAME_BINARY, 1, m->out.data, m->out.len);
     else if (m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
-        send_frame(c, FRAMES_BINARY, 2, m->err.data, m->err.len);
+        send_frame(c, WS_FRAME_BINARY, 2, m->err.data, m->err.len);
     else
         send_json(c, render_json_of(&m->base));
     arena_fini(&a);
@@ -76,7 +76,7 @@ static void on_piped(struct call *c, const uint8_t *body, size_t len) {
     arena_init(&a, CALL_BYTES);
     Orlop__PortForwardData *m = arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len);
     if (!m) close_talk(c, &(struct err){.code = -EBADMSG});
-    if (m && m->data.len) send_frame(c, FRAMES_BINARY, 0, m->data.data, m->data.len);
+    if (m && m->data.len) send_frame(c, WS_FRAME_BINARY, 0, m->data.data, m->data.len);
     if (m) m->data.len = 0;
     if (m && (m->eof || *m->container)) send_json(c, render_json_of(&m->base));
     arena_fini(&a);
@@ -85,7 +85,7 @@ static void on_piped(struct call *c, const uint8_t *body, size_t len) {
 /* --- upwards: 0, -EAGAIN, or another errno with a sentence --------------------------------------- */
 
 static int pass_request(struct call *c, struct talk *t, struct arena *a, struct err *err) {
-    if (t->held.kind != FRAMES_TEXT)
+    if (t->held.kind != WS_FRAME_TEXT)
         return err_say(err, -EINVAL, "the first message must be the request, as text");
     const ProtobufCMessage *m =
         message_of_text(t->what->request, t->held.data, t->held.len, a, err);
@@ -117,15 +117,15 @@ static int pass_bytes(struct call *c, struct talk *t) {
 }
 
 static int pass_held(struct call *c, struct talk *t, struct err *err) {
-    enum frames_kind kind = t->held.kind;
+    enum ws_frame_kind kind = t->held.kind;
     struct arena a;
-    if (kind == FRAMES_PING) send_frame(c, FRAMES_PONG, 0, t->held.data, t->held.len);
-    if (kind == FRAMES_CLOSE) close_talk(c, &(struct err){0});
-    if (kind >= FRAMES_CLOSE) return 0;
+    if (kind == WS_FRAME_PING) send_frame(c, WS_FRAME_PONG, 0, t->held.data, t->held.len);
+    if (kind == WS_FRAME_CLOSE) close_talk(c, &(struct err){0});
+    if (kind >= WS_FRAME_CLOSE) return 0;
     arena_init(&a, MESSAGE_BYTES);
-    int r = !t->asked             ? pass_request(c, t, &a, err)
-            : kind == FRAMES_TEXT ? pass_order(c, t, &a, err)
-                                  : pass_bytes(c, t);
+    int r = !t->asked               ? pass_request(c, t, &a, err)
+            : kind == WS_FRAME_TEXT ? pass_order(c, t, &a, err)
+                                    : pass_bytes(c, t);
     arena_fini(&a);
     return r == -EPIPE ? 0 : r; /* its end is on the way */
 }
@@ -134,11 +134,11 @@ static int pass_held(struct call *c, struct talk *t, struct err *err) {
 static bool pass_all(struct call *c) {
     struct talk *t = c->data;
     struct err err = {0};
-    struct pace_work work;
+    struct http_rate_work work;
     int r = 0;
-    if (call_owes(c)) return false;
-    pace_begin(&work, c->group);
-    while (!t->closed && (t->holds || (r = frames_next(&t->frames, &t->held)) > 0)) {
+    if (call_is_throttled(c)) return false;
+    http_rate_begin(&work, c->group);
+    while (!t->closed && (t->holds || (r = ws_frame_next(&t->frames, &t->held)) > 0)) {
         r = pass_held(c, t, &err);
         t->holds = r == -EAGAIN;
         if (r < 0) break;
@@ -147,7 +147,7 @@ static bool pass_all(struct call *c) {
         if (!err.code) (void) err_set(&err, r, "read the WebSocket");
         close_talk(c, &err);
     }
-    pace_end(&work);
+    http_rate_end(&work);
     return !t->holds && !t->closed;
 }
 
@@ -156,9 +156,9 @@ static bool on_input(void *ctx, const char *data, size_t n) {
     struct talk *t = c->data;
     if (!n) close_talk(c, &(struct err){0});
     if (t->closed) return false;
-    (void) buf_add(&t->frames.in, data, n); /* frames_next sees its error */
+    (void) buf_add(&t->frames.in, data, n); /* ws_frame_next sees its error */
     bool more = pass_all(c);
-    http_keeps(c->http, t->frames.in.cap + t->frames.message.cap);
+    http_charge_memory(c->http, t->frames.in.cap + t->frames.message.cap);
     return more;
 }
 
@@ -167,26 +167,26 @@ static void on_talk_room(struct call *c) {
 }
 
 static void end_talk(struct call *c) {
-    frames_fini(&((struct talk *) c->data)->frames);
+    ws_frame_fini(&((struct talk *) c->data)->frames);
 }
 
-void talk_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    char accept[FRAMES_ACCEPT_MAX];
+void websocket_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    char accept[WS_FRAME_ACCEPT_MAX];
     (void) request;
-    if (!gate_lists(http_header(c->http, "Upgrade"), "websocket") ||
-        !gate_lists(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
-        !frames_accept(http_header(c->http, "Sec-WebSocket-Key"), accept)) {
+    if (!http_auth_lists(http_header(c->http, "Upgrade"), "websocket") ||
+        !http_auth_lists(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
+        !ws_frame_accept(http_header(c->http, "Sec-WebSocket-Key"), accept)) {
         http_set_header(c->http, "Sec-WebSocket-Version", "13");
         reply_status(c, 426, -EPROTO, "%s requires a WebSocket", what->name);
         return;
     }
     struct talk *t = c->data = need(arena_alloc(&c->arena, sizeof *t));
     t->what = what;
-    frames_init(&t->frames);
+    ws_frame_init(&t->frames);
     c->fini = end_talk;
     c->writable = on_talk_room;
     http_set_header(c->http, "Sec-WebSocket-Accept", accept);
-    if (gate_lists(http_header(c->http, "Sec-WebSocket-Protocol"), "orlop"))
+    if (http_auth_lists(http_header(c->http, "Sec-WebSocket-Protocol"), "orlop"))
         http_set_header(c->http, "Sec-WebSocket-Protocol", "orlop");
     http_upgrade_websocket(c->http, on_input, call_drained);
 }

@@ -10,57 +10,57 @@ enum { FINAL = 0x80, RESERVED = 0x70, KIND = 0x0f, MASKED = 0x80, MASK_LEN = 4 }
 enum { SHORT_MAX = 125, LEN_16 = 126, LEN_64 = 127, KEY_LEN = 24 };
 
 struct frame {
-    enum frames_kind kind;
+    enum ws_frame_kind kind;
     bool final;
     size_t head, len; /* the mask is the end of the head */
 };
 
-void frames_init(struct frames *f) {
-    *f = (struct frames){0};
-    buf_init(&f->in, (size_t) 2 * FRAMES_MESSAGE_MAX);
-    buf_init(&f->message, FRAMES_MESSAGE_MAX);
+void ws_frame_init(struct ws_frame_reader *f) {
+    *f = (struct ws_frame_reader){0};
+    buf_init(&f->in, (size_t) 2 * WS_FRAME_MESSAGE_MAX);
+    buf_init(&f->message, WS_FRAME_MESSAGE_MAX);
 }
 
-void frames_fini(struct frames *f) {
+void ws_frame_fini(struct ws_frame_reader *f) {
     buf_fini(&f->in);
     buf_fini(&f->message);
 }
 
-/* As frames_next. */
+/* As ws_frame_next. */
 static int read_frame(const uint8_t *p, size_t n, struct frame *ret) {
     if (n < 2) return 0;
     uint64_t len = p[1] & ~MASKED & 0xff;
     size_t longer = len == LEN_16 ? 2 : len == LEN_64 ? 8 : 0;
     unsigned kind = p[0] & KIND;
     bool final = p[0] & FINAL;
-    bool known = kind <= FRAMES_BINARY ||
-                 (kind >= FRAMES_CLOSE && kind <= FRAMES_PONG && final && len <= SHORT_MAX);
+    bool known = kind <= WS_FRAME_BINARY ||
+                 (kind >= WS_FRAME_CLOSE && kind <= WS_FRAME_PONG && final && len <= SHORT_MAX);
     if (!known || (p[0] & RESERVED) || !(p[1] & MASKED)) return -EPROTO;
     if (n < 2 + longer) return 0;
     for (size_t i = 0; i < longer; i++) len = (i ? len << 8 : 0) | p[2 + i];
-    if (len > FRAMES_MESSAGE_MAX) return -EMSGSIZE;
+    if (len > WS_FRAME_MESSAGE_MAX) return -EMSGSIZE;
     *ret = (struct frame){
         .kind = kind, .final = final, .head = 2 + longer + MASK_LEN, .len = (size_t) len};
     return n >= ret->head + ret->len;
 }
 
-/* Of a message; as frames_next. */
-static int add_part(struct frames *f, const struct frame *part, const char *data,
-                    struct frames_message *ret) {
-    if ((part->kind == FRAMES_MORE) == (f->begun == FRAMES_MORE)) return -EPROTO;
-    if (part->kind != FRAMES_MORE) {
+/* Of a message; as ws_frame_next. */
+static int add_part(struct ws_frame_reader *f, const struct frame *part, const char *data,
+                    struct ws_frame_message *ret) {
+    if ((part->kind == WS_FRAME_MORE) == (f->begun == WS_FRAME_MORE)) return -EPROTO;
+    if (part->kind != WS_FRAME_MORE) {
         f->begun = part->kind;
         buf_reset(&f->message);
     }
     int r = buf_add(&f->message, data, part->len);
     if (r < 0) return r == -EFBIG ? -EMSGSIZE : r;
     if (!part->final) return 0;
-    *ret = (struct frames_message){f->begun, buf_str(&f->message), f->message.len};
-    f->begun = FRAMES_MORE;
+    *ret = (struct ws_frame_message){f->begun, buf_str(&f->message), f->message.len};
+    f->begun = WS_FRAME_MORE;
     return 1;
 }
 
-int frames_next(struct frames *f, struct frames_message *ret) {
+int ws_frame_next(struct ws_frame_reader *f, struct ws_frame_message *ret) {
     struct frame one;
     int r = buf_error(&f->in) ? -EMSGSIZE : 0;
     while (!r && f->at < f->in.len &&
@@ -69,8 +69,8 @@ int frames_next(struct frames *f, struct frames_message *ret) {
         const uint8_t *mask = data - MASK_LEN;
         for (size_t i = 0; i < one.len; i++) data[i] ^= mask[i % MASK_LEN];
         f->at += one.head + one.len;
-        if (one.kind >= FRAMES_CLOSE)
-            *ret = (struct frames_message){one.kind, (char *) data, one.len};
+        if (one.kind >= WS_FRAME_CLOSE)
+            *ret = (struct ws_frame_message){one.kind, (char *) data, one.len};
         else
             r = add_part(f, &one, (char *) data, ret);
     }
@@ -79,7 +79,7 @@ int frames_next(struct frames *f, struct frames_message *ret) {
     return r;
 }
 
-size_t frames_head(enum frames_kind kind, size_t len, uint8_t ret[static FRAMES_HEAD_MAX]) {
+size_t ws_frame_head(enum ws_frame_kind kind, size_t len, uint8_t ret[static WS_FRAME_HEAD_MAX]) {
     size_t longer = len <= SHORT_MAX ? 0 : len <= UINT16_MAX ? 2 : 8;
     ret[0] = (uint8_t) (FINAL | kind);
     ret[1] = (uint8_t) (longer == 2 ? LEN_16 : longer ? LEN_64 : len);
@@ -88,7 +88,7 @@ size_t frames_head(enum frames_kind kind, size_t len, uint8_t ret[static FRAMES_
     return 2 + longer;
 }
 
-bool frames_accept(const char *key, char ret[static FRAMES_ACCEPT_MAX]) {
+bool ws_frame_accept(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]) {
     char text[64];
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned len;

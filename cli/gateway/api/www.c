@@ -58,12 +58,12 @@ static void give_file(struct call *c, const struct www_file *f, const char *type
     const char *has = http_header(c->http, "If-None-Match");
     bool same = has && strstr(has, f->tag);
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     if (!same) (void) buf_add(&b, f->data, f->len);
     http_set_header(c->http, "ETag", f->tag);
     http_set_header(c->http, "Vary", "Accept-Encoding");
     http_set_header(c->http, "Cache-Control", "no-cache");
-    http_answer(c->http, same ? 304 : 200, type, &b);
+    http_respond(c->http, same ? 304 : 200, type, &b);
 }
 
 void www_serve(struct call *c) {
@@ -73,16 +73,16 @@ void www_serve(struct call *c) {
     char packed[WWW_NAME_MAX];
     const struct www_file *plain = type ? map_get(&files, name) : NULL;
     snprintf(packed, sizeof packed, "%s.gz", name);
-    const struct www_file *small = gate_lists(http_header(c->http, "Accept-Encoding"), "gzip")
+    const struct www_file *small = http_auth_lists(http_header(c->http, "Accept-Encoding"), "gzip")
                                        ? map_get(&files, packed)
                                        : NULL;
     if (plain && small) http_set_header(c->http, "Content-Encoding", "gzip");
     if (plain)
         give_file(c, small ? small : plain, type);
     else if (str_eq(path, "/"))
-        call_answer_text(c, 404, "text/plain",
-                         "The dashboard is not included: Orlop was built without npm. The API is "
-                         "described at /api/v1/openapi.json.\n");
+        call_respond_text(c, 404, "text/plain",
+                          "The dashboard is not included: Orlop was built without npm. The API is "
+                          "described at /api/v1/openapi.json.\n");
     else
         reply_status(c, 404, -ENOENT, "no such endpoint");
 }

@@ -16,17 +16,17 @@ enum { PASSED_MAX = 64 << 20, NOTES_MAX = 4096 };
 struct archive {
     const Orlop__TaskInspectAnswer *found;
     Orlop__CopyRequest request;
-    struct tree_sieve *sieve; /* Docker unpacks whatever comes; NULL: it is written */
-    struct buf passed;        /* and not sent yet */
-    struct buf notes;         /* what went wrong, in words */
-    const char *name;         /* the last part of the path */
+    struct tree_filter *sieve; /* Docker unpacks whatever comes; NULL: it is written */
+    struct buf passed;         /* and not sent yet */
+    struct buf notes;          /* what went wrong, in words */
+    const char *name;          /* the last part of the path */
     bool only_look, ended;
     int code;
 };
 
 static void fini(struct call *c) {
     struct archive *x = c->data;
-    tree_sieve_free(x->sieve);
+    tree_filter_free(x->sieve);
     buf_fini(&x->passed);
     buf_fini(&x->notes);
 }
@@ -61,9 +61,9 @@ static const ProtobufCMessage *request_of(struct call *c) {
 
 /* --- reading ----------------------------------------------------------------------------------- */
 
-static void set_stat(struct call *c, const struct docker_member *m) {
+static void set_stat(struct call *c, const struct docker_tar_entry *m) {
     const struct archive *x = c->data;
-    json_t *j = docker_member_stat(m, x->name);
+    json_t *j = docker_tar_stat(m, x->name);
     auto_free char *text = need(json_dumps(j, JSON_COMPACT));
     size_t n = strlen(text);
     auto_free char *coded = need(mem_zalloc(n / 3 * 4 + 5));
@@ -74,15 +74,15 @@ static void set_stat(struct call *c, const struct docker_member *m) {
 
 static void take_output(struct call *c, const ProtobufCBinaryData *b) {
     struct archive *x = c->data;
-    struct docker_member m;
+    struct docker_tar_entry m;
     struct err err = {0};
     if (!x->sieve) return;
     buf_reset(&x->passed);
-    int r = tree_sieve_add(x->sieve, b->data, b->len, &x->passed, &err);
+    int r = tree_filter_add(x->sieve, b->data, b->len, &x->passed, &err);
     if (r >= 0 && !x->passed.len) return;
-    bool begins = !http_is_answered(c->http);
+    bool begins = !http_has_responded(c->http);
     if (r >= 0 && begins &&
-        docker_member_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
+        docker_tar_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
         r = err_say(&err, -EBADMSG, "invalid tar archive from the container");
     if (r < 0) {
         call_feed_stop(c);
@@ -95,11 +95,11 @@ static void take_output(struct call *c, const ProtobufCBinaryData *b) {
     if (begins) set_stat(c, &m);
     if (x->only_look) {
         call_feed_stop(c);
-        call_answer_text(c, 200, "application/x-tar", "");
+        call_respond_text(c, 200, "application/x-tar", "");
         return;
     }
     if (begins) {
-        docker_tell(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
+        docker_emit(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
         call_stream(c, "application/x-tar");
     }
     http_write(c->http, x->passed.data, x->passed.len);
@@ -133,10 +133,10 @@ static struct err verdict(const struct archive *x, const struct err *err) {
 
 static void fail(struct call *c, const struct err *why) {
     const struct archive *x = c->data;
-    if (why->code == -ENOENT && !http_is_answered(c->http))
+    if (why->code == -ENOENT && !http_has_responded(c->http))
         call_refuse(c, 404, "Could not find the file %s in container %s: %s", x->request.path,
                     c->name, why->text);
-    else if (why->code == -ENOTDIR && !http_is_answered(c->http))
+    else if (why->code == -ENOTDIR && !http_has_responded(c->http))
         call_refuse(c, 400, "%s", why->text);
     else
         call_fail(c, why);
@@ -146,7 +146,7 @@ static void on_read_over(struct call *c, const struct err *err) {
     const struct err why = verdict(c->data, err);
     if (why.code)
         fail(c, &why);
-    else if (http_is_answered(c->http))
+    else if (http_has_responded(c->http))
         http_end(c->http);
     else
         call_refuse(c, 500, "the container sent no tar archive");
@@ -154,7 +154,7 @@ static void on_read_over(struct call *c, const struct err *err) {
 
 static void read_path(struct call *c) {
     struct archive *x = c->data;
-    x->sieve = need(tree_sieve_new(x->request.path));
+    x->sieve = need(tree_filter_new(x->request.path));
     call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
 }
 
@@ -181,8 +181,8 @@ static void on_write_over(struct call *c, const struct err *err) {
         fail(c, &why);
         return;
     }
-    docker_tell(c, x->found->info, "extract-to-dir", NULL);
-    call_answer_text(c, 200, "text/plain", "");
+    docker_emit(c, x->found->info, "extract-to-dir", NULL);
+    call_respond_text(c, 200, "text/plain", "");
 }
 
 static void write_path(struct call *c) {

@@ -67,13 +67,13 @@ static void on_drained(void *ctx) {
 
 /* LINE is taken. */
 static void say(struct call *c, json_t *line) {
-    if (!http_is_answered(c->http)) http_stream(c->http, 200, "application/json", on_drained);
-    docker_say(c, line);
+    if (!http_has_responded(c->http)) http_stream(c->http, 200, "application/json", on_drained);
+    docker_write_progress(c, line);
 }
 
 static void say_text(struct call *c, const char *text) {
     const struct building *b = c->data;
-    if (*text && !shape_flag(b->wish, "q")) say(c, json_pack("{s:s}", "stream", text));
+    if (*text && !schema_flag(b->wish, "q")) say(c, json_pack("{s:s}", "stream", text));
 }
 
 static void say_image(struct call *c) {
@@ -83,7 +83,7 @@ static void say_image(struct call *c) {
     size_t i;
     if (json_array_size(json_object_get(b->wish, "cachefrom")))
         say_text(c, "[Warning] cachefrom has no effect: Buildah uses its own cache\n");
-    if (shape_flag(b->wish, "q")) {
+    if (schema_flag(b->wish, "q")) {
         say(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
     } else {
         say(c, json_pack("{s:{s:s}}", "aux", "ID", digest));
@@ -105,7 +105,7 @@ static void drop_name(struct call *c) {
 static void say_failure(struct call *c, const char *line) {
     const char *from = str_starts(line, "orlop: ") ? line + strlen("orlop: ") : line;
     auto_free char *text = need(mem_strndup(from, strcspn(from, "\n")));
-    if (!http_is_answered(c->http)) {
+    if (!http_has_responded(c->http)) {
         call_refuse(c, 500, "%s", text);
         return;
     }
@@ -123,14 +123,14 @@ static void finish(struct building *b) {
         say_failure(c, b->last.len  ? buf_str(&b->last)
                        : b->verdict ? "the build failed"
                                     : "the builder exited unexpectedly");
-    } else if (shape_flag(b->wish, "prune")) {
-        call_answer(c, 200,
-                    json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
+    } else if (schema_flag(b->wish, "prune")) {
+        call_respond(
+            c, 200, json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
     } else {
         say_text(c, buf_str(&b->last));
         q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
-        call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                 &b->image);
+        call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                     &b->image);
         call_then(c, b->unnamed ? drop_name : say_image);
     }
 }
@@ -138,7 +138,7 @@ static void finish(struct building *b) {
 /* Without it, what fails before the first step has a status of its own. */
 static bool is_greeting(const struct building *b) {
     const char *colon = strrchr(b->line.data, ':');
-    return !http_is_answered(b->call->http) && colon && str_eq(colon, ": building\n");
+    return !http_has_responded(b->call->http) && colon && str_eq(colon, ": building\n");
 }
 
 /* Orlop's own lines are held back until the next: the last one is the error, which a client prints itself. */
@@ -220,7 +220,7 @@ static struct building *begin(struct call *c, json_t *wish) {
     auto_free char *text = need(json_dumps(wish, JSON_COMPACT));
     uint32_t n = (uint32_t) strlen(text);
     *b = (struct building){.call = c, .fd = fd, .wish = wish};
-    buf_init(&b->up, 2 * BUILDER_WISH_MAX);
+    buf_init(&b->up, 2 * BUILDER_OPTIONS_MAX);
     buf_init(&b->line, LINE_MAX_BYTES);
     buf_init(&b->last, LINE_MAX_BYTES);
     (void) buf_add(&b->up, &n, sizeof n);
@@ -237,10 +237,10 @@ void docker_build(struct call *c) {
     struct strv query = {0};
     struct err err = {0};
     json_t *logins = docker_read_header(c, "X-Registry-Config");
-    if (http_is_answered(c->http)) return;
+    if (http_has_responded(c->http)) return;
     http_query_all(c->http, &query);
     char *ours = docker_unnamed(c);
-    json_t *wish = docker_build_wish(&query, logins, ours, &err);
+    json_t *wish = docker_build_options(&query, logins, ours, &err);
     strv_fini(&query);
     json_decref(logins);
     if (!wish) call_fail(c, &err);
@@ -256,11 +256,11 @@ void docker_prune_builds(struct call *c) {
     const char *keep = http_query(c->http, "keep-storage");
     json_t *filters = call_filters(c, ",label,label!,until,");
     if (!filters) return;
-    bool whole = route_flag(http_query(c->http, "all"), false) && !json_object_size(filters) &&
-                 !route_flag(keep, false);
+    bool whole = endpoint_flag(http_query(c->http, "all"), false) && !json_object_size(filters) &&
+                 !endpoint_flag(keep, false);
     json_decref(filters);
     if (whole)
         (void) begin(c, json_pack("{s:b}", "prune", 1));
     else
-        call_answer(c, 200, json_pack("{s:n, s:i}", "CachesDeleted", "SpaceReclaimed", 0));
+        call_respond(c, 200, json_pack("{s:n, s:i}", "CachesDeleted", "SpaceReclaimed", 0));
 }

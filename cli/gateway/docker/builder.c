@@ -29,11 +29,11 @@ enum { PEER = 3 }; /* the socket, in a builder */
 /* NULL: ERR says why not. */
 static json_t *read_wish(struct err *err) {
     uint32_t n = 0;
-    bool fits = fd_read_full(PEER, &n, sizeof n) == sizeof n && n <= BUILDER_WISH_MAX;
+    bool fits = fd_read_full(PEER, &n, sizeof n) == sizeof n && n <= BUILDER_OPTIONS_MAX;
     auto_free char *text = need(mem_zalloc(fits ? n + 1 : 1));
     json_t *sent = fits && fd_read_full(PEER, text, n) == (ssize_t) n ? json_loads(text, 0, NULL)
                                                                       : NULL,
-           *wish = shape_read(sent, docker_build_shape, err);
+           *wish = schema_validate(sent, docker_build_schema, err);
     json_decref(sent);
     return wish;
 }
@@ -42,7 +42,7 @@ static int unpack_from(int in, const char *to, struct err *err) {
     const struct tree_unpack how = {.in = in, .root = -1, .to = to, .into = true};
     size_t left_out = 0;
     int r = tree_unpack(&how, &left_out, err);
-    if (r == 0) tree_tell_left_out(left_out, PEER);
+    if (r == 0) tree_warn_skipped(left_out, PEER);
     return r;
 }
 
@@ -129,7 +129,7 @@ void builder_run(const struct paths *paths, char *orlop) {
     if (fcntl(PEER, F_SETFD, FD_CLOEXEC) < 0) _exit(EXIT_FAILURE);
     json_t *wish = read_wish(&err);
     int r = wish ? 0 : -EINVAL;
-    if (shape_flag(wish, "prune"))
+    if (schema_flag(wish, "prune"))
         well = (r = build_cache_remove(paths, &freed, &err)) == 0;
     else if (wish)
         r = build(wish, paths, orlop, &well, &err);

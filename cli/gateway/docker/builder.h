@@ -12,7 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/base/paths.h"
 
-enum { BUILDER_WISH_MAX = 1 << 20, BUILDER_FAILED = -1 };
+enum { BUILDER_OPTIONS_MAX = 1 << 20, BUILDER_FAILED = -1 };
 
 /* The worker's side: a socket to a new builder, or a negative errno. */
 must_use int builder_call(int door);

@@ -70,7 +70,8 @@ static void tell(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call 
     Orlop__AppLifeRequest q;
     Orlop__RequestId id;
     order_for(c, verb, &q, &id);
-    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &x->told);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                 &x->told);
     call_then(c, next);
 }
 
@@ -104,13 +105,13 @@ static void answer(struct call *c) {
         arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
     x->paused = false;
     if (!x->why.code && m)
-        docker_tell(c, x->found->info, "commit", json_pack("{s:s}", "imageID", m->digest));
+        docker_emit(c, x->found->info, "commit", json_pack("{s:s}", "imageID", m->digest));
     if (x->why.code)
         call_fail(c, &x->why);
     else if (!m || !*m->digest)
         call_refuse(c, 500, "malformed response from the scheduler");
     else
-        call_answer(c, 201, json_pack("{s:s}", "Id", m->digest));
+        call_respond(c, 201, json_pack("{s:s}", "Id", m->digest));
 }
 
 static void unpause(struct call *c) {
@@ -165,10 +166,10 @@ static void begin_archive(struct call *c) {
     q.name = x->name;
     create_set(x->config, "rootfs",
                json_pack("{s:s, s:[s]}", "type", "layers", "diff_ids", x->digest));
-    docker_member_add(&x->out, "config.json", json_incref(x->config));
-    docker_member_add(&x->out, "manifest.json",
-                      json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
-    docker_member_begin(&x->out, "layer.tar", x->bytes);
+    docker_tar_add(&x->out, "config.json", json_incref(x->config));
+    docker_tar_add(&x->out, "manifest.json",
+                   json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
+    docker_tar_begin(&x->out, "layer.tar", x->bytes);
     c->writable = pass_on;
     call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_made, finish);
     if (c->feed) read_files(c);
@@ -176,7 +177,7 @@ static void begin_archive(struct call *c) {
 
 static void end_archive(struct call *c) {
     struct commit *x = c->data;
-    docker_member_end(&x->out, x->bytes);
+    docker_tar_end(&x->out, x->bytes);
     x->last = true;
     pass_on(c);
 }
@@ -292,8 +293,8 @@ static void await_pause(struct call *c) {
     q.task = x->found->info->task;
     q.hold_ms = PAUSE_HOLD_MS;
     q.seen_mark = x->now ? x->now->mark : 0;
-    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-             &x->now);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                 &x->now);
     call_then(c, await_pause);
 }
 
@@ -317,13 +318,13 @@ void docker_read_changes(struct call *c, struct strv *ret) {
 }
 
 /* The last row is the query, which dockerode sends in the body, too. */
-static const struct shape nothing = {"", SHAPE_OBJECT, NULL};
-static const struct shape body_shape[] = {
-    {"User WorkingDir StopSignal", SHAPE_TEXT, NULL},
-    {"Cmd Entrypoint Env", SHAPE_TEXTS, NULL},
-    {"Labels", SHAPE_PAIRS, NULL},
-    {"ExposedPorts Volumes", SHAPE_MAP, &nothing},
-    {"container repo tag comment author pause changes", SHAPE_ANY, NULL},
+static const struct schema nothing = {"", SCHEMA_OBJECT, NULL};
+static const struct schema body_shape[] = {
+    {"User WorkingDir StopSignal", SCHEMA_TEXT, NULL},
+    {"Cmd Entrypoint Env", SCHEMA_TEXTS, NULL},
+    {"Labels", SCHEMA_PAIRS, NULL},
+    {"ExposedPorts Volumes", SCHEMA_MAP, &nothing},
+    {"container repo tag comment author pause changes", SCHEMA_ANY, NULL},
     {0}};
 
 static void add_body(json_t *config, json_t *body) {
@@ -374,7 +375,7 @@ static void make_config(struct call *c) {
                 docker_pairs(s->labels, s->n_labels));
     add_missing(json_object_get(x->config, "config"), "ExposedPorts", docker_exposed(s));
     add_origin(x->config, x->found->info);
-    x->paused = route_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
+    x->paused = endpoint_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
     if (x->paused)
         tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
     else
@@ -386,7 +387,8 @@ static void ask_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     c->kind = NULL;
     q.name = x->found->info->image_digest;
-    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &x->image);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                 &x->image);
     call_then(c, make_config);
 }
 

@@ -32,7 +32,7 @@ struct look {
     /* Of a list. */
     const Orlop__TaskListAnswer *tasks; /* where all are needed at once */
     struct docker_index index;
-    struct sieve sieve;
+    struct list_filter sieve;
     struct buf text;   /* that the client has not been given */
     uint32_t n, limit; /* listed so far; 0: all */
     bool sizes;
@@ -57,9 +57,9 @@ static struct look *begin(struct call *c) {
 
 static void ask_around(struct call *c, struct look *l) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    docker_ask_networks(c, &l->networks);
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-             &l->volumes);
+    docker_fetch_networks(c, &l->networks);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &l->volumes);
 }
 
 /* --- sizes ------------------------------------------------------------------------------------- */
@@ -71,10 +71,10 @@ static void ask_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *ta
     for (; q.n_tasks < n; q.n_tasks++) q.tasks[q.n_tasks] = tasks[q.n_tasks]->task;
     q.sizes = true;
     if (!q.n_tasks) return;
-    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-             &l->usage);
-    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &orlop__image_list_answer__descriptor,
-             &l->images);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &l->usage);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &orlop__image_list_answer__descriptor,
+                 &l->images);
 }
 
 struct sizes {
@@ -117,7 +117,7 @@ static void write_some(struct look *l, const Orlop__TaskListAnswer *some) {
     struct dump d = {.to = &l->text};
     for (size_t i = 0; i < some->n_tasks && !is_full(l); i++) {
         const Orlop__TaskInfo *t = some->tasks[i];
-        if (!sieve_passes(&l->sieve, t)) continue;
+        if (!list_filter_matches(&l->sieve, t)) continue;
         dump_raw(&d, l->n++ ? ",{" : "{");
         docker_write_listed(&d, t, &l->index);
         if (l->usage) {
@@ -134,7 +134,7 @@ static void write_some(struct look *l, const Orlop__TaskListAnswer *some) {
 
 static void pass_on(struct call *c) {
     struct look *l = c->data;
-    if (!http_is_answered(c->http)) call_stream(c, "application/json");
+    if (!http_has_responded(c->http)) call_stream(c, "application/json");
     if (buf_error(&l->text)) http_break(c->http);
     http_write(c->http, l->text.data, l->text.len);
     buf_reset(&l->text);
@@ -145,11 +145,11 @@ static void end_list(struct call *c, const struct err *err) {
     (void) buf_puts(&l->text, "]\n");
     if (err->code) {
         call_fail(c, err);
-    } else if (http_is_answered(c->http)) {
+    } else if (http_has_responded(c->http)) {
         pass_on(c);
         http_end(c->http);
     } else {
-        http_answer(c->http, 200, "application/json", &l->text);
+        http_respond(c->http, 200, "application/json", &l->text);
     }
 }
 
@@ -208,13 +208,14 @@ static void ask_tasks(struct call *c) {
     q.containers = true;
     q.all = l->sieve.ended;
     docker_index_init(&l->index, l->networks, l->volumes);
-    buf_init(&l->text, HTTP_ANSWER_MAX);
+    buf_init(&l->text, HTTP_RESPONSE_MAX);
     (void) buf_putc(&l->text, '[');
     if (!l->sizes && !l->then) {
         call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_some, end_list);
         return;
     }
-    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &l->tasks);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                 &l->tasks);
     call_then(c, measure);
 }
 
@@ -233,7 +234,8 @@ static void ask_container(struct call *c, const char *name, const Orlop__TaskIns
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = call_text(c, name + (*name == '/'));
     q.any_beginning = true;
-    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor, ret);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                 ret);
 }
 
 static void ask_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
@@ -244,10 +246,10 @@ static void ask_image(struct call *c, const char *name, const Orlop__ImageInfo *
 }
 
 /* Older clients have `before` and `since` in the query. */
-static void ask_named(struct call *c, struct sieve *s) {
-    const char *before = route_first(s->filters, "before"),
-               *since = route_first(s->filters, "since"),
-               *image = route_first(s->filters, "ancestor");
+static void ask_named(struct call *c, struct list_filter *s) {
+    const char *before = endpoint_first(s->filters, "before"),
+               *since = endpoint_first(s->filters, "since"),
+               *image = endpoint_first(s->filters, "ancestor");
     if (!before) before = http_query(c->http, "before");
     if (!since) since = http_query(c->http, "since");
     if (!str_empty(before)) ask_container(c, before, &s->before);
@@ -278,9 +280,9 @@ void docker_list_containers(struct call *c) {
         call_refuse(c, 400, "invalid limit '%s'", limit);
         return;
     }
-    l->sieve.ended = route_flag(http_query(c->http, "all"), false) || l->limit ||
+    l->sieve.ended = endpoint_flag(http_query(c->http, "all"), false) || l->limit ||
                      json_object_get(f, "status") || json_object_get(f, "exited");
-    l->sizes = route_flag(http_query(c->http, "size"), false);
+    l->sizes = endpoint_flag(http_query(c->http, "size"), false);
     ask_named(c, &l->sieve);
     ask_around(c, l);
     call_then(c, ask_tasks);
@@ -306,23 +308,23 @@ static void keep_image(struct orlop *o, const char *digest, const Orlop__ImageIn
 static void answer_one(struct call *c) {
     struct look *l = c->data;
     const Orlop__TaskInfo *t = l->one->info;
-    const struct docker_around x = {.app = l->spec ? l->spec->app : NULL,
-                                    .volumes = l->volumes,
-                                    .networks = l->networks->networks,
-                                    .n_networks = l->networks->n_networks,
-                                    .api = true};
+    const struct docker_related x = {.app = l->spec ? l->spec->app : NULL,
+                                     .volumes = l->volumes,
+                                     .networks = l->networks->networks,
+                                     .n_networks = l->networks->n_networks,
+                                     .api = true};
     index_sizes(l);
     if (l->image) keep_image(c->orlop, t->image_digest, l->image);
     json_t *j =
-        docker_whole_container(l->one, &x, json_object_get(c->orlop->images, t->image_digest));
+        docker_container_full(l->one, &x, json_object_get(c->orlop->images, t->image_digest));
     if (l->usage) {
         struct sizes s = sizes_of(l, t);
         create_set(j, "SizeRw", json_integer((json_int_t) s.own));
         create_set(j, "SizeRootFs", json_integer((json_int_t) s.with_image));
     }
-    create_set(j, "ExecIDs", docker_exec_ids(c->orlop, shape_text(j, "Id")));
+    create_set(j, "ExecIDs", docker_exec_ids(c->orlop, schema_text(j, "Id")));
     if (c->orlop->of_service) draining_show(t, j);
-    call_answer(c, 200, j);
+    call_respond(c, 200, j);
 }
 
 static void ask_its_spec(struct call *c) {
@@ -330,10 +332,11 @@ static void ask_its_spec(struct call *c) {
     Orlop__TaskInfo *t = l->one->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = t->app;
-    call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &l->spec);
+    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                          &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
         ask_image(c, t->image_digest, &l->image);
-    if (route_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);
+    if (endpoint_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);
     call_then(c, answer_one);
 }
 

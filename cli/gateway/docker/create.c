@@ -78,9 +78,9 @@ static void name_app(const char *from, char ret[static CHECK_NAME_MAX + 1]) {
 static void say_id(struct call *c) {
     const struct new *n = c->data;
     const Orlop__TaskInfo *t = n->made->info;
-    call_answer(c, 201,
-                json_pack("{s:s, s:O}", "Id", container_id(t->container, t->task), "Warnings",
-                          n->warnings));
+    call_respond(c, 201,
+                 json_pack("{s:s, s:O}", "Id", container_id(t->container, t->task), "Warnings",
+                           n->warnings));
 }
 
 static void find_made(struct call *c) {
@@ -92,8 +92,8 @@ static void find_made(struct call *c) {
         return;
     }
     q.task = n->name;
-    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-             &n->made);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                 &n->made);
     call_then(c, say_id);
 }
 
@@ -152,7 +152,7 @@ static bool has_network_ids(const json_t *body) {
     json_object_foreach(endpoints_of(body), key, each) {
         if (docker_may_be_id(key)) return true;
     }
-    return docker_may_be_id(shape_text(json_object_get(body, "HostConfig"), "NetworkMode"));
+    return docker_may_be_id(schema_text(json_object_get(body, "HostConfig"), "NetworkMode"));
 }
 
 static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
@@ -160,7 +160,7 @@ static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
     const char *key;
     if (host)
         create_set(host, "NetworkMode",
-                   json_string(docker_network_named(all, shape_text(host, "NetworkMode"))));
+                   json_string(docker_network_named(all, schema_text(host, "NetworkMode"))));
     json_object_foreach(endpoints_of(body), key, each) {
         create_set(named, docker_network_named(all, key), json_incref(each));
     }
@@ -171,10 +171,10 @@ static json_t *show_others(const struct new *n) {
     json_t *all = need(json_object());
     for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
         if (!o->found || !o->spec) continue;
-        const struct docker_around x = {.app = o->spec->app};
+        const struct docker_related x = {.app = o->spec->app};
         json_t *doc = o->image ? json_loads(o->image->config_json, 0, NULL) : NULL;
         create_set(all, o->word,
-                   docker_whole_container(o->found, &x, json_object_get(doc, "config")));
+                   docker_container_full(o->found, &x, json_object_get(doc, "config")));
         json_decref(doc);
     }
     return all;
@@ -189,7 +189,7 @@ static bool is_for(const char *platform, const Orlop__ImageInfo *m) {
 
 static void make(struct call *c) {
     struct new *n = c->data;
-    const char *image = shape_text(c->body, "Image"), *platform = http_query(c->http, "platform");
+    const char *image = schema_text(c->body, "Image"), *platform = http_query(c->http, "platform");
     if (n->taken) {
         const Orlop__TaskInfo *t = n->taken->info;
         call_refuse(c, 409,
@@ -207,11 +207,11 @@ static void make(struct call *c) {
     if (!docker_check_cpus(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
     json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
     json_t *others = show_others(n);
-    const struct docker_wish wish = {.container = n->name,
-                                     .app = n->app,
-                                     .image = json_object_get(document, "config"),
-                                     .others = others,
-                                     .now_ms = clock_unix_ms()};
+    const struct docker_create_options wish = {.container = n->name,
+                                               .app = n->app,
+                                               .image = json_object_get(document, "config"),
+                                               .others = others,
+                                               .now_ms = clock_unix_ms()};
     struct err err = {0};
     if (n->networks) name_networks(c->body, n->networks);
     int r = docker_create(c->body, &wish, &c->arena, &n->wanted, n->warnings, &err);
@@ -235,8 +235,8 @@ static void ask_their_apps(struct call *c) {
         image.name = o->found->info->image_digest;
         call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &orlop__image_info__descriptor,
                  &o->image, &o->no_image);
-        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                    &o->spec);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
+                              &orlop__app_spec_answer__descriptor, &o->spec);
     }
     call_then(c, make);
 }
@@ -253,8 +253,8 @@ static bool ask_others(struct call *c) {
         o->word = q.task = call_text(c, word);
         q.task += *word == '/';
         q.any_beginning = true;
-        call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                    &orlop__task_inspect_answer__descriptor, &o->found);
+        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                              &orlop__task_inspect_answer__descriptor, &o->found);
     }
     json_decref(words);
     if (!few)
@@ -275,8 +275,8 @@ void docker_create_container(struct call *c) {
     const char *name = http_query(c->http, "name");
     c->fini = fini;
     n->warnings = need(json_array());
-    if (!call_body(c, create_shape)) return;
-    const char *image = shape_text(c->body, "Image");
+    if (!call_body(c, create_schema)) return;
+    const char *image = schema_text(c->body, "Image");
     if (str_empty(image)) {
         call_refuse(c, 400, "Config.Image is required");
         return;
@@ -286,17 +286,17 @@ void docker_create_container(struct call *c) {
     name_app(str_empty(name) ? image : name, n->app);
     snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
     if (!ask_others(c)) return;
-    if (has_network_ids(c->body)) docker_ask_networks(c, &n->networks);
-    docker_ask_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
+    if (has_network_ids(c->body)) docker_fetch_networks(c, &n->networks);
+    docker_fetch_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
     Orlop__TaskInspectRequest who = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     who.task = n->name;
     q.name = need(arena_strdup(&c->arena, image));
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &who.base, &orlop__task_inspect_answer__descriptor,
-                &n->taken);
-    call_ask_if(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                &n->image);
-    call_ask_if(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                &n->inspected);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &who.base,
+                          &orlop__task_inspect_answer__descriptor, &n->taken);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                          &n->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                          &n->inspected);
     call_then(c, ask_their_apps);
 }

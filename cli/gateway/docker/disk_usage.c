@@ -23,16 +23,16 @@ static void fini(struct call *c) {
 }
 
 static void add_user(json_t *users, const char *of) {
-    create_set(users, of, json_integer(shape_integer(users, of) + 1));
+    create_set(users, of, json_integer(schema_integer(users, of) + 1));
 }
 
 json_t *docker_count_users(const json_t *containers) {
     json_t *users = need(json_object()), *each, *mount;
     size_t i, k;
     json_array_foreach(containers, i, each) {
-        add_user(users, shape_text(each, "ImageID"));
+        add_user(users, schema_text(each, "ImageID"));
         json_array_foreach(json_object_get(each, "Mounts"), k, mount) {
-            add_user(users, shape_text(mount, "Name"));
+            add_user(users, schema_text(mount, "Name"));
         }
     }
     return users;
@@ -57,14 +57,14 @@ static void answer(struct call *c) {
         json_t *j = docker_volume(v);
         create_set(j, "UsageData",
                    json_pack("{s:I, s:I}", "Size", *v->path ? (json_int_t) v->size_bytes : -1,
-                             "RefCount", shape_integer(r->users, v->name)));
+                             "RefCount", schema_integer(r->users, v->name)));
         create_push(volumes, j);
     }
     json_t *all = need(json_pack("{s:I, s:o, s:O, s:o, s:n}", "LayersSize",
                                  (json_int_t) r->usage->bytes, "Images", images, "Containers",
                                  r->containers, "Volumes", volumes, "BuildCache"));
     keep_wanted(c, all);
-    call_answer(c, 200, all);
+    call_respond(c, 200, all);
 }
 
 static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeListAnswer *volumes) {
@@ -75,12 +75,12 @@ static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeLi
         .containers = containers, .users = docker_count_users(containers), .volumes = volumes};
     c->fini = fini;
     measured.sizes = true;
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &measured.base, &orlop__volume_list_answer__descriptor,
-             &r->volumes);
-    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-             &r->images);
-    call_ask(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
-             &r->usage);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured.base,
+                 &orlop__volume_list_answer__descriptor, &r->volumes);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &r->images);
+    call_request(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
+                 &r->usage);
     call_then(c, answer);
 }
 

@@ -3,7 +3,7 @@
 
 #include "proto/base/str.h"
 
-const char *const docker_headers[][2] = {{"Api-Version", ROUTE_VERSION},
+const char *const docker_headers[][2] = {{"Api-Version", ENDPOINT_VERSION},
                                          {"Docker-Experimental", "false"},
                                          {"Builder-Version", "1"}, /* not BuildKit's gRPC */
                                          {"Ostype", "linux"},
@@ -80,7 +80,7 @@ static const struct function {
     {"GET", "/events", docker_follow_events, NULL},
     {"GET", "/system/df", docker_show_usage, NULL},
     {"POST", "/auth", docker_login, NULL},
-    {"GET", "/distribution/*/json", docker_ask_registry, NULL},
+    {"GET", "/distribution/*/json", docker_query_registry, NULL},
     {"POST", "/build", docker_build, NULL},
     {"POST", "/build/prune", docker_prune_builds, NULL},
     {"POST", "/build/cancel", NULL, "disconnect to cancel a build"},
@@ -119,16 +119,16 @@ static const struct function {
 };
 
 static const struct function *find(const char *method, const char *path,
-                                   char name[static ROUTE_NAME_MAX]) {
+                                   char name[static ENDPOINT_NAME_MAX]) {
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
-        if (str_eq(functions[i].method, method) && route_fits(functions[i].path, path, name))
+        if (str_eq(functions[i].method, method) && endpoint_matches(functions[i].path, path, name))
             return &functions[i];
     return NULL;
 }
 
 bool docker_streams(const char *method, const char *path) {
-    char name[ROUTE_NAME_MAX];
-    const char *rest = route_path(path, NULL);
+    char name[ENDPOINT_NAME_MAX];
+    const char *rest = endpoint_path(path, NULL);
     const struct function *f = rest ? find(method, rest, name) : NULL;
     return f && (f->handler == docker_build || f->handler == docker_load_images ||
                  f->handler == docker_create_image || f->handler == docker_write_archive);
@@ -136,7 +136,7 @@ bool docker_streams(const char *method, const char *path) {
 
 static void refuse_path(struct call *c) {
     struct err err = {0};
-    const char *path = route_path(http_path(c->http), &err);
+    const char *path = endpoint_path(http_path(c->http), &err);
     if (path)
         call_refuse(c, 404, "page not found");
     else
@@ -144,15 +144,15 @@ static void refuse_path(struct call *c) {
 }
 
 static void refuse_function(struct call *c) {
-    char name[ROUTE_NAME_MAX];
-    const char *path = route_path(http_path(c->http), NULL);
+    char name[ENDPOINT_NAME_MAX];
+    const char *path = endpoint_path(http_path(c->http), NULL);
     const struct function *f = find(http_method(c->http), path, name);
     call_refuse(c, 501, "not supported by Orlop's Docker API: %s", f->instead);
 }
 
 void docker_serve(void *orlop, struct http_request *http) {
-    char name[ROUTE_NAME_MAX] = "";
-    const char *path = route_path(http_path(http), NULL);
+    char name[ENDPOINT_NAME_MAX] = "";
+    const char *path = endpoint_path(http_path(http), NULL);
     const struct function *f = path ? find(http_method(http), path, name) : NULL;
     call_begin(orlop, http, name, !f ? refuse_path : f->handler ? f->handler : refuse_function);
 }

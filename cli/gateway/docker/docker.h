@@ -21,8 +21,8 @@ void docker_info(struct call *c);
 void docker_plugins(struct call *c);
 void docker_plugin(struct call *c);
 /* Fetches the node list into *RET if HOST, a `HostConfig`, sets CPUs; otherwise *RET is NULL. */
-void docker_ask_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
-                     struct err *why);
+void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
+                       struct err *why);
 /* Sends an error and returns false if NODE ("": every node) has too few CPUs. */
 must_use bool docker_check_cpus(struct call *c, const json_t *host,
                                 const Orlop__NodeListAnswer *all, const char *node);
@@ -40,8 +40,8 @@ void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret)
 /* events.c, logs.c */
 void docker_follow_events(struct call *c);
 /* Emit a worker-generated container event. TAKE MORE (attributes, or NULL). ACTOR is from docker_actor. */
-void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more);
-void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more);
+void docker_emit(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more);
+void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, json_t *more);
 void docker_read_logs(struct call *c);
 /* Serves `attach` with `logs`, or for a second client. Takes over C's `data` and `fini`. */
 void docker_attach_logs(struct call *c, bool follow);
@@ -115,11 +115,11 @@ void docker_prune_volumes(struct call *c);
 
 /* registry.c */
 void docker_login(struct call *c);
-void docker_ask_registry(struct call *c);
+void docker_query_registry(struct call *c);
 void docker_pull_image(struct call *c);
 void docker_push_image(struct call *c);
 /* Writes a JSON progress line. TAKES LINE. */
-void docker_say(struct call *c, json_t *line);
+void docker_write_progress(struct call *c, json_t *line);
 /* Decodes a base64 JSON header as a new reference. NULL if absent, or after sending an error response. */
 json_t *docker_read_header(struct call *c, const char *name);
 /* Reads `X-Registry-Auth` for IMAGE's registry; *RET is NULL if absent. False: an error response was sent. */
@@ -162,7 +162,7 @@ void docker_remove_volume(struct call *c);
 void docker_list_images(struct call *c);
 void docker_inspect_image(struct call *c);
 void docker_show_history(struct call *c);
-void docker_ask_networks(struct call *c, const Orlop__NetworkListAnswer **ret); /* all */
+void docker_fetch_networks(struct call *c, const Orlop__NetworkListAnswer **ret); /* all */
 void docker_list_networks(struct call *c);
 void docker_inspect_network(struct call *c);
 void docker_list_volumes(struct call *c);

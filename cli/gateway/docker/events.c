@@ -37,30 +37,30 @@ bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
 /* The filters `container`, `network` and `volume` are each for events of that type alone. */
 static bool is_about(const json_t *f, const char *kind, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor");
-    if (!str_eq(shape_text(m, "Type"), kind)) return !json_object_get(f, kind);
-    return route_allows(f, kind, shape_text(json_object_get(actor, "Attributes"), "name")) ||
-           route_allows_beginning(f, kind, shape_text(actor, "ID"));
+    if (!str_eq(schema_text(m, "Type"), kind)) return !json_object_get(f, kind);
+    return endpoint_allows(f, kind, schema_text(json_object_get(actor, "Attributes"), "name")) ||
+           endpoint_allows_beginning(f, kind, schema_text(actor, "ID"));
 }
 
 static bool is_of_image(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
-    bool image = str_eq(shape_text(m, "Type"), "image");
-    return !json_object_get(f, "image") || route_allows(f, "image", shape_text(actor, "ID")) ||
-           route_allows_image(f, "image", shape_text(more, image ? "name" : "image"));
+    bool image = str_eq(schema_text(m, "Type"), "image");
+    return !json_object_get(f, "image") || endpoint_allows(f, "image", schema_text(actor, "ID")) ||
+           endpoint_allows_image(f, "image", schema_text(more, image ? "name" : "image"));
 }
 
 /* "health_status: healthy" is meant by "health_status", too. */
 static bool is_action(const json_t *f, const char *action) {
     auto_free char *bare = need(mem_strndup(action, strcspn(action, ":")));
-    return route_allows(f, "event", action) || route_allows(f, "event", bare);
+    return endpoint_allows(f, "event", action) || endpoint_allows(f, "event", bare);
 }
 
 static bool is_meant(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
-    return route_allows(f, "type", shape_text(m, "Type")) && route_allows(f, "scope", "local") &&
-           is_action(f, shape_text(m, "Action")) && is_about(f, "container", m) &&
-           is_about(f, "network", m) && is_about(f, "volume", m) && is_of_image(f, m) &&
-           route_allows_labels(f, more);
+    return endpoint_allows(f, "type", schema_text(m, "Type")) &&
+           endpoint_allows(f, "scope", "local") && is_action(f, schema_text(m, "Action")) &&
+           is_about(f, "container", m) && is_about(f, "network", m) && is_about(f, "volume", m) &&
+           is_of_image(f, m) && endpoint_allows_labels(f, more);
 }
 
 static void write_message(const struct events *ev, const json_t *m) {
@@ -75,13 +75,13 @@ static void write_own(struct events *ev, int64_t before_ns) {
     uint64_t first = o->n_told - json_array_size(o->told);
     for (ev->next = ev->next > first ? ev->next : first; ev->next < o->n_told; ev->next++) {
         const json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
-        int64_t ns = shape_integer(m, "timeNano");
+        int64_t ns = schema_integer(m, "timeNano");
         if (ns >= before_ns) return;
         if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns)) write_message(ev, m);
     }
 }
 
-void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
+void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
     if (!o->told) o->told = need(json_array());
     if (json_array_size(o->told) == TOLD_MAX) (void) json_array_remove(o->told, 0);
     create_push(o->told, docker_actor_message(actor, action, more, clock_unix_ns()));
@@ -89,9 +89,9 @@ void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, js
     list_each (it, &o->readers) write_own(list_entry(it, struct events, link), INT64_MAX);
 }
 
-void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
+void docker_emit(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
     json_t *actor = docker_actor(t);
-    docker_tell_of(c->orlop, actor, action, more);
+    docker_emit_for(c->orlop, actor, action, more);
     json_decref(actor);
 }
 
@@ -152,7 +152,7 @@ static const char known[] = ",container,event,image,label,network,scope,type,vol
 static bool types_are_told(struct call *c, const json_t *filters) {
     static const char *const types[] = {"container", "image", "network", "volume"};
     for (size_t i = 0; i < array_len(types); i++)
-        if (route_allows(filters, "type", types[i])) return true;
+        if (endpoint_allows(filters, "type", types[i])) return true;
     call_refuse(c, 400, "filter 'type': expected container, image, network or volume");
     return false;
 }
@@ -167,8 +167,8 @@ static void go_live(struct call *c) {
 static void await_past(struct call *c) {
     Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
     q.since_unix_ms = INT64_MAX;
-    call_ask(c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor,
-             &((struct events *) c->data)->nothing);
+    call_request(c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor,
+                 &((struct events *) c->data)->nothing);
     call_then(c, go_live);
 }
 

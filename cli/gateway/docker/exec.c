@@ -40,7 +40,7 @@ struct console {
     bool expected; /* and that is done for us */
     bool tty, eof;
     bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
-    struct docker_keys keys; /* of a terminal */
+    struct detach_keys keys; /* of a terminal */
 };
 
 static void free_exec(struct exec *e) {
@@ -70,15 +70,15 @@ static void tell(struct orlop *o, const struct exec *e, const char *what) {
             n += (size_t) snprintf(action + n, sizeof action - n, " %s", json_string_value(word));
     }
     str_make_printable(action, "\n\t");
-    docker_tell_of(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
+    docker_emit_for(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
 }
 
 static void note_end(struct orlop *o, struct exec *e, int code) {
     if (e->ended) return; /* a node may say it again and again */
     e->ended = true;
     e->code = code;
-    docker_tell_of(o, e->actor, "exec_die",
-                   json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
+    docker_emit_for(o, e->actor, "exec_die",
+                    json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
 }
 
 json_t *docker_exec_ids(struct orlop *o, const char *container) {
@@ -86,7 +86,7 @@ json_t *docker_exec_ids(struct orlop *o, const char *container) {
     list_each (it, &o->execs) {
         const struct exec *e = list_entry(it, struct exec, link);
         bool over = e->ended || (e->started && !e->call && !e->follows);
-        if (over || !str_eq(shape_text(e->actor, "ID"), container)) continue;
+        if (over || !str_eq(schema_text(e->actor, "ID"), container)) continue;
         if (!ids) ids = need(json_array());
         create_push(ids, json_string(e->id));
     }
@@ -141,7 +141,7 @@ static bool on_input(void *ctx, const char *data, size_t n) {
         k->eof = true;
     } else if (!k->tty) {
         (void) buf_add(&k->input, data, n); /* a block at a time: it has room */
-    } else if (docker_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
+    } else if (detach_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
         k->streams[0] = false;
         (void) send_waiting(c);
         call_feed_stop(c);
@@ -203,19 +203,19 @@ static void upgrade(struct call *c) {
 
 /* False: it is answered. */
 static bool read_keys(struct call *c, const char *text) {
-    if (docker_keys_read(text, &((struct console *) c->data)->keys)) return true;
+    if (detach_keys_read(text, &((struct console *) c->data)->keys)) return true;
     call_refuse(c, 400, "Invalid detach keys (%.64s) provided", text);
     return false;
 }
 
 /* --- making one -------------------------------------------------------------------------------- */
 
-static const struct shape exec_shape[] = {
-    {"AttachStdin AttachStdout AttachStderr Tty Privileged", SHAPE_FLAG, NULL},
-    {"User WorkingDir DetachKeys", SHAPE_TEXT, NULL},
-    {"Cmd Env", SHAPE_TEXTS, NULL},
+static const struct schema exec_shape[] = {
+    {"AttachStdin AttachStdout AttachStderr Tty Privileged", SCHEMA_FLAG, NULL},
+    {"User WorkingDir DetachKeys", SCHEMA_TEXT, NULL},
+    {"Cmd Env", SCHEMA_TEXTS, NULL},
     /* The start tells the size again; the others are the path's and the start's. */
-    {"ConsoleSize Container Detach", SHAPE_ANY, NULL},
+    {"ConsoleSize Container Detach", SCHEMA_ANY, NULL},
     {0}};
 
 static void keep(struct call *c) {
@@ -241,7 +241,7 @@ static void keep(struct call *c) {
     }
     list_add_head(&c->orlop->execs, &e->link);
     tell(c->orlop, e, "exec_create");
-    call_answer(c, 201, json_pack("{s:s}", "Id", e->id));
+    call_respond(c, 201, json_pack("{s:s}", "Id", e->id));
 }
 
 void docker_make_exec(struct call *c) {
@@ -251,7 +251,7 @@ void docker_make_exec(struct call *c) {
         call_refuse(c, 400, "No exec command specified");
         return;
     }
-    if (!read_keys(c, shape_text(c->body, "DetachKeys"))) return;
+    if (!read_keys(c, schema_text(c->body, "DetachKeys"))) return;
     docker_find_container(c, &k->found);
     call_then(c, keep);
 }
@@ -270,7 +270,7 @@ static char **texts_of(struct call *c, const json_t *config, const char *key, si
 }
 
 static void on_detached(struct call *c) {
-    call_answer_text(c, 200, "application/json", "");
+    call_respond_text(c, 200, "application/json", "");
 }
 
 /* Its client, if it still waits, is answered when it has started, or has not. */
@@ -284,7 +284,7 @@ static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, si
         note_end(e->follows, e, m->exit->code);
         bus_end(s);
     }
-    if (e->call && !http_is_answered(e->call->http)) on_detached(e->call);
+    if (e->call && !http_has_responded(e->call->http)) on_detached(e->call);
     arena_fini(&a);
 }
 
@@ -293,10 +293,10 @@ static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err
     (void) s;
     e->follows->followed--;
     e->follows = NULL;
-    if (e->call && !http_is_answered(e->call->http)) call_fail(e->call, err);
+    if (e->call && !http_has_responded(e->call->http)) call_fail(e->call, err);
 }
 
-/* Not call_ask, which would keep all that the node says, in the room that all calls share. */
+/* Not call_request, which would keep all that the node says, in the room that all calls share. */
 static void on_unfollowed(struct call *c, const uint8_t *body, size_t len) {
     (void) c, (void) body, (void) len;
 }
@@ -328,10 +328,11 @@ static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
 }
 
 /* The last row is what clients such as dockerode send along of their own options. */
-static const struct shape start_shape[] = {{"Detach Tty", SHAPE_FLAG, NULL},
-                                           {"ConsoleSize", SHAPE_ANY, NULL},
-                                           {"hijack stdin stdout stderr stream", SHAPE_FLAG, NULL},
-                                           {0}};
+static const struct schema start_shape[] = {
+    {"Detach Tty", SCHEMA_FLAG, NULL},
+    {"ConsoleSize", SCHEMA_ANY, NULL},
+    {"hijack stdin stdout stderr stream", SCHEMA_FLAG, NULL},
+    {0}};
 
 void docker_start_exec(struct call *c) {
     struct console *k = begin(c);
@@ -342,22 +343,22 @@ void docker_start_exec(struct call *c) {
         return;
     }
     if (!call_body(c, start_shape)) return;
-    if (!read_keys(c, shape_text(e->config, "DetachKeys"))) return;
+    if (!read_keys(c, schema_text(e->config, "DetachKeys"))) return;
     const json_t *size = json_object_get(c->body, "ConsoleSize");
     Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
     q.task = e->task;
     q.argv = texts_of(c, e->config, "Cmd", &q.n_argv);
     q.env = texts_of(c, e->config, "Env", &q.n_env);
-    q.user = call_text(c, shape_text(e->config, "User"));
-    q.cwd = call_text(c, shape_text(e->config, "WorkingDir"));
-    q.privileged = shape_flag(e->config, "Privileged");
-    k->tty = shape_flag(e->config, "Tty");
-    k->streams[0] = shape_flag(e->config, "AttachStdin") && http_wants_upgrade(c->http);
-    k->streams[1] = shape_flag(e->config, "AttachStdout") || k->tty;
-    k->streams[2] = shape_flag(e->config, "AttachStderr");
+    q.user = call_text(c, schema_text(e->config, "User"));
+    q.cwd = call_text(c, schema_text(e->config, "WorkingDir"));
+    q.privileged = schema_flag(e->config, "Privileged");
+    k->tty = schema_flag(e->config, "Tty");
+    k->streams[0] = schema_flag(e->config, "AttachStdin") && http_wants_upgrade(c->http);
+    k->streams[1] = schema_flag(e->config, "AttachStdout") || k->tty;
+    k->streams[2] = schema_flag(e->config, "AttachStderr");
     e->started = true;
     tell(c->orlop, e, "exec_start");
-    if (shape_flag(c->body, "Detach")) {
+    if (schema_flag(c->body, "Detach")) {
         detach(c, e, &q);
         return;
     }
@@ -380,19 +381,19 @@ void docker_inspect_exec(struct call *c) {
     }
     json_t *cmd = json_object_get(e->config, "Cmd"), *more = need(json_copy(cmd));
     (void) json_array_remove(more, 0);
-    json_t *process =
-        need(json_pack("{s:O, s:o, s:b, s:b, s:s}", "entrypoint", json_array_get(cmd, 0),
-                       "arguments", more, "tty", shape_flag(e->config, "Tty"), "privileged",
-                       shape_flag(e->config, "Privileged"), "user", shape_text(e->config, "User")));
-    call_answer(c, 200,
-                json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:b, s:b, s:b, s:s, s:o}", "ID", e->id,
-                          "ContainerID", shape_text(e->actor, "ID"), "Running",
-                          e->started && !e->ended, "ExitCode",
-                          e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
-                          "OpenStdin", shape_flag(e->config, "AttachStdin"), "OpenStdout",
-                          shape_flag(e->config, "AttachStdout"), "OpenStderr",
-                          shape_flag(e->config, "AttachStderr"), "CanRemove", 0, "DetachKeys", "",
-                          "ProcessConfig", process));
+    json_t *process = need(
+        json_pack("{s:O, s:o, s:b, s:b, s:s}", "entrypoint", json_array_get(cmd, 0), "arguments",
+                  more, "tty", schema_flag(e->config, "Tty"), "privileged",
+                  schema_flag(e->config, "Privileged"), "user", schema_text(e->config, "User")));
+    call_respond(c, 200,
+                 json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:b, s:b, s:b, s:s, s:o}", "ID", e->id,
+                           "ContainerID", schema_text(e->actor, "ID"), "Running",
+                           e->started && !e->ended, "ExitCode",
+                           e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
+                           "OpenStdin", schema_flag(e->config, "AttachStdin"), "OpenStdout",
+                           schema_flag(e->config, "AttachStdout"), "OpenStderr",
+                           schema_flag(e->config, "AttachStderr"), "CanRemove", 0, "DetachKeys", "",
+                           "ProcessConfig", process));
 }
 
 /* To the terminal of OF; NULL: there is none. */
@@ -410,7 +411,7 @@ static void resize(struct call *c, struct call *of, const char *what, const char
     if (!of || call_send(of, &m.base) < 0)
         call_refuse(c, 409, "%s %s is not running", what, name);
     else
-        call_answer_text(c, 200, "application/json", "");
+        call_respond_text(c, 200, "application/json", "");
 }
 
 void docker_resize_exec(struct call *c) {
@@ -456,8 +457,8 @@ static void await_start(struct call *c) {
     q.task = k->container;
     q.hold_ms = HOLD_MS;
     q.seen_mark = k->seen;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &k->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &k->found);
     call_then(c, look);
 }
 
@@ -484,10 +485,10 @@ static void attach(struct call *c) {
     struct console *k = c->data;
     const Orlop__TaskInfo *t = k->found->info;
     bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
-    bool past = route_flag(http_query(c->http, "logs"), false),
-         follow = route_flag(http_query(c->http, "stream"), !past);
+    bool past = endpoint_flag(http_query(c->http, "logs"), false),
+         follow = endpoint_flag(http_query(c->http, "stream"), !past);
     bool second = runs && !k->streams[0] && console_of(c->orlop, t);
-    docker_tell(c, t, "attach", NULL);
+    docker_emit(c, t, "attach", NULL);
     if (second || (past && (!follow || (t->status && t->status->started_unix_ms)))) {
         attach_to_logs(c, follow);
         return;
@@ -520,12 +521,12 @@ Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
 
 static void on_terminal(struct call *c, const uint8_t *body, size_t len) {
     (void) body, (void) len;
-    if (http_is_answered(c->http)) return;
+    if (http_has_responded(c->http)) return;
     resize(c, c, "container", c->name);
 }
 
 static void on_no_terminal(struct call *c, const struct err *err) {
-    if (http_is_answered(c->http)) return;
+    if (http_has_responded(c->http)) return;
     if (err->code)
         call_fail(c, err);
     else
@@ -553,9 +554,9 @@ void docker_resize_container(struct call *c) {
 
 void docker_attach(struct call *c) {
     struct console *k = begin(c);
-    k->streams[0] = route_flag(http_query(c->http, "stdin"), false);
-    k->streams[1] = route_flag(http_query(c->http, "stdout"), false);
-    k->streams[2] = route_flag(http_query(c->http, "stderr"), false);
+    k->streams[0] = endpoint_flag(http_query(c->http, "stdin"), false);
+    k->streams[1] = endpoint_flag(http_query(c->http, "stdout"), false);
+    k->streams[2] = endpoint_flag(http_query(c->http, "stderr"), false);
     if (!read_keys(c, http_query(c->http, "detachKeys"))) return;
     if (k->streams[0] && !http_wants_upgrade(c->http)) {
         call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");

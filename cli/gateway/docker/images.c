@@ -39,15 +39,16 @@ void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) 
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.name_alone = true;
-    call_ask_if(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
-                need(arena_alloc(&c->arena, sizeof(void *))));
+    call_request_optional(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
+                          &orlop__image_remove_answer__descriptor,
+                          need(arena_alloc(&c->arena, sizeof(void *))));
     call_then(c, next);
 }
 
 /* --- names ------------------------------------------------------------------------------------- */
 
 static void say_tagged(struct call *c) {
-    call_answer_text(c, 201, "text/plain", "");
+    call_respond_text(c, 201, "text/plain", "");
 }
 
 void docker_tag_image(struct call *c) {
@@ -61,8 +62,8 @@ void docker_tag_image(struct call *c) {
     }
     q.name = c->name;
     q.to = docker_image_name(c, to, http_query(c->http, "tag"));
-    call_ask(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &orlop__image_tag_answer__descriptor,
-             &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &orlop__image_tag_answer__descriptor,
+                 &x->answer);
     call_then(c, say_tagged);
 }
 
@@ -76,7 +77,7 @@ json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a) {
 }
 
 static void say_removed(struct call *c) {
-    call_answer(c, 200, docker_removed_images(((struct images *) c->data)->removed));
+    call_respond(c, 200, docker_removed_images(((struct images *) c->data)->removed));
 }
 
 /* Nodes know who runs it. One that is stopped needs it, too. False: it is answered. */
@@ -108,9 +109,9 @@ static void remove_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (x->image && !check_unused(c)) return;
     q.name = c->name;
-    q.force = route_flag(http_query(c->http, "force"), false);
-    call_ask(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
-             &x->removed);
+    q.force = endpoint_flag(http_query(c->http, "force"), false);
+    call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
+                 &x->removed);
     call_then(c, say_removed);
 }
 
@@ -121,11 +122,11 @@ void docker_remove_image(struct call *c) {
     c->kind = "image";
     q.name = c->name;
     all.all = all.containers = true;
-    if (!route_flag(http_query(c->http, "force"), false)) {
-        call_ask_if(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                    &x->image);
-        call_ask(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
-                 &x->containers);
+    if (!endpoint_flag(http_query(c->http, "force"), false)) {
+        call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base,
+                              &orlop__image_info__descriptor, &x->image);
+        call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
+                     &x->containers);
     }
     call_then(c, remove_image);
 }
@@ -133,7 +134,7 @@ void docker_remove_image(struct call *c) {
 /* --- archives ---------------------------------------------------------------------------------- */
 
 static void on_saved(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_is_answered(c->http)) call_stream(c, "application/x-tar");
+    if (!http_has_responded(c->http)) call_stream(c, "application/x-tar");
     http_write(c->http, body, len);
 }
 

@@ -75,11 +75,11 @@ static void say_loaded(struct call *c) {
     const Orlop__ImageInfo *m = ((struct import *) c->data)->image;
     call_stream(c, "application/json");
     for (size_t i = 0; i < m->n_names; i++)
-        docker_say(c,
-                   json_pack("{s:o}", "stream", json_sprintf("Loaded image: %s\n", m->names[i])));
+        docker_write_progress(
+            c, json_pack("{s:o}", "stream", json_sprintf("Loaded image: %s\n", m->names[i])));
     if (!m->n_names)
-        docker_say(c,
-                   json_pack("{s:o}", "stream", json_sprintf("Loaded image ID: %s\n", m->digest)));
+        docker_write_progress(
+            c, json_pack("{s:o}", "stream", json_sprintf("Loaded image ID: %s\n", m->digest)));
     http_end(c->http);
 }
 
@@ -96,7 +96,7 @@ static void say_imported(struct call *c) {
     if (x->why.code)
         call_fail(c, &x->why);
     else
-        call_answer(c, 200, json_pack("{s:s}", "status", x->image->digest));
+        call_respond(c, 200, json_pack("{s:s}", "status", x->image->digest));
 }
 
 static void finish(struct call *c) {
@@ -125,7 +125,7 @@ static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
     ensure(EVP_Digest(text, strlen(text), sum, NULL, EVP_sha256(), NULL) == 1);
     for (size_t i = 0; i < 32; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
     snprintf(name, sizeof name, "blobs/sha256/%s", hex);
-    docker_member_add(to, name, doc);
+    docker_tar_add(to, name, doc);
     return json_pack("{s:s, s:o, s:I}", "mediaType", type, "digest", json_sprintf("sha256:%s", hex),
                      "size", (json_int_t) strlen(text));
 }
@@ -137,11 +137,11 @@ static void write_layout(struct buf *to, const Orlop__ImageInfo *plain, json_t *
                   OCI "manifest.v1+json", "config", add_blob(to, OCI "config.v1+json", config),
                   "layers", "mediaType", OCI "layer.v1.tar", "digest", plain->layers[0], "size",
                   (json_int_t) plain->size_bytes - (json_int_t) strlen(plain->config_json));
-    docker_member_add(to, "index.json",
-                      json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests",
-                                add_blob(to, OCI "manifest.v1+json", manifest)));
-    docker_member_add(to, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0"));
-    docker_member_end(to, 0);
+    docker_tar_add(to, "index.json",
+                   json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests",
+                             add_blob(to, OCI "manifest.v1+json", manifest)));
+    docker_tar_add(to, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0"));
+    docker_tar_end(to, 0);
 }
 
 static void send_layout(struct call *c) {
@@ -185,7 +185,8 @@ static void ask_config(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
-    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &x->plain);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                 &x->plain);
     call_then(c, import_changed);
 }
 

@@ -64,8 +64,8 @@ static void look_again(struct call *c, void (*next)(struct call *c)) {
                     ? PAUSE_HOLD_MS
                     : wait_hold_ms(&o->wait, clock_mono_ms());
     q.seen_mark = o->seen;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &o->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &o->found);
     call_then(c, next);
 }
 
@@ -85,7 +85,8 @@ void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__Wri
     q.app = app;
     q.volumes = volumes;
     q.leave_networks = true;
-    call_ask_if(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, ret);
+    call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                          ret);
 }
 
 static void answer(struct call *c) {
@@ -93,7 +94,7 @@ static void answer(struct call *c) {
     if (o->failure)
         call_refuse(c, 500, "%s", o->failure);
     else
-        call_answer_text(c, 204, "text/plain", "");
+        call_respond_text(c, 204, "text/plain", "");
 }
 
 static bool must_give_up(struct order *o, bool blocked) {
@@ -103,7 +104,7 @@ static bool must_give_up(struct order *o, bool blocked) {
 /* The order is not done for T. Polls again, or responds with what blocks it. */
 static void keep_waiting(struct call *c, const Orlop__TaskInfo *t, void (*next)(struct call *c)) {
     struct order *o = c->data;
-    const char *blocker = life_blocker(o->verb, NULL, t, o->before);
+    const char *blocker = lifecycle_blocker(o->verb, NULL, t, o->before);
     if (must_give_up(o, *blocker != '\0'))
         call_refuse(c, 503, "container %s is blocked: %s", o->name, blocker);
     else
@@ -141,22 +142,22 @@ static void look_at_volumes(struct call *c) {
     pause.task = o->before;
     pause.hold_ms = PAUSE_HOLD_MS;
     pause.seen_mark = CONTAINER_ABSENT;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &pause.base,
-                &orlop__task_inspect_answer__descriptor, &o->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &pause.base,
+                          &orlop__task_inspect_answer__descriptor, &o->found);
     call_then(c, ask_volumes);
 }
 
 static void ask_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-             &((struct order *) c->data)->left);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &((struct order *) c->data)->left);
     call_then(c, look_at_volumes);
 }
 
 static void app_is_removed(struct call *c) {
     struct order *o = c->data;
     o->deadline_ms = clock_mono_ms() + REMOVAL_MS;
-    if (o->volumes && call_removal_is_whole(c))
+    if (o->volumes && call_removal_complete(c))
         ask_volumes(c);
     else
         wait_for_removal(c);
@@ -180,8 +181,8 @@ static void remove_it(struct call *c) {
     q.names = &o->name;
     q.n_names = 1;
     q.verb = o->verb;
-    call_ask_if(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                &o->answer);
+    call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                          &o->answer);
     call_then(c, wait_for_removal);
 }
 
@@ -220,7 +221,8 @@ static void send_order(struct call *c, Orlop__Client client) {
     q.client = client;
     q.has_timeout = o->has_timeout;
     q.timeout_ms = (uint64_t) o->timeout_s * 1000;
-    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                 &o->answer);
     call_then(c, look_first);
 }
 
@@ -258,11 +260,11 @@ static void look(struct call *c) {
     const Orlop__TaskInfo *t = o->found ? o->found->info : NULL;
     /* A signal that does not end it has done its work when it is sent. */
     bool sent = o->verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal;
-    switch (sent ? PROGRESS_DONE : life_look(o->verb, LIFE_STARTED, t, o->before)) {
+    switch (sent ? PROGRESS_DONE : lifecycle_progress(o->verb, LIFECYCLE_STARTED, t, o->before)) {
     case PROGRESS_DONE:
         if (t && sent)
-            docker_tell(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
-        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_tell(c, t, "restart", NULL);
+            docker_emit(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
+        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_emit(c, t, "restart", NULL);
         finish(c);
         break;
     case PROGRESS_FAILED:
@@ -307,14 +309,14 @@ static void note(struct order *o, const Orlop__TaskInfo *t) {
 static void give(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
-    const char *why = life_refusal(o->verb, t, true);
+    const char *why = lifecycle_refusal(o->verb, t, true);
     note(o, t);
-    bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !life_concerns(o->verb, t)) ||
+    bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !lifecycle_applies(o->verb, t)) ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
     if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
         why = "is paused: unpause it instead";
     } else if (idle) {
-        call_answer_text(c, 304, "text/plain", ""); /* it is so already */
+        call_respond_text(c, 304, "text/plain", ""); /* it is so already */
         return;
     }
     if (!why && is_start(o) && docker_is_leaving(t))
@@ -346,21 +348,21 @@ static void look_at_joined(struct call *c) {
         give(c);
     else
         call_refuse(c, 409, "cannot join the namespace of container %s: it is not running",
-                    join_any_container(o->found->spec));
+                    shared_ns_any_container(o->found->spec));
 }
 
 /* Orlop would wait for it. */
 static void ask_joined(struct call *c) {
     struct order *o = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    const char *id = o->found->spec ? join_any_container(o->found->spec) : NULL;
+    const char *id = o->found->spec ? shared_ns_any_container(o->found->spec) : NULL;
     if (!id || !is_start(o)) {
         give(c);
         return;
     }
     q.task = call_text(c, id);
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &o->joined);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &o->joined);
     call_then(c, look_at_joined);
 }
 
@@ -370,7 +372,7 @@ static void order(struct call *c, Orlop__LifeVerb verb) {
     o->verb = verb;
     if (!parse_timeout(c, o)) return;
     struct err err = {0};
-    if (!str_empty(signal) && (o->signal = words_signal(signal, &err)) < 0) {
+    if (!str_empty(signal) && (o->signal = os_signal(signal, &err)) < 0) {
         call_fail(c, &err);
         return;
     }
@@ -418,7 +420,8 @@ static void rename_it(struct call *c) {
     q.n_names = 1;
     q.verb = ORLOP__LIFE_VERB__LIFE_RENAME;
     q.to = o->to;
-    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                 &o->answer);
     call_then(c, answer);
 }
 
@@ -453,13 +456,13 @@ static void begin_removal(struct call *c) {
 }
 
 void docker_remove_container(struct call *c) {
-    if (route_flag(http_query(c->http, "link"), false)) {
+    if (endpoint_flag(http_query(c->http, "link"), false)) {
         docker_remove_link(c);
         return;
     }
     struct order *o = begin(c);
-    o->force = route_flag(http_query(c->http, "force"), false);
-    o->volumes = route_flag(http_query(c->http, "v"), false);
+    o->force = endpoint_flag(http_query(c->http, "force"), false);
+    o->volumes = endpoint_flag(http_query(c->http, "v"), false);
     docker_find_container(c, &o->found);
     call_then(c, begin_removal);
 }

@@ -13,13 +13,13 @@
 #include "proto/base/mem.h"
 
 static bool has_name(const json_t *f, const Orlop__TaskInfo *t) {
-    char name[ROUTE_NAME_MAX];
+    char name[ENDPOINT_NAME_MAX];
     snprintf(name, sizeof name, "/%s", t->name);
-    return route_allows_part(f, "name", name) || route_allows_part(f, "name", t->name);
+    return endpoint_allows_part(f, "name", name) || endpoint_allows_part(f, "name", t->name);
 }
 
 static bool has_id(const json_t *f, const Orlop__TaskInfo *t) {
-    return route_allows_beginning(f, "id", container_id(t->container, t->task));
+    return endpoint_allows_beginning(f, "id", container_id(t->container, t->task));
 }
 
 static bool has_labels(const json_t *f, const Orlop__TaskInfo *t) {
@@ -34,37 +34,37 @@ static bool has_labels(const json_t *f, const Orlop__TaskInfo *t) {
 }
 
 static bool is_task(const json_t *f, const Orlop__TaskInfo *t) {
-    return route_allows_flag(f, "is-task", swarm_made(t->service_labels, t->n_service_labels));
+    return endpoint_allows_flag(f, "is-task", swarm_made(t->service_labels, t->n_service_labels));
 }
 
 static bool has_status(const json_t *f, const Orlop__TaskInfo *t) {
-    return route_allows(f, "status", render_container_state(t));
+    return endpoint_allows(f, "status", render_container_state(t));
 }
 
 static bool has_exited(const json_t *f, const Orlop__TaskInfo *t) {
     char code[16];
     snprintf(code, sizeof code, "%d", t->status ? t->status->exit_code : 0);
-    return str_eq(render_container_state(t), "exited") && route_allows(f, "exited", code);
+    return str_eq(render_container_state(t), "exited") && endpoint_allows(f, "exited", code);
 }
 
 static bool has_health(const json_t *f, const Orlop__TaskInfo *t) {
     const char *word = render_task_health(t);
-    return route_allows(f, "health", *word ? word : "none");
+    return endpoint_allows(f, "health", *word ? word : "none");
 }
 
 static bool has_mount(const json_t *f, const Orlop__TaskInfo *t) {
     const Orlop__TaskPlaces *at = docker_places(t);
     for (size_t i = 0; i < at->n_mounts; i++)
-        if (route_allows(f, "volume", at->mounts[i]->source) ||
-            route_allows(f, "volume", at->mounts[i]->target))
+        if (endpoint_allows(f, "volume", at->mounts[i]->source) ||
+            endpoint_allows(f, "volume", at->mounts[i]->target))
             return true;
     return false;
 }
 
 static bool is_network(const json_t *f, const char *name) {
     char id[DOCKER_ID_MAX];
-    return route_allows(f, "network", name) ||
-           route_allows_beginning(f, "network", docker_id_of(name, id));
+    return endpoint_allows(f, "network", name) ||
+           endpoint_allows_beginning(f, "network", docker_id_of(name, id));
 }
 
 static bool has_network(const json_t *f, const Orlop__TaskInfo *t) {
@@ -113,10 +113,10 @@ static bool exposes(const json_t *f, const Orlop__TaskInfo *t) {
     return has_port(wanted, t, false);
 }
 
-static bool is_of_image(const struct sieve *s, const Orlop__TaskInfo *t) {
-    return route_allows(s->filters, "ancestor", t->image_digest) ||
+static bool is_of_image(const struct list_filter *s, const Orlop__TaskInfo *t) {
+    return endpoint_allows(s->filters, "ancestor", t->image_digest) ||
            (s->ancestor && str_eq(s->ancestor->digest, t->image_digest)) ||
-           route_allows_image(s->filters, "ancestor", t->image);
+           endpoint_allows_image(s->filters, "ancestor", t->image);
 }
 
 static bool is_alive(const Orlop__TaskInfo *t) {
@@ -124,7 +124,7 @@ static bool is_alive(const Orlop__TaskInfo *t) {
     return str_eq(state, "running") || str_eq(state, "paused") || str_eq(state, "restarting");
 }
 
-bool sieve_passes(const struct sieve *s, const Orlop__TaskInfo *t) {
+bool list_filter_matches(const struct list_filter *s, const Orlop__TaskInfo *t) {
     static const struct {
         const char *name;
         bool (*passes)(const json_t *f, const Orlop__TaskInfo *t);
@@ -132,7 +132,7 @@ bool sieve_passes(const struct sieve *s, const Orlop__TaskInfo *t) {
                  {"status", has_status},   {"exited", has_exited}, {"health", has_health},
                  {"is-task", is_task},     {"volume", has_mount},  {"publish", publishes},
                  {"network", has_network}, {"expose", exposes}};
-    if (!render_is_now(t) || !(s->ended || is_alive(t))) return false;
+    if (!render_is_current(t) || !(s->ended || is_alive(t))) return false;
     if ((s->before && docker_created_ms(t) >= docker_created_ms(s->before->info)) ||
         (s->since && docker_created_ms(t) <= docker_created_ms(s->since->info)))
         return false;

@@ -8,13 +8,13 @@
 
 #include "api.pb-c.h"
 
-struct sieve {
-    json_t *filters;                                /* route_filters; NULL: none */
+struct list_filter {
+    json_t *filters;                                /* endpoint_filters; NULL: none */
     bool ended;                                     /* include stopped containers */
     const Orlop__TaskInspectAnswer *before, *since; /* what the filters name; NULL: nothing */
     const Orlop__ImageInfo *ancestor;
 };
 
-bool sieve_passes(const struct sieve *s, const Orlop__TaskInfo *t);
+bool list_filter_matches(const struct list_filter *s, const Orlop__TaskInfo *t);
 
 #endif

@@ -60,7 +60,7 @@ static bool is_new(struct logs *l, const Orlop__LogLine *line) {
         p = need(mem_zalloc(sizeof *p));
         ensure(map_set(&l->places, line->task, p) == 0);
     }
-    return log_place_is_new(p, line);
+    return log_cursor_is_new(p, line);
 }
 
 /* Docker's frame: the stream, three zeros, the length in network order. A terminal has one stream, and no frames. */
@@ -76,7 +76,7 @@ static void write_line(struct call *c, const Orlop__LogLine *line) {
     auto_free char *whose =
         l->nodes ? need(mem_printf("com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,com."
                                    "docker.swarm.task.id=%s ",
-                                   shape_text(l->nodes, line->task), l->service, line->task))
+                                   schema_text(l->nodes, line->task), l->service, line->task))
                  : NULL;
     const char *details = whose ? whose : l->within[stream] ? NULL : l->details;
     l->within[stream] = line->partial && !l->nodes; /* a client wants to know it of each frame */
@@ -131,8 +131,8 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     if (asking) return;
     q.app = l->app;
     q.all = true;
-    call_ask_if(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                &l->tasks);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base,
+                          &orlop__task_list_answer__descriptor, &l->tasks);
     call_then(c, write_early);
 }
 
@@ -171,7 +171,7 @@ static void read_rest(struct call *c, char *task) {
         Orlop__LogsRead *r = q.read[q.n_read] = &all[q.n_read];
         orlop__logs_read__init(r);
         r->task = tasks[n_tasks++] = need(arena_strdup(&c->arena, each));
-        r->time_unix_ns = log_place_begin_again(place);
+        r->time_unix_ns = log_cursor_resume(place);
         q.n_read++;
     }
     ask_lines(c, tasks, n_tasks, &q);
@@ -188,8 +188,8 @@ static void look_again(struct call *c) {
     q.task = l->name;
     q.hold_ms = HOLD_MS;
     q.seen_mark = l->seen;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &l->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &l->found);
     call_then(c, ended);
 }
 
@@ -235,8 +235,8 @@ static void begin(struct call *c) {
         call_refuse(c, 501, "configured logging driver does not support reading");
         return;
     }
-    if (t->spec && route_flag(http_query(c->http, "details"), false) &&
-        !(l->details = docker_details(t->spec))) {
+    if (t->spec && endpoint_flag(http_query(c->http, "details"), false) &&
+        !(l->details = docker_log_details(t->spec))) {
         call_refuse(c, 400, "details: the labels and variables have more than %d bytes",
                     DOCKER_DETAILS_MAX);
         return;
@@ -269,10 +269,10 @@ static bool parse_tail(struct call *c, int32_t *ret) {
 static struct logs *read_query(struct call *c) {
     struct logs *l = c->data = need(mem_zalloc(sizeof *l));
     c->fini = fini;
-    l->streams[1] = route_flag(http_query(c->http, "stdout"), false);
-    l->streams[2] = route_flag(http_query(c->http, "stderr"), false);
-    l->stamps = route_flag(http_query(c->http, "timestamps"), false);
-    l->follow = route_flag(http_query(c->http, "follow"), false);
+    l->streams[1] = endpoint_flag(http_query(c->http, "stdout"), false);
+    l->streams[2] = endpoint_flag(http_query(c->http, "stderr"), false);
+    l->stamps = endpoint_flag(http_query(c->http, "timestamps"), false);
+    l->follow = endpoint_flag(http_query(c->http, "follow"), false);
     if (!l->streams[1] && !l->streams[2]) {
         call_refuse(c, 400, "Bad parameters: you must choose at least one stream");
         return NULL;
@@ -296,7 +296,7 @@ void docker_attach_logs(struct call *c, bool follow) {
     if (!l) return;
     l->attached = true;
     l->follow = follow;
-    if (!route_flag(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
+    if (!endpoint_flag(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
     docker_find_container(c, &l->found);
     call_then(c, begin);
 }
@@ -310,7 +310,7 @@ void docker_read_logs_of(struct call *c, const struct docker_source *source) {
     l->tty = source->tty;
     buf_init(&l->early, EARLY_MAX);
     swarm_service_id(source->app, source->service, l->service);
-    if (route_flag(http_query(c->http, "details"), false)) l->nodes = need(json_object());
+    if (endpoint_flag(http_query(c->http, "details"), false)) l->nodes = need(json_object());
     begin_answer(c);
     q.follow = l->follow;
     q.tail = l->tail;

@@ -33,7 +33,8 @@ static struct nodes *begin(struct call *c) {
 static void ask_nodes(struct call *c, void (*next)(struct call *c)) {
     struct nodes *x = c->data;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_ask(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &x->all);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
+                 &x->all);
     call_then(c, next);
 }
 
@@ -75,10 +76,10 @@ static void answer_swarm(struct call *c) {
     char id[25] = "";
     for (size_t i = 0; x->cluster && i < x->cluster->pin.len && 2 * i + 2 < sizeof id; i++)
         snprintf(id + 2 * i, 3, "%02x", x->cluster->pin.data[i]);
-    call_answer(c, 200,
-                json_pack("{s:s, s:{s:s, s:{}}}", "ID",
-                          *id || !x->all->n_nodes ? id : x->all->nodes[0]->name, "Spec", "Name",
-                          "default", "Labels"));
+    call_respond(c, 200,
+                 json_pack("{s:s, s:{s:s, s:{}}}", "ID",
+                           *id || !x->all->n_nodes ? id : x->all->nodes[0]->name, "Spec", "Name",
+                           "default", "Labels"));
 }
 
 void docker_inspect_swarm(struct call *c) {
@@ -91,20 +92,20 @@ void docker_inspect_swarm(struct call *c) {
 
 static void say_own_node(struct call *c) {
     const Orlop__NodeInfo *own = own_node(((struct nodes *) c->data)->all);
-    call_answer(c, 200, json_string(own ? own->name : ""));
+    call_respond(c, 200, json_string(own ? own->name : ""));
 }
 
 /* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
 void docker_init_swarm(struct call *c) {
-    static const struct shape none[] = {{0}};
-    static const struct shape spec[] = {
-        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SHAPE_OBJECT,
+    static const struct schema none[] = {{0}};
+    static const struct schema spec[] = {
+        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SCHEMA_OBJECT,
          none},
         {0}};
-    static const struct shape members[] = {{"ListenAddr AdvertiseAddr DataPathAddr SubnetSize",
-                                            SHAPE_ANY, NULL}, /* until others join */
-                                           {"Spec", SHAPE_OBJECT, spec},
-                                           {0}};
+    static const struct schema members[] = {{"ListenAddr AdvertiseAddr DataPathAddr SubnetSize",
+                                             SCHEMA_ANY, NULL}, /* until others join */
+                                            {"Spec", SCHEMA_OBJECT, spec},
+                                            {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, say_own_node);
 }
@@ -124,7 +125,7 @@ bool docker_check_version(struct call *c, uint64_t now) {
         call_refuse(c, 400, "version: missing or invalid");
     else if (seen != now)
         call_refuse(c, 409, "update out of sequence");
-    return !http_is_answered(c->http);
+    return !http_has_responded(c->http);
 }
 
 /* Its version is a number that is another one when its Spec is. */
@@ -143,10 +144,11 @@ static json_t *show(struct call *c, const Orlop__NodeInfo *n) {
 
 static bool is_meant(const json_t *f, const Orlop__NodeInfo *n, const json_t *shown) {
     const json_t *spec = json_object_get(shown, "Spec");
-    return route_allows_beginning(f, "id", n->name) && route_allows_beginning(f, "name", n->name) &&
-           route_allows(f, "role", shape_text(spec, "Role")) &&
-           route_allows(f, "membership", "accepted") &&
-           route_has_labels(json_object_get(f, "node.label"), json_object_get(spec, "Labels"));
+    return endpoint_allows_beginning(f, "id", n->name) &&
+           endpoint_allows_beginning(f, "name", n->name) &&
+           endpoint_allows(f, "role", schema_text(spec, "Role")) &&
+           endpoint_allows(f, "membership", "accepted") &&
+           endpoint_has_labels(json_object_get(f, "node.label"), json_object_get(spec, "Labels"));
 }
 
 static void answer_list(struct call *c) {
@@ -157,7 +159,7 @@ static void answer_list(struct call *c) {
         if (is_meant(x->filters, x->all->nodes[i], one)) create_push(list, json_incref(one));
         json_decref(one);
     }
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
 void docker_list_nodes(struct call *c) {
@@ -177,7 +179,7 @@ static const Orlop__NodeInfo *find(struct call *c) {
 
 static void answer_one(struct call *c) {
     const Orlop__NodeInfo *n = find(c);
-    if (n) call_answer(c, 200, show(c, n));
+    if (n) call_respond(c, 200, show(c, n));
 }
 
 void docker_inspect_node(struct call *c) {
@@ -188,7 +190,7 @@ void docker_inspect_node(struct call *c) {
 /* --- who changes ------------------------------------------------------------------------------- */
 
 static void say_done(struct call *c) {
-    call_answer_text(c, 200, "text/plain", "");
+    call_respond_text(c, 200, "text/plain", "");
 }
 
 static void set_mode(struct call *c) {
@@ -199,7 +201,8 @@ static void set_mode(struct call *c) {
     q.request = &id;
     q.node = c->name;
     q.mode = x->mode;
-    call_ask(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor, &x->written);
+    call_request(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor,
+                 &x->written);
     call_then(c, say_done);
 }
 
@@ -211,12 +214,13 @@ static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     q.request = &id;
     q.node = c->name;
     q.set = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_set);
-    if (*shape_text(c->body, "Name"))
-        create_add_pair(&q.set, &q.n_set, NAME_LABEL, shape_text(c->body, "Name"), &c->arena);
+    if (*schema_text(c->body, "Name"))
+        create_add_pair(&q.set, &q.n_set, NAME_LABEL, schema_text(c->body, "Name"), &c->arena);
     q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
     for (; q.n_remove < n->n_labels; q.n_remove++)
         q.remove[q.n_remove] = n->labels[q.n_remove]->key;
-    call_ask(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor, &x->written);
+    call_request(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor,
+                 &x->written);
     call_then(c, set_mode);
 }
 
@@ -227,7 +231,7 @@ static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
                                         [ORLOP__NODE_MODE__NODE_DRAINING] = "drain"};
     for (size_t i = 0; i < array_len(modes); i++) {
         *ret = (Orlop__NodeMode) i;
-        if (!strcasecmp(shape_text(c->body, "Availability"), modes[i])) return true;
+        if (!strcasecmp(schema_text(c->body, "Availability"), modes[i])) return true;
     }
     call_refuse(c, 400, "Availability: expected active, pause or drain");
     return false;
@@ -238,9 +242,9 @@ static void update(struct call *c) {
     const Orlop__NodeInfo *n = find(c);
     if (!n) return;
     json_t *now = show(c, n);
-    uint64_t version = (uint64_t) shape_integer(json_object_get(now, "Version"), "Index");
-    bool same_role =
-        !strcasecmp(shape_text(c->body, "Role"), shape_text(json_object_get(now, "Spec"), "Role"));
+    uint64_t version = (uint64_t) schema_integer(json_object_get(now, "Version"), "Index");
+    bool same_role = !strcasecmp(schema_text(c->body, "Role"),
+                                 schema_text(json_object_get(now, "Spec"), "Role"));
     json_decref(now);
     if (!docker_check_version(c, version) || !read_mode(c, &x->mode)) return;
     if (same_role)
@@ -252,8 +256,8 @@ static void update(struct call *c) {
 }
 
 void docker_update_node(struct call *c) {
-    static const struct shape members[] = {
-        {"Name Role Availability", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
+    static const struct schema members[] = {
+        {"Name Role Availability", SCHEMA_TEXT, NULL}, {"Labels", SCHEMA_PAIRS, NULL}, {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, update);
 }
@@ -271,8 +275,9 @@ static void remove_node(struct call *c) {
     call_request_id(c, &id);
     q.request = &id;
     q.node = c->name;
-    q.force = route_flag(http_query(c->http, "force"), false);
-    call_ask(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor, &x->written);
+    q.force = endpoint_flag(http_query(c->http, "force"), false);
+    call_request(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                 &x->written);
     call_then(c, say_done);
 }
 

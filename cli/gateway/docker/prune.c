@@ -76,8 +76,8 @@ static bool read_all(struct call *c, const char *name, bool value) {
 
 /* LABELS is taken. */
 static bool is_meant(const struct pruning *p, json_t *labels, int64_t created_ms) {
-    bool is = created_ms < p->until_ms && route_allows_labels(p->filters, labels) &&
-              route_allows_other_labels(p->filters, labels);
+    bool is = created_ms < p->until_ms && endpoint_allows_labels(p->filters, labels) &&
+              endpoint_allows_other_labels(p->filters, labels);
     json_decref(labels);
     return is;
 }
@@ -94,8 +94,8 @@ static bool note(struct call *c, const char *name) {
 
 static void answer(struct call *c, const char *key) {
     const struct pruning *p = c->data;
-    call_answer(c, 200,
-                json_pack("{s:O, s:I}", key, p->deleted, "SpaceReclaimed", (json_int_t) p->bytes));
+    call_respond(c, 200,
+                 json_pack("{s:O, s:I}", key, p->deleted, "SpaceReclaimed", (json_int_t) p->bytes));
 }
 
 /* --- containers -------------------------------------------------------------------------------- */
@@ -172,7 +172,8 @@ void docker_prune_containers(struct call *c) {
     struct pruning *p = begin(c, ",label,label!,until,");
     if (!p) return;
     q.all = true;
-    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &p->list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                 &p->list);
     call_then(c, measure_containers);
 }
 
@@ -204,15 +205,15 @@ static void next_network(struct call *c) {
         call_then(c, network_removed);
         return;
     }
-    call_answer(c, 200, json_pack("{s:O}", "NetworksDeleted", p->deleted));
+    call_respond(c, 200, json_pack("{s:O}", "NetworksDeleted", p->deleted));
 }
 
 void docker_prune_networks(struct call *c) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     struct pruning *p = begin(c, ",label,label!,until,");
     if (!p) return;
-    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-             &p->list);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+                 &p->list);
     call_then(c, next_network);
 }
 
@@ -256,10 +257,10 @@ void docker_prune_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     struct pruning *p = begin(c, ",all,label,label!,");
     if (!p || !read_all(c, "all", true)) return;
-    p->all |= route_is_before(http_path(c->http), 42);
+    p->all |= endpoint_is_before(http_path(c->http), 42);
     q.sizes = true;
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-             &p->list);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &p->list);
     call_then(c, next_volume);
 }
 
@@ -267,9 +268,9 @@ void docker_prune_volumes(struct call *c) {
 
 static void images_removed(struct call *c) {
     const Orlop__ImageRemoveAnswer *a = ((struct pruning *) c->data)->answer;
-    call_answer(c, 200,
-                json_pack("{s:o, s:I}", "ImagesDeleted", docker_removed_images(a), "SpaceReclaimed",
-                          (json_int_t) a->freed_bytes));
+    call_respond(c, 200,
+                 json_pack("{s:o, s:I}", "ImagesDeleted", docker_removed_images(a),
+                           "SpaceReclaimed", (json_int_t) a->freed_bytes));
 }
 
 /* What the filters do not mean is to stay. An image that has come since the list was made was used since then. */
@@ -286,8 +287,8 @@ static void remove_images(struct call *c) {
             meant.images[meant.n_images++] = all->images[i];
     (void) json_object_del(p->filters, "dangling"); /* each node knows that by itself */
     if (json_object_size(p->filters)) image_filter_prune(all, &meant, &c->arena, &q);
-    call_ask(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &orlop__image_remove_answer__descriptor,
-             &p->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &orlop__image_remove_answer__descriptor,
+                 &p->answer);
     call_then(c, images_removed);
 }
 
@@ -295,7 +296,7 @@ void docker_prune_images(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct pruning *p = begin(c, ",dangling,label,label!,until,");
     if (!p || !read_all(c, "dangling", false)) return;
-    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-             &p->list);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &p->list);
     call_then(c, remove_images);
 }

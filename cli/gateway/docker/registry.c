@@ -50,9 +50,9 @@ json_t *docker_read_header(struct call *c, const char *name) {
 static Orlop__RegistryLogin *login_of(struct call *c, const json_t *auth) {
     Orlop__RegistryLogin *l = need(arena_alloc(&c->arena, sizeof *l));
     orlop__registry_login__init(l);
-    l->user = call_text(c, shape_text(auth, "username"));
-    l->password = call_text(c, shape_text(auth, "password"));
-    l->identity_token = call_text(c, shape_text(auth, "identitytoken"));
+    l->user = call_text(c, schema_text(auth, "username"));
+    l->password = call_text(c, schema_text(auth, "password"));
+    l->identity_token = call_text(c, schema_text(auth, "identitytoken"));
     return *l->user || *l->identity_token ? l : NULL;
 }
 
@@ -61,7 +61,7 @@ bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin *
     char hex[IMAGE_HEX_MAX];
     json_t *auth = docker_read_header(c, "X-Registry-Auth");
     *ret = NULL;
-    if (!auth) return !http_is_answered(c->http);
+    if (!auth) return !http_has_responded(c->http);
     Orlop__RegistryLogin *l = login_of(c, auth);
     json_decref(auth);
     if (!l || image_name_parse(image, &full, hex, NULL) < 0)
@@ -85,14 +85,14 @@ static void say_login(struct call *c) {
     else if (x->why.code)
         call_fail(c, &x->why);
     else
-        call_answer(c, 200,
-                    json_pack("{s:s, s:s}", "Status", "Login Succeeded", "IdentityToken", ""));
+        call_respond(c, 200,
+                     json_pack("{s:s, s:s}", "Status", "Login Succeeded", "IdentityToken", ""));
 }
 
 void docker_login(struct call *c) {
     /* `auth` says the first two again. */
-    static const struct shape members[] = {
-        {"username password auth email serveraddress identitytoken", SHAPE_TEXT, NULL}, {0}};
+    static const struct schema members[] = {
+        {"username password auth email serveraddress identitytoken", SCHEMA_TEXT, NULL}, {0}};
     struct transfer *x = begin(c);
     if (!call_body(c, members)) return;
     Orlop__RegistryLogin *q = login_of(c, c->body);
@@ -100,7 +100,7 @@ void docker_login(struct call *c) {
         call_refuse(c, 400, "username or identitytoken is required");
         return;
     }
-    q->registry = registry_of(c, shape_text(c->body, "serveraddress"));
+    q->registry = registry_of(c, schema_text(c->body, "serveraddress"));
     call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &orlop__empty__descriptor, &x->answer,
              &x->why);
     call_then(c, say_login);
@@ -111,23 +111,24 @@ void docker_login(struct call *c) {
 /* Without `Platforms`: a client would make constraints of them, and a node has only asked for its own. */
 static void say_digest(struct call *c) {
     const Orlop__ImageInfo *m = ((struct transfer *) c->data)->answer;
-    call_answer(c, 200,
-                json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
+    call_respond(c, 200,
+                 json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
 }
 
-void docker_ask_registry(struct call *c) {
+void docker_query_registry(struct call *c) {
     struct transfer *x = begin(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = c->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (!docker_read_login(c, q.name, &q.login)) return;
-    call_ask(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                 &x->answer);
     call_then(c, say_digest);
 }
 
 /* --- pull and push ----------------------------------------------------------------------------- */
 
-void docker_say(struct call *c, json_t *line) {
+void docker_write_progress(struct call *c, json_t *line) {
     auto_free char *text = json_dumps(need(line), JSON_COMPACT);
     http_write(c->http, need(text), strlen(text));
     http_write(c->http, "\r\n", 2);
@@ -149,7 +150,7 @@ static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {
     json_t *detail = loads ? json_pack("{s:I, s:I}", "current", (json_int_t) l->bytes, "total",
                                        (json_int_t) l->total)
                            : json_object();
-    docker_say(
+    docker_write_progress(
         c, json_pack("{s:s, s:o, s:s}", "status",
                      (size_t) l->state < array_len(words) ? words[l->state][x->pushes] : "Working",
                      "progressDetail", need(detail), "id", l->id));
@@ -161,39 +162,43 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__ImagePullAnswer *m =
         arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
-    if (m && !http_is_answered(c->http)) {
+    if (m && !http_has_responded(c->http)) {
         call_stream(c, "application/json");
-        docker_say(c, json_pack("{s:o}", "status",
-                                json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
+        docker_write_progress(
+            c, json_pack("{s:o}", "status",
+                         json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
     }
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) say_layer(c, m->layer);
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
-        docker_say(c, json_pack("{s:s}", "status", m->waiting));
+        docker_write_progress(c, json_pack("{s:s}", "status", m->waiting));
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE && x->pushes) {
-        docker_say(c, json_pack("{s:o}", "status",
-                                json_sprintf("%s: digest: %s", x->name, m->image->digest)));
-        docker_say(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag", x->tag,
-                                "Digest", m->image->digest));
+        docker_write_progress(c,
+                              json_pack("{s:o}", "status",
+                                        json_sprintf("%s: digest: %s", x->name, m->image->digest)));
+        docker_write_progress(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag",
+                                           x->tag, "Digest", m->image->digest));
     } else if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
-        docker_say(c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
-        docker_say(c, json_pack("{s:o}", "status",
-                                json_sprintf("Status: %s for %s",
-                                             m->was_here ? "Image is up to date"
-                                                         : "Downloaded newer image",
-                                             x->name)));
+        docker_write_progress(
+            c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
+        docker_write_progress(c, json_pack("{s:o}", "status",
+                                           json_sprintf("Status: %s for %s",
+                                                        m->was_here ? "Image is up to date"
+                                                                    : "Downloaded newer image",
+                                                        x->name)));
     }
     arena_fini(&a);
 }
 
 /* The head of the answer has been sent when a line has. */
 static void on_over(struct call *c, const struct err *err) {
-    if (err->code && !http_is_answered(c->http)) {
+    if (err->code && !http_has_responded(c->http)) {
         call_fail(c, err);
         return;
     }
     const char *text = err->text[0] ? err->text : err_text(err->code);
     if (err->code)
-        docker_say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
+        docker_write_progress(
+            c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
     http_end(c->http);
 }
 

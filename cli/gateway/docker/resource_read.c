@@ -90,30 +90,30 @@ static void answer_images(struct call *c) {
     if (a->n_images) qsort(a->images, a->n_images, sizeof *a->images, newest_first);
     for (size_t i = 0; i < a->n_images; i++) {
         Orlop__ImageInfo *m = a->images[i];
-        if (!route_allows_flag(t->filters, "dangling", !m->n_names) ||
+        if (!endpoint_allows_flag(t->filters, "dangling", !m->n_names) ||
             !is_of_its_time(t, m->created_unix_ms) || !narrow_names(t->filters, m))
             continue;
         json_t *one = docker_listed_image(m);
-        if (route_allows_labels(t->filters, json_object_get(one, "Labels")))
+        if (endpoint_allows_labels(t->filters, json_object_get(one, "Labels")))
             ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
 static void ask_image_of(struct call *c, const char *filter, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    const char *name = route_first(((struct things *) c->data)->filters, filter);
+    const char *name = endpoint_first(((struct things *) c->data)->filters, filter);
     if (!name) return;
     q.name = call_text(c, name);
-    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret);
 }
 
 void docker_list_images(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct things *t = begin_list(c, ",before,dangling,label,reference,since,until,");
     if (!t) return;
-    const char *until = route_first(t->filters, "until"), *old = http_query(c->http, "filter");
+    const char *until = endpoint_first(t->filters, "until"), *old = http_query(c->http, "filter");
     t->until_ns = INT64_MAX;
     if (until && duration_parse_time(until, clock_unix_ns(), &t->until_ns) < 0) {
         call_refuse(c, 400, "filter 'until': expected a duration or a time");
@@ -123,13 +123,13 @@ void docker_list_images(struct call *c) {
         create_set(t->filters, "reference", json_pack("[s]", old));
     ask_image_of(c, "before", &t->before);
     ask_image_of(c, "since", &t->since);
-    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-             &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &t->answer);
     call_then(c, answer_images);
 }
 
 static void answer_image(struct call *c) {
-    call_answer(c, 200, docker_whole_image(((struct things *) c->data)->answer));
+    call_respond(c, 200, docker_image_full(((struct things *) c->data)->answer));
 }
 
 static void ask_image(struct call *c, void (*next)(struct call *)) {
@@ -137,7 +137,8 @@ static void ask_image(struct call *c, void (*next)(struct call *)) {
     struct things *t = begin(c);
     c->kind = "image";
     q.name = c->name;
-    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                 &t->answer);
     call_then(c, next);
 }
 
@@ -146,7 +147,7 @@ void docker_inspect_image(struct call *c) {
 }
 
 static void answer_history(struct call *c) {
-    call_answer(c, 200, docker_image_history(((struct things *) c->data)->answer));
+    call_respond(c, 200, docker_image_history(((struct things *) c->data)->answer));
 }
 
 void docker_show_history(struct call *c) {
@@ -156,15 +157,15 @@ void docker_show_history(struct call *c) {
 /* --- networks ---------------------------------------------------------------------------------- */
 
 static bool is_network_meant(const json_t *f, const json_t *one, bool used) {
-    const char *name = shape_text(one, "Name");
+    const char *name = schema_text(one, "Name");
     bool predefined = docker_is_predefined(name);
-    return route_allows_part(f, "name", name) &&
-           route_allows_beginning(f, "id", shape_text(one, "Id")) &&
-           route_allows(f, "driver", shape_text(one, "Driver")) &&
-           route_allows(f, "scope", shape_text(one, "Scope")) &&
-           route_allows(f, "type", predefined ? "builtin" : "custom") &&
-           route_allows_flag(f, "dangling", !used && !predefined) &&
-           route_allows_labels(f, json_object_get(one, "Labels"));
+    return endpoint_allows_part(f, "name", name) &&
+           endpoint_allows_beginning(f, "id", schema_text(one, "Id")) &&
+           endpoint_allows(f, "driver", schema_text(one, "Driver")) &&
+           endpoint_allows(f, "scope", schema_text(one, "Scope")) &&
+           endpoint_allows(f, "type", predefined ? "builtin" : "custom") &&
+           endpoint_allows_flag(f, "dangling", !used && !predefined) &&
+           endpoint_allows_labels(f, json_object_get(one, "Labels"));
 }
 
 static void answer_networks(struct call *c) {
@@ -176,18 +177,19 @@ static void answer_networks(struct call *c) {
         if (is_network_meant(t->filters, one, used)) create_push(list, json_incref(one));
     }
     json_decref(all);
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
-void docker_ask_networks(struct call *c, const Orlop__NetworkListAnswer **ret) {
+void docker_fetch_networks(struct call *c, const Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor, ret);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+                 ret);
 }
 
 void docker_list_networks(struct call *c) {
     struct things *t = begin_list(c, ",dangling,driver,id,label,name,scope,type,");
     if (!t) return;
-    docker_ask_networks(c, &t->networks);
+    docker_fetch_networks(c, &t->networks);
     call_then(c, answer_networks);
 }
 
@@ -199,8 +201,8 @@ static void answer_network(struct call *c) {
     json_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
                 : docker_is_predefined(name) ? docker_predefined_network(name)
                                              : NULL;
-    if (j && (str_empty(scope) || str_eq(scope, shape_text(j, "Scope"))))
-        call_answer(c, 200, json_incref(j));
+    if (j && (str_empty(scope) || str_eq(scope, schema_text(j, "Scope"))))
+        call_respond(c, 200, json_incref(j));
     else
         call_refuse(c, 404, "network %s not found", c->name);
     json_decref(j);
@@ -211,13 +213,13 @@ static void ask_network(struct call *c) {
     struct things *t = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = call_text(c, docker_network_named(t->networks, c->name));
-    call_ask_if(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-                &t->answer);
+    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base,
+                          &orlop__network_list_answer__descriptor, &t->answer);
     call_then(c, answer_network);
 }
 
 void docker_inspect_network(struct call *c) {
-    docker_ask_networks(c, &begin(c)->networks);
+    docker_fetch_networks(c, &begin(c)->networks);
     call_then(c, ask_network);
 }
 
@@ -230,13 +232,13 @@ static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeLis
     for (size_t i = 0; i < a->n_volumes; i++) {
         const Orlop__VolumeInfo *v = a->volumes[i];
         json_t *one = docker_volume(v);
-        if (route_allows_part(f, "name", v->name) && route_allows(f, "driver", "local") &&
-            route_allows_flag(f, "dangling", !v->in_use && !json_object_get(users, v->name)) &&
-            route_allows_labels(f, json_object_get(one, "Labels")))
+        if (endpoint_allows_part(f, "name", v->name) && endpoint_allows(f, "driver", "local") &&
+            endpoint_allows_flag(f, "dangling", !v->in_use && !json_object_get(users, v->name)) &&
+            endpoint_allows_labels(f, json_object_get(one, "Labels")))
             ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
-    call_answer(c, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
+    call_respond(c, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
 }
 
 static void answer_volumes(struct call *c) {
@@ -257,8 +259,8 @@ static void answer_with_users(struct call *c, json_t *containers,
 
 static void ask_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-             &t->answer);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &t->answer);
     call_then(c, next);
 }
 
@@ -276,7 +278,7 @@ static void answer_volume(struct call *c) {
     const Orlop__VolumeListAnswer *a = ((struct things *) c->data)->answer;
     for (size_t i = 0; i < a->n_volumes; i++)
         if (str_eq(a->volumes[i]->name, c->name)) {
-            call_answer(c, 200, docker_volume(a->volumes[i]));
+            call_respond(c, 200, docker_volume(a->volumes[i]));
             return;
         }
     refuse_missing(c);

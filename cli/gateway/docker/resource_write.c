@@ -27,10 +27,10 @@ static struct making *begin(struct call *c) {
 }
 
 /* NULL: it is answered. */
-static struct making *begin_with_body(struct call *c, const struct shape *members) {
+static struct making *begin_with_body(struct call *c, const struct schema *members) {
     struct making *m = begin(c);
     if (!call_body(c, members)) return NULL;
-    m->name = call_text(c, shape_text(c->body, "Name"));
+    m->name = call_text(c, schema_text(c->body, "Name"));
     return m;
 }
 
@@ -51,17 +51,17 @@ Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n)
 
 /* --- networks ---------------------------------------------------------------------------------- */
 
-static const struct shape subnet_shape[] = {
-    {"Subnet Gateway IPRange", SHAPE_TEXT, NULL}, {"AuxiliaryAddresses", SHAPE_PAIRS, NULL}, {0}};
-static const struct shape ipam_shape[] = {{"Driver", SHAPE_TEXT, NULL},
-                                          {"Config", SHAPE_OBJECTS, subnet_shape},
-                                          {"Options", SHAPE_PAIRS, NULL},
-                                          {0}};
-static const struct shape network_shape[] = {
-    {"Name Driver Scope", SHAPE_TEXT, NULL},
-    {"CheckDuplicate Internal Attachable EnableIPv4", SHAPE_FLAG, NULL},
-    {"IPAM", SHAPE_OBJECT, ipam_shape},
-    {"Labels Options", SHAPE_PAIRS, NULL},
+static const struct schema subnet_shape[] = {
+    {"Subnet Gateway IPRange", SCHEMA_TEXT, NULL}, {"AuxiliaryAddresses", SCHEMA_PAIRS, NULL}, {0}};
+static const struct schema ipam_shape[] = {{"Driver", SCHEMA_TEXT, NULL},
+                                           {"Config", SCHEMA_OBJECTS, subnet_shape},
+                                           {"Options", SCHEMA_PAIRS, NULL},
+                                           {0}};
+static const struct schema network_shape[] = {
+    {"Name Driver Scope", SCHEMA_TEXT, NULL},
+    {"CheckDuplicate Internal Attachable EnableIPv4", SCHEMA_FLAG, NULL},
+    {"IPAM", SCHEMA_OBJECT, ipam_shape},
+    {"Labels Options", SCHEMA_PAIRS, NULL},
     {0}};
 
 static void say_network(struct call *c) {
@@ -69,19 +69,19 @@ static void say_network(struct call *c) {
     char id[DOCKER_ID_MAX];
     bool options = json_object_size(json_object_get(c->body, "Options")) ||
                    json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
-    call_answer(c, 201,
-                json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
-                          options ? "Options have no effect on a network of Orlop" : ""));
+    call_respond(c, 201,
+                 json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
+                           options ? "Options have no effect on a network of Orlop" : ""));
 }
 
 /* Those that would keep somebody out must not be passed over. */
 static bool check_options(struct call *c) {
     const json_t *options = json_object_get(c->body, "Options");
     const char *key = "com.docker.network.bridge.enable_icc";
-    bool refused = !route_flag(json_string_value(json_object_get(options, key)), true);
+    bool refused = !endpoint_flag(json_string_value(json_object_get(options, key)), true);
     if (!refused) key = "com.docker.network.bridge.host_binding_ipv4";
     if (!refused)
-        refused = *shape_text(options, key) && !str_eq(shape_text(options, key), "0.0.0.0");
+        refused = *schema_text(options, key) && !str_eq(schema_text(options, key), "0.0.0.0");
     if (!refused) key = "encrypted";
     if (!refused && !json_object_get(options, key)) return true;
     call_refuse(c, 400, "Options: %s is not supported by Orlop", key);
@@ -92,12 +92,12 @@ static bool check_options(struct call *c) {
 static void keep_sent(struct call *c, Orlop__Network *n) {
     const json_t *ipam = json_object_get(c->body, "IPAM"),
                  *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
-    const char *scope = shape_text(c->body, "Scope");
-    bool overlay = str_eq(shape_text(c->body, "Driver"), "overlay");
+    const char *scope = schema_text(c->body, "Scope");
+    bool overlay = str_eq(schema_text(c->body, "Driver"), "overlay");
     if (!*scope) scope = overlay ? "swarm" : "local";
     json_t *sent = need(json_pack("{s:s, s:s, s:b, s:O*, s:O*, s:O*}", "Driver",
                                   overlay ? "overlay" : "bridge", "Scope", scope, "Attachable",
-                                  shape_flag(c->body, "Attachable"), "Options",
+                                  schema_flag(c->body, "Attachable"), "Options",
                                   json_object_get(c->body, "Options"), "AuxiliaryAddresses",
                                   json_object_get(addresses, "AuxiliaryAddresses"), "IPAMOptions",
                                   json_object_get(ipam, "Options")));
@@ -134,7 +134,7 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
         call_refuse(c, 400, "IPAM.Driver %s is not supported by Orlop", driver);
         return false;
     }
-    if (strchr(shape_text(one, "Subnet"), ':')) {
+    if (strchr(schema_text(one, "Subnet"), ':')) {
         call_refuse(c, 400, "IPAM.Config: IPv6 is not supported by Orlop");
         return false;
     }
@@ -142,9 +142,9 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
         call_refuse(c, 400, "IPAM.Config: Orlop supports only one subnet");
         return false;
     }
-    n->subnet = call_text(c, shape_text(one, "Subnet"));
-    n->gateway = call_text(c, shape_text(one, "Gateway"));
-    n->ip_range = call_text(c, shape_text(one, "IPRange"));
+    n->subnet = call_text(c, schema_text(one, "Subnet"));
+    n->gateway = call_text(c, schema_text(one, "Gateway"));
+    n->ip_range = call_text(c, schema_text(one, "IPRange"));
     n->aux_addresses =
         need(arena_alloc(&c->arena, (json_object_size(aux) + 1) * sizeof *n->aux_addresses));
     json_object_foreach(aux, name, v) {
@@ -172,13 +172,13 @@ void docker_create_network(struct call *c) {
     call_request_id(c, &id);
     q.request = &id;
     q.network = &n;
-    call_ask(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor,
-             &m->written);
+    call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor,
+                 &m->written);
     call_then(c, say_network);
 }
 
 static void say_done(struct call *c) {
-    call_answer_text(c, 204, "text/plain", "");
+    call_respond_text(c, 204, "text/plain", "");
 }
 
 static void say_network_removed(struct call *c) {
@@ -205,20 +205,20 @@ static void remove_network(struct call *c) {
 }
 
 void docker_remove_network(struct call *c) {
-    docker_ask_networks(c, &begin(c)->networks);
+    docker_fetch_networks(c, &begin(c)->networks);
     call_then(c, remove_network);
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-static const struct shape volume_shape[] = {
-    {"Name Driver", SHAPE_TEXT, NULL}, {"DriverOpts Labels", SHAPE_PAIRS, NULL}, {0}};
+static const struct schema volume_shape[] = {
+    {"Name Driver", SCHEMA_TEXT, NULL}, {"DriverOpts Labels", SCHEMA_PAIRS, NULL}, {0}};
 
 static void say_volume(struct call *c) {
     const struct making *m = c->data;
     for (size_t i = 0; i < m->volumes->n_volumes; i++) {
         if (!str_eq(m->volumes->volumes[i]->name, m->name)) continue;
-        call_answer(c, 201, docker_volume(m->volumes->volumes[i]));
+        call_respond(c, 201, docker_volume(m->volumes->volumes[i]));
         return;
     }
     call_refuse(c, 404, "volume %s has already been removed", m->name);
@@ -231,8 +231,8 @@ static void find_volume(struct call *c) {
         call_fail(c, &m->why);
         return;
     }
-    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-             &m->volumes);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &m->volumes);
     call_then(c, say_volume);
 }
 
@@ -269,7 +269,7 @@ static void say_volume_removed(struct call *c) {
     if (m->why.code == -EBUSY)
         call_refuse(c, 409, "volume is in use - %s", m->why.text);
     else if (!m->why.code ||
-             (m->why.code == -ENOENT && route_flag(http_query(c->http, "force"), false)))
+             (m->why.code == -ENOENT && endpoint_flag(http_query(c->http, "force"), false)))
         say_done(c);
     else
         call_fail(c, &m->why);

@@ -17,8 +17,8 @@ struct contents {
     Orlop__StoredContent sent;
 };
 
-static const struct shape members[] = {
-    {"Name Data", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
+static const struct schema members[] = {
+    {"Name Data", SCHEMA_TEXT, NULL}, {"Labels", SCHEMA_PAIRS, NULL}, {0}};
 
 static void fini(struct call *c) {
     struct contents *x = c->data;
@@ -30,7 +30,7 @@ static struct contents *begin(struct call *c) {
     struct contents *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     orlop__stored_content__init(&x->sent);
-    x->sent.config = str_starts(route_path(http_path(c->http), NULL), "/configs");
+    x->sent.config = str_starts(endpoint_path(http_path(c->http), NULL), "/configs");
     c->kind = x->sent.config ? "config" : "secret";
     return x;
 }
@@ -38,8 +38,8 @@ static struct contents *begin(struct call *c) {
 static void ask_all(struct call *c, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
-    call_ask(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &orlop__content_list_answer__descriptor,
-             &x->all);
+    call_request(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &orlop__content_list_answer__descriptor,
+                 &x->all);
     call_then(c, next);
 }
 
@@ -61,13 +61,13 @@ static void answer_list(struct call *c) {
     for (size_t i = 0; i < x->all->n_contents; i++) {
         const Orlop__ContentInfo *m = x->all->contents[i];
         json_t *one = show(m);
-        if (str_eq(m->kind, c->kind) && route_allows_beginning(f, "id", m->name) &&
-            route_allows_beginning(f, "name", m->name) && route_allows(f, "names", m->name) &&
-            route_allows_labels(f, json_object_get(json_object_get(one, "Spec"), "Labels")))
+        if (str_eq(m->kind, c->kind) && endpoint_allows_beginning(f, "id", m->name) &&
+            endpoint_allows_beginning(f, "name", m->name) && endpoint_allows(f, "names", m->name) &&
+            endpoint_allows_labels(f, json_object_get(json_object_get(one, "Spec"), "Labels")))
             create_push(list, json_incref(one));
         json_decref(one);
     }
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
 void docker_list_contents(struct call *c) {
@@ -89,7 +89,7 @@ static const Orlop__ContentInfo *find(struct call *c) {
 
 static void answer_one(struct call *c) {
     const Orlop__ContentInfo *m = find(c);
-    if (m) call_answer(c, 200, show(m));
+    if (m) call_respond(c, 200, show(m));
 }
 
 void docker_inspect_content(struct call *c) {
@@ -103,7 +103,7 @@ void docker_inspect_content(struct call *c) {
 static bool read_sent(struct call *c) {
     struct contents *x = c->data;
     if (!call_body(c, members)) return false;
-    const char *coded = shape_text(c->body, "Data");
+    const char *coded = schema_text(c->body, "Data");
     size_t n = strlen(coded),
            digits =
                strspn(coded, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
@@ -114,7 +114,7 @@ static bool read_sent(struct call *c) {
         return false;
     }
     x->sent.data = (ProtobufCBinaryData){.len = n / 4 * 3 - (n - digits), .data = data};
-    x->sent.name = call_text(c, shape_text(c->body, "Name"));
+    x->sent.name = call_text(c, schema_text(c->body, "Name"));
     x->sent.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &x->sent.n_labels);
     return true;
 }
@@ -127,13 +127,13 @@ static void send_it(struct call *c, bool compare, void (*next)(struct call *c)) 
     q.request = &id;
     q.content = &x->sent;
     q.compare = compare;
-    call_ask(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &orlop__write_answer__descriptor,
-             &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &orlop__write_answer__descriptor,
+                 &x->written);
     call_then(c, next);
 }
 
 static void say_made(struct call *c) {
-    call_answer(c, 201, json_pack("{s:s}", "ID", ((struct contents *) c->data)->sent.name));
+    call_respond(c, 201, json_pack("{s:s}", "ID", ((struct contents *) c->data)->sent.name));
 }
 
 void docker_create_content(struct call *c) {
@@ -142,7 +142,7 @@ void docker_create_content(struct call *c) {
 }
 
 static void say_same(struct call *c) {
-    call_answer_text(c, 200, "text/plain", "");
+    call_respond_text(c, 200, "text/plain", "");
 }
 
 /* `docker stack deploy` sends each one again: that is taken where it changes nothing. */
@@ -168,7 +168,7 @@ void docker_update_content(struct call *c) {
 }
 
 static void say_removed(struct call *c) {
-    call_answer_text(c, 204, "text/plain", "");
+    call_respond_text(c, 204, "text/plain", "");
 }
 
 void docker_remove_content(struct call *c) {
@@ -179,7 +179,7 @@ void docker_remove_content(struct call *c) {
     q.request = &id;
     q.name = c->name;
     q.config = x->sent.config;
-    call_ask(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &orlop__write_answer__descriptor,
-             &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                 &x->written);
     call_then(c, say_removed);
 }

@@ -50,11 +50,11 @@ static void answer(struct call *c) {
     for (size_t i = 0; d->applied && i < d->applied->n_warnings; i++)
         create_push(warnings, json_string(d->applied->warnings[i]));
     if (d->before) {
-        call_answer(c, 200, json_pack("{s:o}", "Warnings", warnings));
+        call_respond(c, 200, json_pack("{s:o}", "Warnings", warnings));
         return;
     }
     swarm_service_id(d->app->name, d->app->services[0]->name, id);
-    call_answer(c, 201, json_pack("{s:s, s:o}", "ID", id, "Warnings", warnings));
+    call_respond(c, 201, json_pack("{s:s, s:o}", "ID", id, "Warnings", warnings));
 }
 
 static void apply(struct call *c) {
@@ -69,8 +69,8 @@ static void apply(struct call *c) {
     q.app = d->app;
     q.remove_orphans = q.has_revision = true;
     q.revision = d->before ? d->before->of->revision : 0;
-    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-             &d->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+                 &d->applied);
     call_then(c, answer);
 }
 
@@ -82,8 +82,8 @@ static void ask_registry(struct call *c) {
         q.name = d->app->services[0]->image;
         q.ask = ORLOP__IMAGE_REF__ASK__MISSING;
         q.login = d->login;
-        call_ask(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                 &d->image);
+        call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                     &d->image);
     }
     call_then(c, apply);
 }
@@ -100,8 +100,8 @@ static void find_image(struct call *c) {
         return;
     }
     q.name = s->image;
-    call_ask_if(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                &d->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                          &d->image);
     call_then(c, ask_registry);
 }
 
@@ -110,7 +110,7 @@ static void name_networks(json_t *of, const Orlop__NetworkListAnswer *all) {
     size_t i;
     json_array_foreach(json_object_get(of, "Networks"), i, each) {
         create_set(each, "Target",
-                   json_string(docker_network_named(all, shape_text(each, "Target"))));
+                   json_string(docker_network_named(all, schema_text(each, "Target"))));
     }
 }
 
@@ -142,16 +142,16 @@ static void read_named(struct call *c) {
 }
 
 static void read_spec(struct call *c) {
-    docker_ask_networks(c, &of(c)->networks);
+    docker_fetch_networks(c, &of(c)->networks);
     call_then(c, read_named);
 }
 
 /* --- a new one --------------------------------------------------------------------------------- */
 
 static void create(struct call *c) {
-    const char *name = shape_text(c->body, "Name");
+    const char *name = schema_text(c->body, "Name");
     const struct swarm_service *other = services_find(c->data, name);
-    if (other && str_eq(shape_text(json_object_get(other->shown, "Spec"), "Name"), name))
+    if (other && str_eq(schema_text(json_object_get(other->shown, "Spec"), "Name"), name))
         call_refuse(c, 409, "name conflicts with an existing object: service %s already exists",
                     name);
     else
@@ -161,9 +161,9 @@ static void create(struct call *c) {
 void docker_create_service(struct call *c) {
     uint32_t random = 0;
     begin(c);
-    if (!call_body(c, swarm_service_shape)) return;
+    if (!call_body(c, swarm_service_schema)) return;
     (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
-    if (!*shape_text(c->body, "Name"))
+    if (!*schema_text(c->body, "Name"))
         create_set(c->body, "Name", json_sprintf("unnamed-%08x", random));
     services_gather(c, create);
 }
@@ -199,7 +199,8 @@ static void scale(struct call *c) {
     q.app = d->before->of->app->name;
     q.services = &list;
     q.n_services = 1;
-    call_ask(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor, &d->written);
+    call_request(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor,
+                 &d->written);
     call_then(c, answer);
 }
 
@@ -222,8 +223,8 @@ static void roll_back(struct call *c) {
     }
     q.app = d->before->of->app->name;
     q.revision = d->before->of->kept[1];
-    call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-             &d->previous);
+    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                 &d->previous);
     call_then(c, apply_previous);
 }
 
@@ -231,16 +232,16 @@ static void update(struct call *c) {
     const struct swarm_service *one = of(c)->before = services_find_named(c);
     const char *back = http_query(c->http, "rollback");
     if (!one || !docker_check_version(c, one->of->revision)) return;
-    if (!*shape_text(c->body, "Name"))
+    if (!*schema_text(c->body, "Name"))
         create_set(c->body, "Name",
-                   json_string(shape_text(json_object_get(one->shown, "Spec"), "Name")));
+                   json_string(schema_text(json_object_get(one->shown, "Spec"), "Name")));
     if (!str_empty(back) && !str_eq(back, "none") && !str_eq(back, "previous"))
         call_refuse(c, 400, "rollback: expected \"previous\" or \"none\"");
     else if (back && str_eq(back, "previous"))
         roll_back(c);
     else if (!is_made(one))
         scale(c);
-    else if (!str_eq(shape_text(c->body, "Name"), one->def->name))
+    else if (!str_eq(schema_text(c->body, "Name"), one->def->name))
         call_refuse(c, 400, "Name: renaming services is not supported");
     else
         read_spec(c);
@@ -248,13 +249,13 @@ static void update(struct call *c) {
 
 void docker_update_service(struct call *c) {
     begin(c);
-    if (call_body(c, swarm_service_shape)) services_gather(c, update);
+    if (call_body(c, swarm_service_schema)) services_gather(c, update);
 }
 
 /* --- its end ----------------------------------------------------------------------------------- */
 
 static void say_removed(struct call *c) {
-    call_answer_text(c, 200, "text/plain", "");
+    call_respond_text(c, 200, "text/plain", "");
 }
 
 static void remove_it(struct call *c) {

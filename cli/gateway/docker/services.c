@@ -62,7 +62,7 @@ static json_t *with_network_ids(json_t *spec) {
     size_t i;
     for (size_t k = 0; k < array_len(lists); k++)
         json_array_foreach(swarm_get(spec, lists[k]), i, each) {
-            create_set(each, "Target", json_string(docker_id_of(shape_text(each, "Target"), id)));
+            create_set(each, "Target", json_string(docker_id_of(schema_text(each, "Target"), id)));
         }
     return spec;
 }
@@ -99,8 +99,8 @@ static void ask_rolled_back(struct call *c) {
             continue;
         q.app = one->of->app->name;
         q.revision = one->now->good_revision;
-        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                    &one->back);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
+                              &orlop__app_spec_answer__descriptor, &one->back);
     }
     call_then(c, show_all);
 }
@@ -120,10 +120,10 @@ static void ask_apps(struct call *c) {
         Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
         spec.app = status.app = s->app_list->apps[i]->name;
         if (map_get(&alone, spec.app)) continue;
-        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor,
-                    &s->apps[i].spec);
-        call_ask(c, ORLOP__METHOD__APP_STATUS, &status.base, &orlop__app_status_answer__descriptor,
-                 &s->apps[i].status);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base,
+                              &orlop__app_spec_answer__descriptor, &s->apps[i].spec);
+        call_request(c, ORLOP__METHOD__APP_STATUS, &status.base,
+                     &orlop__app_status_answer__descriptor, &s->apps[i].status);
     }
     map_fini(&alone);
     call_then(c, ask_rolled_back);
@@ -135,10 +135,10 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     Orlop__TaskListRequest tasks = ORLOP__TASK_LIST_REQUEST__INIT;
     s->then = then;
     tasks.all = true;
-    call_ask(c, ORLOP__METHOD__APP_LIST, &apps.base, &orlop__app_list_answer__descriptor,
-             &s->app_list);
-    call_ask(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &orlop__task_list_answer__descriptor,
-             &s->tasks);
+    call_request(c, ORLOP__METHOD__APP_LIST, &apps.base, &orlop__app_list_answer__descriptor,
+                 &s->app_list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &orlop__task_list_answer__descriptor,
+                 &s->tasks);
     call_then(c, ask_apps);
 }
 
@@ -150,8 +150,8 @@ struct swarm_service *services_find(const struct services *s, const char *name) 
     struct swarm_service *found = NULL;
     size_t n = 0;
     for (size_t i = 0; i < s->n; i++) {
-        if (str_eq(shape_text(spec_of(&s->all[i]), "Name"), name)) return &s->all[i];
-        if (!str_starts(shape_text(s->all[i].shown, "ID"), name)) continue;
+        if (str_eq(schema_text(spec_of(&s->all[i]), "Name"), name)) return &s->all[i];
+        if (!str_starts(schema_text(s->all[i].shown, "ID"), name)) continue;
         found = &s->all[i];
         n++;
     }
@@ -169,11 +169,11 @@ struct swarm_service *services_find_named(struct call *c) {
 static bool is_meant(const json_t *f, const struct swarm_service *one) {
     static const char *const modes[] = {"replicated", "global", "replicated-job", "global-job"};
     size_t mode = (size_t) one->def->mode;
-    return route_allows_beginning(f, "id", shape_text(one->shown, "ID")) &&
-           route_allows_beginning(f, "name", shape_text(spec_of(one), "Name")) &&
-           route_allows(f, "mode", mode < array_len(modes) ? modes[mode] : "") &&
-           route_allows(f, "runtime", "container") &&
-           route_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+    return endpoint_allows_beginning(f, "id", schema_text(one->shown, "ID")) &&
+           endpoint_allows_beginning(f, "name", schema_text(spec_of(one), "Name")) &&
+           endpoint_allows(f, "mode", mode < array_len(modes) ? modes[mode] : "") &&
+           endpoint_allows(f, "runtime", "container") &&
+           endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
 static void answer_list(struct call *c) {
@@ -181,7 +181,7 @@ static void answer_list(struct call *c) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n; i++)
         if (is_meant(s->filters, &s->all[i])) create_push(list, json_incref(s->all[i].shown));
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
 void docker_list_services(struct call *c) {
@@ -207,12 +207,12 @@ static void answer_one(struct call *c) {
     const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->data;
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
-    if (route_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
+    if (endpoint_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
     for (size_t i = 0; before && i < before->app->n_services; i++)
         if (str_eq(before->app->services[i]->name, one->def->name))
             create_set(one->shown, "PreviousSpec",
                        with_network_ids(swarm_spec(before->app, before->app->services[i])));
-    call_answer(c, 200, json_incref(one->shown));
+    call_respond(c, 200, json_incref(one->shown));
 }
 
 static void ask_previous(struct call *c) {
@@ -222,8 +222,8 @@ static void ask_previous(struct call *c) {
     if (one && !one->back && one->of->n_kept > 1) {
         q.app = one->of->app->name;
         q.revision = one->of->kept[1];
-        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                    &s->data);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
+                              &orlop__app_spec_answer__descriptor, &s->data);
     }
     call_then(c, answer_one);
 }
@@ -236,23 +236,23 @@ void docker_inspect_service(struct call *c) {
 /* --- tasks ------------------------------------------------------------------------------------- */
 
 static bool is_service_meant(const json_t *f, const struct swarm_service *one) {
-    return (route_allows(f, "service", shape_text(one->shown, "ID")) ||
-            route_allows(f, "service", shape_text(spec_of(one), "Name"))) &&
-           route_allows(f, "runtime", "container") &&
-           route_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+    return (endpoint_allows(f, "service", schema_text(one->shown, "ID")) ||
+            endpoint_allows(f, "service", schema_text(spec_of(one), "Name"))) &&
+           endpoint_allows(f, "runtime", "container") &&
+           endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
 /* Its name is "SERVICE.SLOT.ID", and with the node in place of the slot where it has none. */
 static bool is_task_meant(const json_t *f, const struct swarm_service *of, const Orlop__TaskInfo *t,
                           const json_t *shown) {
-    const char *service = shape_text(spec_of(of), "Name");
+    const char *service = schema_text(spec_of(of), "Name");
     auto_free char *name =
         need(json_object_get(shown, "Slot")
-                 ? mem_printf("%s.%d.%s", service, (int) shape_integer(shown, "Slot"), t->task)
+                 ? mem_printf("%s.%d.%s", service, (int) schema_integer(shown, "Slot"), t->task)
                  : mem_printf("%s.%s.%s", service, t->node, t->task));
-    return route_allows_beginning(f, "id", t->task) && route_allows_beginning(f, "name", name) &&
-           route_allows(f, "node", t->node) &&
-           route_allows(f, "desired-state", shape_text(shown, "DesiredState")) &&
+    return endpoint_allows_beginning(f, "id", t->task) &&
+           endpoint_allows_beginning(f, "name", name) && endpoint_allows(f, "node", t->node) &&
+           endpoint_allows(f, "desired-state", schema_text(shown, "DesiredState")) &&
            (!json_object_get(f, "_up-to-date") || swarm_is_up_to_date(t, of->shown));
 }
 
@@ -281,7 +281,7 @@ static void answer_tasks(struct call *c) {
     if (*c->name && !json_array_size(list))
         call_refuse(c, 404, "task %s not found", c->name);
     else
-        call_answer(c, 200, json_incref(*c->name ? json_array_get(list, 0) : list));
+        call_respond(c, 200, json_incref(*c->name ? json_array_get(list, 0) : list));
     json_decref(list);
 }
 
@@ -289,8 +289,8 @@ static void answer_tasks(struct call *c) {
 static void ask_networks(struct call *c) {
     struct services *s = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_ask(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-             &s->data);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
+                 &s->data);
     call_then(c, answer_tasks);
 }
 

@@ -50,8 +50,8 @@ static void ask_usage(struct call *c, bool processes, void (*next)(struct call *
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.processes = processes;
-    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-             &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &l->answer);
     call_then(c, next);
 }
 
@@ -65,8 +65,8 @@ static void answer_table(struct call *c, const Orlop__TaskUsage *u) {
         call_fail(c, &err);
         return;
     }
-    docker_tell(c, ((struct live *) c->data)->found->info, "top", NULL);
-    call_answer(c, 200, table);
+    docker_emit(c, ((struct live *) c->data)->found->info, "top", NULL);
+    call_respond(c, 200, table);
 }
 
 static void answer_processes(struct call *c) {
@@ -112,7 +112,7 @@ static void answer_changes(struct call *c) {
             ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
                                                          *text == 'D' ? 2 : *text == 'A')) == 0);
     }
-    call_answer(c, 200, list);
+    call_respond(c, 200, list);
 }
 
 static void ask_changes(struct call *c) {
@@ -121,8 +121,8 @@ static void ask_changes(struct call *c) {
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.changes = true;
-    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-             &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &l->answer);
     call_then(c, answer_changes);
 }
 
@@ -216,8 +216,8 @@ static void look(struct call *c) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     call_forget(c);
     q.task = l->name;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &l->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &l->found);
     call_then(c, ask_numbers);
 }
 
@@ -234,14 +234,15 @@ static void ask_node(struct call *c) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     l->name = need(mem_strdup(l->found->info->name));
     q.node = l->found->info->node;
-    call_ask_if(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &l->node);
+    call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor,
+                          &l->node);
     call_then(c, begin_stats);
 }
 
 void docker_show_stats(struct call *c) {
     struct live *l = begin(c);
-    l->stream = route_flag(http_query(c->http, "stream"), true);
-    l->once = route_flag(http_query(c->http, "one-shot"), false);
+    l->stream = endpoint_flag(http_query(c->http, "stream"), true);
+    l->once = endpoint_flag(http_query(c->http, "one-shot"), false);
     if (l->once && l->stream) {
         call_refuse(c, 400, "cannot have stream=true and one-shot=true");
         return;

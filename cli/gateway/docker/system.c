@@ -16,7 +16,7 @@
 #define ENGINE_VERSION "26.1.0-orlop"
 
 void docker_ping(struct call *c) {
-    call_answer_text(c, 200, "text/plain; charset=utf-8", "OK");
+    call_respond_text(c, 200, "text/plain; charset=utf-8", "OK");
 }
 
 /* As Go calls it. */
@@ -32,25 +32,25 @@ static void answer_version(struct call *c) {
     const char *arch = architecture(u.machine);
     json_t *engine =
         json_pack("{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}", "Name", "Engine", "Version",
-                  ENGINE_VERSION, "Details", "ApiVersion", ROUTE_VERSION, "MinAPIVersion",
-                  ROUTE_VERSION_OLDEST, "Arch", arch, "Os", "linux", "KernelVersion", u.release);
-    call_answer(
+                  ENGINE_VERSION, "Details", "ApiVersion", ENDPOINT_VERSION, "MinAPIVersion",
+                  ENDPOINT_VERSION_OLDEST, "Arch", arch, "Os", "linux", "KernelVersion", u.release);
+    call_respond(
         c, 200,
         json_pack("{s:{s:s}, s:[o, {s:s, s:s}], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
                   "Platform", "Name", "Orlop", "Components", engine, "Name", "Orlop", "Version",
-                  v->version, "Version", ENGINE_VERSION, "ApiVersion", ROUTE_VERSION,
-                  "MinAPIVersion", ROUTE_VERSION_OLDEST, "Os", "linux", "Arch", arch,
+                  v->version, "Version", ENGINE_VERSION, "ApiVersion", ENDPOINT_VERSION,
+                  "MinAPIVersion", ENDPOINT_VERSION_OLDEST, "Os", "linux", "Arch", arch,
                   "KernelVersion", u.release, "GitCommit", "", "GoVersion", "", "BuildTime", ""));
 }
 
 void docker_version(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_ask(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &c->data);
+    call_request(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &c->data);
     call_then(c, answer_version);
 }
 
 void docker_plugins(struct call *c) {
-    call_answer(c, 200, json_array());
+    call_respond(c, 200, json_array());
 }
 
 void docker_plugin(struct call *c) {
@@ -59,10 +59,10 @@ void docker_plugin(struct call *c) {
 
 /* --- processors -------------------------------------------------------------------------------- */
 
-void docker_ask_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
-                     struct err *why) {
+void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
+                       struct err *why) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    if (shape_integer(host, "NanoCpus") > 0) /* tenants are not told */
+    if (schema_integer(host, "NanoCpus") > 0) /* tenants are not told */
         call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, ret,
                  why);
 }
@@ -75,7 +75,7 @@ bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeList
         if (n->inventory && (!*node || str_eq(n->name, node)) && n->inventory->cpu_millis > most)
             most = n->inventory->cpu_millis;
     }
-    if (!most || (uint64_t) shape_integer(host, "NanoCpus") / 1000000 <= most) return true;
+    if (!most || (uint64_t) schema_integer(host, "NanoCpus") / 1000000 <= most) return true;
     call_refuse(c, 400, "range of CPUs is from 0.01 to %.2f, as there are only %g CPUs available",
                 (double) most / 1000, (double) most / 1000);
     return false;
@@ -98,7 +98,7 @@ static struct totals count(const struct info *i) {
     struct totals t = {0};
     for (size_t k = 0; k < i->tasks->n_tasks; k++) {
         const char *state = render_container_state(i->tasks->tasks[k]);
-        if (!render_is_now(i->tasks->tasks[k])) continue;
+        if (!render_is_current(i->tasks->tasks[k])) continue;
         t.containers++;
         t.running += str_eq(state, "running");
         t.paused += str_eq(state, "paused");
@@ -152,7 +152,7 @@ static void answer_info(struct call *c) {
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
     add_settings(j, i->nodes);
-    call_answer(c, 200, j);
+    call_respond(c, 200, j);
 }
 
 void docker_info(struct call *c) {
@@ -160,10 +160,11 @@ void docker_info(struct call *c) {
     Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
     struct info *i = c->data = need(arena_alloc(&c->arena, sizeof *i));
     all.all = true;
-    call_ask(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &i->nodes);
-    call_ask(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
-             &i->tasks);
-    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-             &i->images);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
+                 &i->nodes);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
+                 &i->tasks);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &i->images);
     call_then(c, answer_info);
 }

@@ -39,9 +39,9 @@ static void answer(struct call *c) {
     if (x->refused)
         call_refuse(c, 500, "%s; the container keeps its previous limits", x->refused);
     else if (x->what != UPDATE)
-        call_answer_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
+        call_respond_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
     else
-        call_answer(c, 200, json_pack("{s:[]}", "Warnings"));
+        call_respond(c, 200, json_pack("{s:[]}", "Warnings"));
 }
 
 static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
@@ -50,8 +50,8 @@ static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct cal
     q.task = x->found->info->name;
     q.hold_ms = hold_ms;
     q.seen_mark = x->found->mark;
-    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-             &x->found);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                 &x->found);
     call_then(c, next);
 }
 
@@ -86,8 +86,8 @@ static void ask_node(struct call *c) {
     }
     q.tasks = &x->found->info->task;
     q.n_tasks = 1;
-    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-             &x->usage);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &x->usage);
     call_then(c, hear_node);
 }
 
@@ -102,8 +102,8 @@ static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     q.create = q.in_place = q.has_revision = true;
     q.revision = revision;
     x->deadline_ms = clock_mono_ms() + HOLD_MS;
-    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-             &x->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+                 &x->applied);
     call_then(c, ask_node);
 }
 
@@ -117,17 +117,17 @@ static int change(struct call *c, Orlop__App *app, struct err *err) {
     const char *network = x->networks ? docker_network_named(x->networks, x->word) : NULL;
     switch (x->what) {
     case CONNECT:
-        return docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
-                                    &c->arena, err);
+        return docker_update_connect(app, network, json_object_get(c->body, "EndpointConfig"),
+                                     &c->arena, err);
     case DISCONNECT:
-        return docker_amend_disconnect(app, network, &c->arena, err);
+        return docker_update_disconnect(app, network, &c->arena, err);
     case UNLINK:
-        return docker_amend_unlink(app, x->word, err);
+        return docker_update_unlink(app, x->word, err);
     case UPDATE:
         break;
     }
     x->before = need(arena_copy(&c->arena, &app->base));
-    return docker_amend_limits(app, c->body, &c->arena, err);
+    return docker_update_limits(app, c->body, &c->arena, err);
 }
 
 static void change_app(struct call *c) {
@@ -159,27 +159,27 @@ static void look(struct call *c) {
     } else {
         c->kind = NULL;
         q.app = t->app;
-        call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                 &x->spec);
+        call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                     &x->spec);
         call_then(c, change_app);
     }
 }
 
 void docker_update_container(struct call *c) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    if (!call_body(c, docker_update_shape)) return;
-    docker_ask_cpus(c, c->body, &x->nodes, &x->no_nodes);
+    if (!call_body(c, docker_update_schema)) return;
+    docker_fetch_cpus(c, c->body, &x->nodes, &x->no_nodes);
     docker_find_container(c, &x->found);
     call_then(c, look);
 }
 
 static void change_network(struct call *c, bool connects) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    if (!call_body(c, connects ? docker_connect_shape : docker_disconnect_shape)) return;
+    if (!call_body(c, connects ? docker_connect_schema : docker_disconnect_schema)) return;
     x->word = call_text(c, c->name);
     x->what = connects ? CONNECT : DISCONNECT;
-    docker_ask_networks(c, &x->networks);
-    snprintf(c->name, sizeof c->name, "%s", shape_text(c->body, "Container"));
+    docker_fetch_networks(c, &x->networks);
+    snprintf(c->name, sizeof c->name, "%s", schema_text(c->body, "Container"));
     docker_find_container(c, &x->found);
     call_then(c, look);
 }

@@ -53,8 +53,8 @@ static void look_again(struct call *c) {
     q.task = w->name;
     q.hold_ms = HOLD_MS;
     q.seen_mark = w->seen;
-    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                &w->found);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                          &orlop__task_inspect_answer__descriptor, &w->found);
     call_then(c, look);
 }
 
@@ -81,8 +81,8 @@ static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
     q.services = &lived;
     q.n_services = 1;
     q.all = true;
-    call_ask_if(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                &w->replaced);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base,
+                          &orlop__task_list_answer__descriptor, &w->replaced);
     call_then(c, look_back);
     return true;
 }

@@ -81,7 +81,7 @@ static void end_ask(struct ask *a) {
 
 /* Each step waits for its group's time: many calls are let in before the first is paid, and a call may have many steps. */
 static void go_on(struct call *c) {
-    if (!list_empty(&c->asks) || !c->next || (!c->err.code && call_owes(c))) return;
+    if (!list_empty(&c->asks) || !c->next || (!c->err.code && call_is_throttled(c))) return;
     void (*next)(struct call *) = c->next;
     c->next = NULL;
     if (c->err.code)
@@ -93,7 +93,7 @@ static void go_on(struct call *c) {
 /* Many may have been asked for before the first was paid. Those of changes are small, and so never refused. */
 static int unpack_answer(struct ask *a, struct err *why) {
     struct call *c = a->call;
-    int r = a->got.len > CALL_AHEAD ? pace_admit(c->group, clock_mono_ns(), why) : 0;
+    int r = a->got.len > CALL_AHEAD ? http_rate_admit(c->group, clock_mono_ns(), why) : 0;
     if (r < 0) return r;
     *a->ret = arena_unpack(&c->arena, a->desc, buf_str(&a->got), a->got.len);
     if (*a->ret) return 0;
@@ -104,7 +104,7 @@ static int unpack_answer(struct ask *a, struct err *why) {
 static void take_answer(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct err why = *err, failure = {0}; /* of the question, of the call */
-    if (a->unsure) unsure_say(&why);
+    if (a->unsure) write_outcome_warn(&why);
     if (!why.code && unpack_answer(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
         (void) !docker_image_admit(*a->ret, &why); /* here, as many handlers parse its config */
     if (a->why) *a->why = why;
@@ -119,11 +119,11 @@ static void take_answer(struct ask *a, const struct err *err) {
 
 static void settle(struct ask *a, const struct err *err) {
     struct call *c = a->call;
-    struct pace_work work;
-    pace_begin(&work, c->group);
+    struct http_rate_work work;
+    http_rate_begin(&work, c->group);
     take_answer(a, err);
-    http_keeps(c->http, c->arena.used);
-    pace_end(&work);
+    http_charge_memory(c->http, c->arena.used);
+    http_rate_end(&work);
 }
 
 static void send_ask(struct ask *a);
@@ -158,7 +158,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         settle(a, err);
         return;
     }
-    a->unsure = a->unsure || unsure_is(err);
+    a->unsure = a->unsure || write_outcome_unknown(err);
     a->orlop->coming -= a->got.len; /* it is starting */
     buf_reset(&a->got);
     (void) uv_timer_start(&a->timer, on_again, pause_ms(a), 0);
@@ -178,7 +178,7 @@ static void send_ask(struct ask *a) {
     if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* others' requests wait to be sent */
         (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);
     else if (r < 0)
-        (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_ask */
+        (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_request */
 }
 
 /* It is never answered within this. */
@@ -202,13 +202,13 @@ static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *
     return a;
 }
 
-void call_ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
-              const ProtobufCMessageDescriptor *desc, void *ret) {
+void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *desc, void *ret) {
     (void) ask(c, method, request, desc, ret);
 }
 
-void call_ask_if(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                 const ProtobufCMessageDescriptor *desc, void *ret) {
+void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                           const ProtobufCMessageDescriptor *desc, void *ret) {
     ask(c, method, request, desc, ret)->may_miss = true;
 }
 
@@ -241,8 +241,8 @@ static void look_at_removal(struct call *c) {
     q.hold_ms = r->status ? (uint32_t) left_ms : 0;
     q.seen_mark = r->status ? r->status->mark : 0;
     q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
-    call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-             &r->status);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+                 &r->status);
     call_then(c, look_at_removal);
 }
 
@@ -254,7 +254,7 @@ void call_await_removal(struct call *c, char *app, int64_t patience_ms,
     call_then(c, look_at_removal);
 }
 
-bool call_removal_is_whole(const struct call *c) {
+bool call_removal_complete(const struct call *c) {
     const Orlop__AppStatusAnswer *status = c->removal->status;
     return (!status->revision || !status->removing) && !*status->volumes_kept;
 }
@@ -278,11 +278,11 @@ static struct list waiting = {&waiting, &waiting}; /* calls: for their group's t
 static bool begin_feed(struct call *c);
 
 static void go_on_later(struct call *c) {
-    struct pace_work work;
-    pace_begin(&work, c->group);
+    struct http_rate_work work;
+    http_rate_begin(&work, c->group);
     go_on(c);
-    http_keeps(c->http, c->arena.used);
-    pace_end(&work);
+    http_charge_memory(c->http, c->arena.used);
+    http_rate_end(&work);
 }
 
 static void look_at_waiting(uv_timer_t *t) {
@@ -308,8 +308,8 @@ static void look_again_at(struct call *c) {
     if (list_empty(&c->waits)) list_add_tail(&waiting, &c->waits);
 }
 
-bool call_owes(struct call *c) {
-    if (!*c->group || !pace_owes(c->group, clock_mono_ns())) return false;
+bool call_is_throttled(struct call *c) {
+    if (!*c->group || !http_rate_exceeded(c->group, clock_mono_ns())) return false;
     look_again_at(c);
     return true;
 }
@@ -317,12 +317,12 @@ bool call_owes(struct call *c) {
 static void on_feed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct feed *f = ctx;
     struct call *c = f->call;
-    struct pace_work work;
+    struct http_rate_work work;
     if (!c) return;
-    pace_begin(&work, c->group);
+    http_rate_begin(&work, c->group);
     f->message(c, body, len);
-    pace_end(&work);
-    if (f->call && (http_waiting(c->http) > CALL_AHEAD || call_owes(c))) {
+    http_rate_end(&work);
+    if (f->call && (http_waiting(c->http) > CALL_AHEAD || call_is_throttled(c))) {
         bus_stream_hold(s);
         f->held += len;
     }
@@ -410,7 +410,7 @@ void call_feed_stop(struct call *c) {
 
 void call_drained(void *ctx) {
     struct call *c = ctx;
-    if (!c->feed || !c->feed->held || call_owes(c)) return;
+    if (!c->feed || !c->feed->held || call_is_throttled(c)) return;
     bus_consumed(c->feed->stream, c->feed->held);
     c->feed->held = 0;
 }
@@ -467,8 +467,8 @@ static int send_eof(struct call *c) {
 
 /* False: Orlop takes no more now. */
 static bool upload(struct call *c) {
-    if (!c->feed) return http_is_answered(c->http); /* it is over, or has not begun */
-    if (call_owes(c)) return false;
+    if (!c->feed) return http_has_responded(c->http); /* it is over, or has not begun */
+    if (call_is_throttled(c)) return false;
     if (c->up.waiting.len) {
         if (send_piece(c) == -EAGAIN) return false;
         buf_reset(&c->up.waiting);
@@ -480,14 +480,14 @@ static bool upload(struct call *c) {
 
 static bool on_piece(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
-    struct pace_work work;
-    pace_begin(&work, c->group);
+    struct http_rate_work work;
+    http_rate_begin(&work, c->group);
     if (n)
         (void) buf_add(&c->up.waiting, data, n); /* a block at a time: it has room */
     else
         c->up.eof = true;
     bool more = upload(c);
-    pace_end(&work);
+    http_rate_end(&work);
     return more;
 }
 
@@ -547,20 +547,20 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
 
 /* --- answers ----------------------------------------------------------------------------------- */
 
-void call_answer(struct call *c, unsigned status, json_t *body) {
+void call_respond(struct call *c, unsigned status, json_t *body) {
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     dump_json(need(body), &b);
     (void) buf_putc(&b, '\n');
     json_decref(body);
-    http_answer(c->http, status, "application/json", &b);
+    http_respond(c->http, status, "application/json", &b);
 }
 
-void call_answer_text(struct call *c, unsigned status, const char *type, const char *text) {
+void call_respond_text(struct call *c, unsigned status, const char *type, const char *text) {
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_init(&b, HTTP_RESPONSE_MAX);
     (void) buf_puts(&b, text);
-    http_answer(c->http, status, type, &b);
+    http_respond(c->http, status, type, &b);
 }
 
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
@@ -571,7 +571,7 @@ void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
     va_end(ap);
     ensure(n >= 0);
     str_make_printable(text, "");
-    call_answer(c, status, json_pack("{s:s}", "message", text));
+    call_respond(c, status, json_pack("{s:s}", "message", text));
     mem_free(text);
 }
 
@@ -602,7 +602,7 @@ static unsigned status_of(int code) {
 }
 
 void call_fail(struct call *c, const struct err *err) {
-    if (http_is_answered(c->http))
+    if (http_has_responded(c->http))
         http_break(c->http);
     else if (c->orlop->refuse)
         c->orlop->refuse(c, err);
@@ -614,14 +614,14 @@ void call_fail(struct call *c, const struct err *err) {
         call_refuse(c, status_of(err->code), "%s", err->text[0] ? err->text : err_text(err->code));
 }
 
-json_t *call_body(struct call *c, const struct shape *members) {
+json_t *call_body(struct call *c, const struct schema *members) {
     const char *text = http_body(c->http);
     struct err err = {0};
     json_error_t why;
     json_t *sent = json_loads(*text ? text : "{}", JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why);
     if (json_is_null(sent)) sent = need(json_object()); /* as Go writes what is missing */
     if (sent)
-        c->body = shape_read(sent, members, &err);
+        c->body = schema_validate(sent, members, &err);
     else
         (void) err_say(&err, -EINVAL, "invalid JSON in the body at byte %d", why.position);
     json_decref(sent);
@@ -635,7 +635,7 @@ char *call_text(struct call *c, const char *text) {
 
 json_t *call_filters(struct call *c, const char *known) {
     struct err err = {0};
-    json_t *filters = route_filters(http_query(c->http, "filters"), known, &err);
+    json_t *filters = endpoint_filters(http_query(c->http, "filters"), known, &err);
     if (!filters) call_fail(c, &err);
     return filters;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A call is one HTTP request and the scheduler requests made for it. A handler sends one or more (call_ask), and
+/* A call is one HTTP request and the scheduler requests made for it. A handler sends one or more (call_request), and
  * sets a continuation that runs when all have completed (call_then). A scheduler error goes to the client instead,
  * and the continuation does not run.
  * Event loop only. When the HTTP request ends, the call is freed and its pending requests are cancelled. A call
@@ -53,9 +53,9 @@ struct orlop {
 struct call {
     struct orlop *orlop;
     struct http_request *http;
-    char name[ROUTE_NAME_MAX]; /* what "*" stands for in the path */
-    const char *kind;          /* NAME's object type, for a 404; NULL: use the scheduler's text */
-    struct arena arena;        /* holds the responses */
+    char name[ENDPOINT_NAME_MAX]; /* what "*" stands for in the path */
+    const char *kind;   /* NAME's object type, for a 404; NULL: use the scheduler's text */
+    struct arena arena; /* holds the responses */
     struct list asks;
     char group[HTTP_GROUP_MAX];       /* rate limit group (http_rate_limit.h) */
     struct list waits;                /* for the rate limit, or for its stream to start */
@@ -85,11 +85,11 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
                 void (*handler)(struct call *c));
 
 /* Sends a request. *RET receives the response, which lives as long as C. */
-void call_ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
-              const ProtobufCMessageDescriptor *desc, void *ret);
+void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *desc, void *ret);
 /* The same, but "not found" sets *RET to NULL and continues. */
-void call_ask_if(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                 const ProtobufCMessageDescriptor *desc, void *ret);
+void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                           const ProtobufCMessageDescriptor *desc, void *ret);
 /* The same, but any error sets *WHY, sets *RET to NULL and continues. */
 void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
               const ProtobufCMessageDescriptor *desc, void *ret, struct err *why);
@@ -99,7 +99,7 @@ void call_then(struct call *c, void (*next)(struct call *c));
  * unreachable node could block it forever. */
 void call_await_removal(struct call *c, char *app, int64_t patience_ms,
                         void (*next)(struct call *c));
-bool call_removal_is_whole(const struct call *c); /* in NEXT: finished, with no cleanup left */
+bool call_removal_complete(const struct call *c); /* in NEXT: finished, with no cleanup left */
 
 /* Frees all responses so far; for calls that poll. */
 void call_forget(struct call *c);
@@ -114,7 +114,7 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
 void call_drained(void *c); /* DRAINED must call this if the handler uses server.h directly */
 void call_feed_stop(struct call *c);
 /* True if C is rate-limited and must stop reading. `writable` is called when it can retry. */
-bool call_owes(struct call *c);
+bool call_is_throttled(struct call *c);
 /* Send on the open stream, like bus_send. -EPIPE: no stream is open. */
 must_use int call_send(struct call *c, const ProtobufCMessage *m);
 must_use int call_send_bytes(struct call *c, const void *data, size_t n);
@@ -129,13 +129,13 @@ void call_upgrade(struct call *c, const char *type,
 void call_request_id(struct call *c, Orlop__RequestId *id);
 
 /* TAKES BODY. */
-void call_answer(struct call *c, unsigned status, json_t *body);
-void call_answer_text(struct call *c, unsigned status, const char *type, const char *text);
+void call_respond(struct call *c, unsigned status, json_t *body);
+void call_respond_text(struct call *c, unsigned status, const char *type, const char *text);
 /* Validates the body (empty means {}); the result lives as long as C. NULL: an error response was sent. */
-must_use json_t *call_body(struct call *c, const struct shape *members);
+must_use json_t *call_body(struct call *c, const struct schema *members);
 /* Copies TEXT into C's arena. */
 char *call_text(struct call *c, const char *text);
-/* Parses `filters`, with KNOWN as in route_filters. NULL: an error response was sent. */
+/* Parses `filters`, with KNOWN as in endpoint_filters. NULL: an error response was sent. */
 must_use json_t *call_filters(struct call *c, const char *known);
 /* {"message": "..."} */
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) printf_like(3, 4);

@@ -21,45 +21,45 @@ static const char *number(const char *s, unsigned *ret) {
     return s == from ? NULL : s;
 }
 
-const char *route_path(const char *path, struct err *err) {
+const char *endpoint_path(const char *path, struct err *err) {
     unsigned major, minor;
     if (!str_starts(path, "/v")) return path;
     const char *s = number(path + 2, &major);
     if (!s || *s != '.') return path;
     s = number(s + 1, &minor);
     if (!s || (*s && *s != '/')) return path;
-    if (major > 1 || (major == 1 && minor > ROUTE_VERSION_MAX)) {
+    if (major > 1 || (major == 1 && minor > ENDPOINT_VERSION_MAX)) {
         (void) err_say(err, -EINVAL,
                        "client version %u.%u is too new. Maximum supported API version is %s",
-                       major, minor, ROUTE_VERSION);
+                       major, minor, ENDPOINT_VERSION);
         return NULL;
     }
-    if (major < 1 || minor < ROUTE_VERSION_MIN) {
+    if (major < 1 || minor < ENDPOINT_VERSION_MIN) {
         (void) err_say(err, -EINVAL,
                        "client version %u.%u is too old. Minimum supported API version is %s, "
                        "please upgrade your client to a newer version",
-                       major, minor, ROUTE_VERSION_OLDEST);
+                       major, minor, ENDPOINT_VERSION_OLDEST);
         return NULL;
     }
     return s;
 }
 
-bool route_is_before(const char *path, unsigned minor) {
+bool endpoint_is_before(const char *path, unsigned minor) {
     unsigned named;
     return str_starts(path, "/v1.") && number(path + strlen("/v1."), &named) && named < minor;
 }
 
-bool route_fits(const char *pattern, const char *path, char name[static ROUTE_NAME_MAX]) {
+bool endpoint_matches(const char *pattern, const char *path, char name[static ENDPOINT_NAME_MAX]) {
     const char *star = strchr(pattern, '*');
     if (!star) return str_eq(pattern, path);
     size_t before = (size_t) (star - pattern), after = strlen(star + 1), n = strlen(path);
-    if (n <= before + after || n - before - after >= ROUTE_NAME_MAX) return false;
+    if (n <= before + after || n - before - after >= ENDPOINT_NAME_MAX) return false;
     if (memcmp(path, pattern, before) != 0 || !str_eq(path + n - after, star + 1)) return false;
-    snprintf(name, ROUTE_NAME_MAX, "%.*s", (int) (n - before - after), path + before);
+    snprintf(name, ENDPOINT_NAME_MAX, "%.*s", (int) (n - before - after), path + before);
     return true;
 }
 
-bool route_flag(const char *text, bool missing) {
+bool endpoint_flag(const char *text, bool missing) {
     static const char *const no[] = {"", "0", "no", "false", "none"};
     if (!text) return missing;
     for (size_t i = 0; i < array_len(no); i++)
@@ -148,7 +148,7 @@ static json_t *values_of(const char *name, json_t *from, struct err *err) {
     return NULL;
 }
 
-json_t *route_filters(const char *text, const char *known, struct err *err) {
+json_t *endpoint_filters(const char *text, const char *known, struct err *err) {
     json_error_t why;
     const char *name;
     json_t *each;
@@ -180,7 +180,7 @@ json_t *route_filters(const char *text, const char *known, struct err *err) {
     return filters;
 }
 
-bool route_allows(const json_t *filters, const char *name, const char *value) {
+bool endpoint_allows(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -189,16 +189,16 @@ bool route_allows(const json_t *filters, const char *name, const char *value) {
     return !values;
 }
 
-bool route_allows_flag(const json_t *filters, const char *name, bool value) {
+bool endpoint_allows_flag(const json_t *filters, const char *name, bool value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
-        if (route_flag(json_string_value(each), false) == value) return true;
+        if (endpoint_flag(json_string_value(each), false) == value) return true;
     }
     return !values;
 }
 
-const char *route_first(const json_t *filters, const char *name) {
+const char *endpoint_first(const json_t *filters, const char *name) {
     return json_string_value(json_array_get(json_object_get(filters, name), 0));
 }
 
@@ -208,7 +208,7 @@ static bool is_meant(const char *pattern, const char *value) {
     return compiled && regexec(compiled, value, 0, NULL, 0) == 0;
 }
 
-bool route_allows_part(const json_t *filters, const char *name, const char *value) {
+bool endpoint_allows_part(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -217,7 +217,7 @@ bool route_allows_part(const json_t *filters, const char *name, const char *valu
     return !values;
 }
 
-bool route_allows_beginning(const json_t *filters, const char *name, const char *value) {
+bool endpoint_allows_beginning(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -226,17 +226,17 @@ bool route_allows_beginning(const json_t *filters, const char *name, const char 
     return !values;
 }
 
-bool route_allows_image(const json_t *filters, const char *name, const char *image) {
+bool endpoint_allows_image(const json_t *filters, const char *name, const char *image) {
     const char *slash = strrchr(image, '/'); /* before it there may be the port of a registry */
     const char *tag = slash ? slash : image;
     tag += strcspn(tag, ":@");
     auto_free char *bare = need(mem_strndup(image, (size_t) (tag - image))),
                    *latest = need(mem_printf("%s:latest", bare));
-    return route_allows(filters, name, image) || route_allows(filters, name, bare) ||
-           (!*tag && route_allows(filters, name, latest));
+    return endpoint_allows(filters, name, image) || endpoint_allows(filters, name, bare) ||
+           (!*tag && endpoint_allows(filters, name, latest));
 }
 
-bool route_has_labels(const json_t *wanted, const json_t *labels) {
+bool endpoint_has_labels(const json_t *wanted, const json_t *labels) {
     json_t *each;
     size_t i;
     json_array_foreach(wanted, i, each) {
@@ -249,11 +249,11 @@ bool route_has_labels(const json_t *wanted, const json_t *labels) {
     return true;
 }
 
-bool route_allows_labels(const json_t *filters, const json_t *labels) {
-    return route_has_labels(json_object_get(filters, "label"), labels);
+bool endpoint_allows_labels(const json_t *filters, const json_t *labels) {
+    return endpoint_has_labels(json_object_get(filters, "label"), labels);
 }
 
-bool route_allows_other_labels(const json_t *filters, const json_t *labels) {
+bool endpoint_allows_other_labels(const json_t *filters, const json_t *labels) {
     const json_t *unwanted = json_object_get(filters, "label!");
-    return !unwanted || !route_has_labels(unwanted, labels);
+    return !unwanted || !endpoint_has_labels(unwanted, labels);
 }

@@ -14,37 +14,38 @@ enum { MS = 1000000 };
 
 static struct map paid; /* group -> int64_t: until when its work has used its room */
 
-bool pace_owes(const char *group, int64_t now_ns) {
+bool http_rate_exceeded(const char *group, int64_t now_ns) {
     const int64_t *until = map_get(&paid, group);
     return until && *until > now_ns;
 }
 
-int pace_admit(const char *group, int64_t now_ns, struct err *why) {
+int http_rate_admit(const char *group, int64_t now_ns, struct err *why) {
     const int64_t *until = map_get(&paid, group);
-    bool viewers = str_eq(group, PACE_VIEWERS);
-    if (!pace_owes(group, now_ns)) return 0;
+    bool viewers = str_eq(group, HTTP_RATE_VIEWERS);
+    if (!http_rate_exceeded(group, now_ns)) return 0;
     return err_say(why, -EAGAIN, "rate limit exceeded for %s %s on this port; retry in %ld s",
                    viewers ? "large requests of" : "tenant", viewers ? "viewers" : group,
                    (long) ((*until - now_ns) / MS / 1000 + 1));
 }
 
-void pace_take(const char *group, int64_t spent_ns, int64_t now_ns) {
-    int64_t *until = map_get(&paid, group), idle = now_ns - (int64_t) PACE_SAVED_MS * MS;
+void http_rate_charge(const char *group, int64_t spent_ns, int64_t now_ns) {
+    int64_t *until = map_get(&paid, group), idle = now_ns - (int64_t) HTTP_RATE_SAVED_MS * MS;
     if (!*group) return;
     if (!until) {
         until = need(mem_alloc(sizeof *until));
         *until = idle;
         ensure(map_set(&paid, group, until) == 0);
     }
-    *until = (*until > idle ? *until : idle) + spent_ns * PACE_PARTS;
+    *until = (*until > idle ? *until : idle) + spent_ns * HTTP_RATE_PARTS;
 }
 
-void pace_begin(struct pace_work *w, const char *group) {
+void http_rate_begin(struct http_rate_work *w, const char *group) {
     snprintf(w->group, sizeof w->group, "%s", group);
     w->began_ns = *w->group ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
-void pace_end(const struct pace_work *w) {
+void http_rate_end(const struct http_rate_work *w) {
     if (*w->group)
-        pace_take(w->group, clock__ns(CLOCK_THREAD_CPUTIME_ID) - w->began_ns, clock_mono_ns());
+        http_rate_charge(w->group, clock__ns(CLOCK_THREAD_CPUTIME_ID) - w->began_ns,
+                         clock_mono_ns());
 }

@@ -12,21 +12,21 @@
 #include "proto/base/err.h"
 #include "proto/model/tenant.h"
 
-enum { PACE_PARTS = 8, PACE_SAVED_MS = 4000 };
+enum { HTTP_RATE_PARTS = 8, HTTP_RATE_SAVED_MS = 4000 };
 
-#define PACE_VIEWERS "@viewers"
+#define HTTP_RATE_VIEWERS "@viewers"
 
-/* GROUP, in all of these: a tenant, or PACE_VIEWERS. "" is not measured. */
-must_use int pace_admit(const char *group, int64_t now_ns, struct err *why); /* -EAGAIN */
-bool pace_owes(const char *group, int64_t now_ns);
-void pace_take(const char *group, int64_t spent_ns, int64_t now_ns);
+/* GROUP, in all of these: a tenant, or HTTP_RATE_VIEWERS. "" is not measured. */
+must_use int http_rate_admit(const char *group, int64_t now_ns, struct err *why); /* -EAGAIN */
+bool http_rate_exceeded(const char *group, int64_t now_ns);
+void http_rate_charge(const char *group, int64_t spent_ns, int64_t now_ns);
 
 /* Measures one piece of work. GROUP is copied, since the work may free it. */
-struct pace_work {
+struct http_rate_work {
     char group[TENANT_NAME_MAX];
     int64_t began_ns;
 };
-void pace_begin(struct pace_work *w, const char *group);
-void pace_end(const struct pace_work *w);
+void http_rate_begin(struct http_rate_work *w, const char *group);
+void http_rate_end(const struct http_rate_work *w);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A request: read headers and body -> ops.request -> http_answer or http_stream -> send `out` -> gone. libmicrohttpd
+/* A request: read headers and body -> ops.request -> http_respond or http_stream -> send `out` -> gone. libmicrohttpd
  * would busy-poll while there is no output, so the connection is suspended, and `hangups` detects disconnects
  * meanwhile. */
 #include <errno.h>
@@ -118,14 +118,14 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
 }
 
 static void complain(const struct http_request *r, struct buf *to, const char *sentence) {
-    buf_init(to, HTTP_ANSWER_MAX);
+    buf_init(to, HTTP_RESPONSE_MAX);
     if (r->server->ops->complain)
         r->server->ops->complain(to, sentence);
     else
         buf_printf(to, "{\"message\":\"%s\"}\n", sentence);
 }
 
-void http_answer(struct http_request *r, unsigned status, const char *type, struct buf *body) {
+void http_respond(struct http_request *r, unsigned status, const char *type, struct buf *body) {
     if (buf_error(body)) {
         buf_fini(body);
         complain(r, body, "the response is too large");
@@ -141,7 +141,7 @@ void http_answer(struct http_request *r, unsigned status, const char *type, stru
 
 void http_stream(struct http_request *r, unsigned status, const char *type,
                  void (*drained)(void *ctx)) {
-    buf_init(&r->out, HTTP_ANSWER_MAX);
+    buf_init(&r->out, HTTP_RESPONSE_MAX);
     r->drained = drained;
     respond(r, status, type, MHD_SIZE_UNKNOWN);
 }
@@ -154,7 +154,7 @@ bool http_wants_upgrade(const struct http_request *r) {
 void http_upgrade(struct http_request *r, const char *type,
                   bool (*input)(void *ctx, const char *data, size_t n),
                   void (*drained)(void *ctx)) {
-    buf_init(&r->out, HTTP_ANSWER_MAX);
+    buf_init(&r->out, HTTP_RESPONSE_MAX);
     r->input = input;
     r->drained = drained;
     respond(r, MHD_HTTP_SWITCHING_PROTOCOLS, type, 0);
@@ -169,9 +169,9 @@ void http_upgrade_websocket(struct http_request *r,
 
 void http_write(struct http_request *r, const void *data, size_t n) {
     if (r->broken || !n) return;
-    if (!r->out.max) buf_init(&r->out, HTTP_ANSWER_MAX);
+    if (!r->out.max) buf_init(&r->out, HTTP_RESPONSE_MAX);
     if (buf_add(&r->out, data, n) < 0) {
-        http__cut_off(r);
+        http__evict(r);
         return;
     }
     r->server->queued += n;
@@ -184,7 +184,7 @@ void http_end(struct http_request *r) {
     http__resume(r);
 }
 
-bool http_is_answered(const struct http_request *r) {
+bool http_has_responded(const struct http_request *r) {
     return r->answered;
 }
 
@@ -284,7 +284,7 @@ static bool says_too_much(const struct http_request *r) {
 static enum MHD_Result refuse_body(struct http_request *r) {
     struct buf b;
     complain(r, &b, "the request body is too large");
-    http_answer(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
+    http_respond(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
     return r->broken ? MHD_NO : MHD_queue_response(r->connection, r->status, r->response);
 }
 
@@ -326,7 +326,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
         size_t n = *size;
         *size = 0;
         if (buf_add(&r->body, data, n) < 0) return MHD_NO; /* no answer can be sent now */
-        http_keeps(r, 0);
+        http_charge_memory(r, 0);
         return MHD_YES;
     }
     if (!r->asked) {

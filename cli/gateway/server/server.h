@@ -5,8 +5,8 @@
  * Limits: HTTP_HEAD_MAX for headers (431), HTTP_BODY_MAX for a body (413), HTTP_CONNECTIONS_MAX, and HTTP_IDLE_S
  * while reading a request. Unauthenticated clients, all groups together, and the rest each have HTTP_QUEUE_BYTES of
  * unsent output; above that, a client of the group with the most is disconnected.
- * On a public listener (http_ops.strangers), an unauthenticated connection lasts HTTP_STRANGER_S, and the oldest is
- * evicted at HTTP_STRANGERS_MAX. Requests, except those of no group, share HTTP_KEPT_BYTES of memory, enforced like
+ * On a public listener (http_ops.strangers), an unauthenticated connection lasts HTTP_UNAUTH_TIMEOUT_S, and the oldest is
+ * evicted at HTTP_UNAUTH_MAX. Requests, except those of no group, share HTTP_KEPT_BYTES of memory, enforced like
  * the output limit. */
 #ifndef ORLOP_CLI_GATEWAY_SERVER_SERVER_H
 #define ORLOP_CLI_GATEWAY_SERVER_SERVER_H
@@ -25,11 +25,11 @@ enum {
     HTTP_CONNECTIONS_MAX = 2048,
     HTTP_GROUP_MAX = 64, /* a group name, including NUL */
     HTTP_IDLE_S = 120,
-    HTTP_STRANGERS_MAX = 256,
-    HTTP_STRANGER_S = 30,
+    HTTP_UNAUTH_MAX = 256,
+    HTTP_UNAUTH_TIMEOUT_S = 30,
     HTTP_QUEUE_BYTES = 32 << 20,
     HTTP_KEPT_BYTES = 128 << 20,
-    HTTP_ANSWER_MAX = 128 << 20, /* one response; may evict queued output, even its own */
+    HTTP_RESPONSE_MAX = 128 << 20, /* one response; may evict queued output, even its own */
 };
 
 struct http_server;
@@ -65,30 +65,30 @@ size_t http_body_len(const struct http_request *r);
 
 /* Marks the connection as authenticated in GROUP; "" is no group, and has reserved capacity. Returns false if GROUP
  * already has MOST connections. */
-must_use bool http_vouch(struct http_request *r, const char *group, unsigned most);
+must_use bool http_authenticate(struct http_request *r, const char *group, unsigned most);
 /* BEARER is an opaque identity of the token that authenticated the connection. */
 void http_set_bearer(struct http_request *r, const void *bearer);
 bool http_server_has_bearer(const struct http_server *s, const void *bearer);
-void http_server_disown(struct http_server *s,
-                        const void *bearer); /* deauthenticates its connections */
+void http_server_deauthenticate(struct http_server *s,
+                                const void *bearer); /* deauthenticates its connections */
 const char *http_group(const struct http_request *r);
-void http_disown(struct http_request *r);
-bool http_is_vouched(const struct http_request *r);
+void http_deauthenticate(struct http_request *r);
+bool http_is_authenticated(const struct http_request *r);
 
 /* Charges BYTES to R in addition to its body and output. This may disconnect R. */
-void http_keeps(struct http_request *r, size_t bytes);
+void http_charge_memory(struct http_request *r, size_t bytes);
 
 /* GONE is called when the request ends for any reason. R is then invalid, and CTX may be freed. */
 void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx);
 /* Sends a complete response. TAKES BODY's content, also on failure, which sends a 500. TYPE is static. */
-void http_answer(struct http_request *r, unsigned status, const char *type, struct buf *body);
+void http_respond(struct http_request *r, unsigned status, const char *type, struct buf *body);
 /* Streams a response until http_end. DRAINED (may be NULL) is called when all queued output is sent. */
 void http_stream(struct http_request *r, unsigned status, const char *type,
                  void (*drained)(void *ctx));
 void http_write(struct http_request *r, const void *data, size_t n);
 size_t http_waiting(const struct http_request *r); /* unsent bytes */
 void http_end(struct http_request *r);
-bool http_is_answered(const struct http_request *r); /* a response has started */
+bool http_has_responded(const struct http_request *r); /* a response has started */
 /* Sets one of a few extra headers, before the response starts. NAME is static. */
 void http_set_header(struct http_request *r, const char *name, const char *value);
 /* Passes a streamed body to TAKE, like INPUT of http_upgrade. Data after the response is discarded. */

@@ -13,7 +13,7 @@ enum { STRANGERS_LOOK_MS = 1000 };
 
 /* --- strangers --------------------------------------------------------------------------------- */
 
-static void unlist_guest(struct http_server *s, struct http_guest *g) {
+static void unlist_guest(struct http_server *s, struct http_peer *g) {
     s->n_strangers -= g->stranger;
     g->stranger = g->vouched = false;
     list_del(&g->link);
@@ -22,16 +22,16 @@ static void unlist_guest(struct http_server *s, struct http_guest *g) {
 static void end_strangers(uv_timer_t *t) {
     struct http_server *s = t->data;
     list_each_safe (it, &s->strangers) {
-        struct http_guest *g = list_entry(it, struct http_guest, link);
-        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_STRANGER_S * 1000;
-        if (!late && s->n_strangers <= HTTP_STRANGERS_MAX) return;
+        struct http_peer *g = list_entry(it, struct http_peer, link);
+        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_UNAUTH_TIMEOUT_S * 1000;
+        if (!late && s->n_strangers <= HTTP_UNAUTH_MAX) return;
         unlist_guest(s, g);
         (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
     }
     (void) uv_timer_stop(t);
 }
 
-static void add_stranger(struct http_server *s, struct http_guest *g) {
+static void add_stranger(struct http_server *s, struct http_peer *g) {
     g->stranger = true;
     g->came_ms = uv_now(s->late.loop);
     list_add_tail(&s->strangers, &g->link);
@@ -43,7 +43,7 @@ static void add_stranger(struct http_server *s, struct http_guest *g) {
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what) {
     struct http_server *s = cls;
-    struct http_guest *g = *own;
+    struct http_peer *g = *own;
     if (g) unlist_guest(s, g);
     mem_free(g);
     *own = NULL;
@@ -58,27 +58,27 @@ void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
     add_stranger(s, g);
 }
 
-static struct http_guest *guest_of(const struct http_request *r) {
+static struct http_peer *guest_of(const struct http_request *r) {
     return MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
         ->socket_context;
 }
 
-bool http_is_vouched(const struct http_request *r) {
-    const struct http_guest *g = guest_of(r);
+bool http_is_authenticated(const struct http_request *r) {
+    const struct http_peer *g = guest_of(r);
     return g && g->vouched;
 }
 
-bool http_vouch(struct http_request *r, const char *group, unsigned most) {
-    struct http_guest *g = guest_of(r);
+bool http_authenticate(struct http_request *r, const char *group, unsigned most) {
+    struct http_peer *g = guest_of(r);
     uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
     unsigned own = 0, grouped = 0;
     if (!g || !g->stranger) return !g || g->vouched;
     list_each (it, &r->server->vouched) {
-        uint64_t other = list_entry(it, struct http_guest, link)->group;
+        uint64_t other = list_entry(it, struct http_peer, link)->group;
         own += other == hash;
         grouped += other != 0;
     }
-    if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_STRANGERS_MAX))
+    if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_UNAUTH_MAX))
         return false;
     unlist_guest(r->server, g);
     g->vouched = true;
@@ -89,11 +89,11 @@ bool http_vouch(struct http_request *r, const char *group, unsigned most) {
 }
 
 const char *http_group(const struct http_request *r) {
-    return http_is_vouched(r) ? guest_of(r)->group_name : "";
+    return http_is_authenticated(r) ? guest_of(r)->group_name : "";
 }
 
-void http_disown(struct http_request *r) {
-    if (!http_is_vouched(r)) return;
+void http_deauthenticate(struct http_request *r) {
+    if (!http_is_authenticated(r)) return;
     unlist_guest(r->server, guest_of(r));
     add_stranger(r->server, guest_of(r));
 }
@@ -104,13 +104,13 @@ void http_set_bearer(struct http_request *r, const void *bearer) {
 
 bool http_server_has_bearer(const struct http_server *s, const void *bearer) {
     list_each (it, &s->vouched)
-        if (list_entry(it, struct http_guest, link)->bearer == bearer) return true;
+        if (list_entry(it, struct http_peer, link)->bearer == bearer) return true;
     return false;
 }
 
-void http_server_disown(struct http_server *s, const void *bearer) {
+void http_server_deauthenticate(struct http_server *s, const void *bearer) {
     list_each_safe (it, &s->vouched) {
-        struct http_guest *g = list_entry(it, struct http_guest, link);
+        struct http_peer *g = list_entry(it, struct http_peer, link);
         if (g->bearer != bearer) continue;
         unlist_guest(s, g);
         add_stranger(s, g);
@@ -119,7 +119,7 @@ void http_server_disown(struct http_server *s, const void *bearer) {
 
 /* --- memory ------------------------------------------------------------------------------------ */
 
-void http__cut_off(struct http_request *r) {
+void http__evict(struct http_request *r) {
     log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"disconnect the client\"", r->path,
              http_waiting(r) + r->kept);
     r->broken = true;
@@ -144,7 +144,7 @@ struct loads {
 };
 
 static bool is_strangers(const struct http_request *r) {
-    return r->server->ops->strangers && !http_is_vouched(r);
+    return r->server->ops->strangers && !http_is_authenticated(r);
 }
 
 /* By groups, or many small ones would have each large one cut. */
@@ -189,7 +189,7 @@ void http__keep_to_limit(const struct http_request *r) {
                                   : *http_group(r) ? output_of_groups
                                                    : output_of_others);
         if (l.bytes <= HTTP_QUEUE_BYTES || l.requests < 2) return; /* nobody suffers from one */
-        http__cut_off(l.worst.most);
+        http__evict(l.worst.most);
     }
 }
 
@@ -198,7 +198,7 @@ static size_t kept_of(const struct http_request *r) {
 }
 
 /* Strangers do not go first: the first request of every connection is a stranger's. */
-void http_keeps(struct http_request *r, size_t bytes) {
+void http_charge_memory(struct http_request *r, size_t bytes) {
     struct http_server *s = r->server;
     size_t before = r->kept;
     if (!s->ops->strangers || r->broken) return;
@@ -207,6 +207,6 @@ void http_keeps(struct http_request *r, size_t bytes) {
     for (bool grown = r->kept > before; grown && s->kept > HTTP_KEPT_BYTES;) {
         struct loads l = weigh(s, kept_of);
         if (l.bytes <= HTTP_KEPT_BYTES) return;
-        http__cut_off(l.worst.most);
+        http__evict(l.worst.most);
     }
 }

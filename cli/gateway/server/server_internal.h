@@ -22,12 +22,12 @@ struct http_server {
     size_t queued;      /* in all `out` */
     size_t kept;        /* of all requests */
     uv_timer_t late;
-    struct list strangers, vouched; /* struct http_guest, the oldest first */
+    struct list strangers, vouched; /* struct http_peer, the oldest first */
     unsigned n_strangers;
 };
 
 /* A connection on a public listener. */
-struct http_guest {
+struct http_peer {
     struct list link;
     int fd;
     uint64_t came_ms;
@@ -48,7 +48,7 @@ struct http_request {
     char *method, *path;
     struct buf body, out;
     size_t sent; /* of OUT */
-    size_t kept; /* BODY plus http_keeps; 0 once evicted */
+    size_t kept; /* BODY plus http_charge_memory; 0 once evicted */
     bool asked, answered, suspended;
     bool streams; /* TAKE gets the body */
     bool paused;  /* input is paused */
@@ -87,7 +87,7 @@ void http__pump(struct http_request *r);
 /* server_clients.c */
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what);
-void http__cut_off(struct http_request *r);
+void http__evict(struct http_request *r);
 void http__keep_to_limit(const struct http_request *r); /* call after R's output grows */
 
 #endif

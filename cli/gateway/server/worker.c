@@ -35,7 +35,7 @@ enum { HAS_SHADOW = false };
 
 /* A body takes up to eighty times its size as JSON, and many are kept: no limit of each bounds them all. Stacks count,
  * too, and the bus has a thread for each processor. */
-int worker_bound(size_t mib, struct err *err) {
+int worker_limit_memory(size_t mib, struct err *err) {
     enum { STACK_BYTES = 256 << 10 };
     const struct rlimit most = {mib << 20, mib << 20};
     pthread_attr_t threads;

@@ -13,7 +13,7 @@
 enum { WORKER_IDLE_S = 60, WORKER_MIB = 1024, WORKER_TENANT_MIB = 256 };
 
 /* Limits memory to MIB, irreversibly once sandboxed; the worker exits above it. Call before starting threads. */
-must_use int worker_bound(size_t mib, struct err *err);
+must_use int worker_limit_memory(size_t mib, struct err *err);
 
 /* Drops all privileges except connecting to the socket API. Call before starting threads. Returns in a child
  * process. */

@@ -36,12 +36,12 @@ enum {
 
 /* To join with; in memory that a child shares with us. */
 struct tokens {
-    struct pools_wish pools; /* of the first one */
-    char first[16];          /* the address of who gives them */
+    struct pools_options pools; /* of the first one */
+    char first[16];             /* the address of who gives them */
     char scheduler[TOKEN_TEXT_MAX], node[TOKEN_TEXT_MAX];
 };
 
-bool cluster_is_there(const struct paths *p) {
+bool dev_cluster_exists(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     return access(paths_run(p, "nodes", path), F_OK) == 0 ||
            access(paths_state(p, "nodes", path), F_OK) == 0;
@@ -113,8 +113,8 @@ static int start_orlop(struct cli *cli, void *ctx) {
 static int found(struct cli *cli, void *ctx) {
     struct tokens *t = ctx;
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
-    const struct token_wish scheduler = {.role = "scheduler", .ttl_ms = TOKEN_MS},
-                            node = {.role = "node", .ttl_ms = TOKEN_MS};
+    const struct token_options scheduler = {.role = "scheduler", .ttl_ms = TOKEN_MS},
+                               node = {.role = "node", .ttl_ms = TOKEN_MS};
     char address[ADDRESS_MAX];
     struct client *c = NULL;
     struct arena a;
@@ -126,8 +126,8 @@ static int found(struct cli *cli, void *ctx) {
     if (!r)
         r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
                         &answer);
-    if (!r) r = token_make(c, answer, &scheduler, t->scheduler);
-    if (!r) r = token_make(c, answer, &node, t->node);
+    if (!r) r = client_create_token(c, answer, &scheduler, t->scheduler);
+    if (!r) r = client_create_token(c, answer, &node, t->node);
     arena_fini(&a);
     client_close(c);
     return r;
@@ -195,7 +195,7 @@ static int wait_whole(struct cli *cli, unsigned n, int signals) {
     return r;
 }
 
-int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools, int signals) {
+int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools, int signals) {
     const struct paths *p = &cli->paths;
     struct err err = {0};
     struct tokens *tokens =
@@ -205,7 +205,7 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools, i
     int r = cluster_stop(p); /* what a kill or a reboot has left */
     if (!r) r = anchor_make_dirs(p);
     if (!r && paths_check_state(p, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
-    if (!r) r = role_start(p, "lan");
+    if (!r) r = dev_daemon_start(p, "lan");
     bool begun = !r;
     for (unsigned i = 1; i <= n && !r; i++)
         r = signals_readable(signals) ? EXIT_INTERRUPTED : add_machine(p, i, tokens);
@@ -230,9 +230,10 @@ static int find(const struct paths *p, const char *node, struct machine *ret) {
             return 0;
     }
     return cli_fail(EXIT_NOT_FOUND,
-                    cluster_is_there(p) ? "no such node '%s': 'orlop node ls' lists the nodes"
-                                        : "cannot kill or revive node '%s': no development cluster "
-                                          "exists; 'orlop dev --nodes 3' creates one",
+                    dev_cluster_exists(p)
+                        ? "no such node '%s': 'orlop node ls' lists the nodes"
+                        : "cannot kill or revive node '%s': no development cluster "
+                          "exists; 'orlop dev --nodes 3' creates one",
                     node);
 }
 

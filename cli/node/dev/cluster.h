@@ -8,10 +8,10 @@
 #include "machine.h"
 
 /* True if RUN and STATE hold a cluster or its remains. */
-bool cluster_is_there(const struct paths *p);
+bool dev_cluster_exists(const struct paths *p);
 
 /* Blocks until all N nodes have joined. Aborts when SIGNALS becomes readable. */
-must_use int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools,
+must_use int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools,
                            int signals);
 /* Removes the whole cluster, even if parts of it were killed. */
 must_use int cluster_stop(const struct paths *p);

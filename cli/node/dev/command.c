@@ -15,15 +15,15 @@
 int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop) {
     bool nodes = d->nodes != DEV_ONE_MACHINE;
     if (nodes && (d->nodes < 1 || d->nodes > MACHINES_MAX))
-        return args_wrong(u, "--nodes: expected 1 to %d", MACHINES_MAX);
+        return args_error(u, "--nodes: expected 1 to %d", MACHINES_MAX);
     if (stop + nodes + !!d->kill + !!d->revive > 1)
-        return args_wrong(u, "--nodes, --kill, --revive and --stop are mutually exclusive");
+        return args_error(u, "--nodes, --kill, --revive and --stop are mutually exclusive");
     return 0;
 }
 
-bool dev_cluster_is_meant(const struct cli *cli, const struct dev_cluster *d) {
+bool dev_cluster_selected(const struct cli *cli, const struct dev_cluster *d) {
     return d->nodes != DEV_ONE_MACHINE || d->kill || d->revive || d->as ||
-           cluster_is_there(&cli->paths);
+           dev_cluster_exists(&cli->paths);
 }
 
 static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
@@ -37,7 +37,7 @@ static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
            nodes, nodes == 1 ? "node is running" : "nodes are running", nodes,
            detach ? "'orlop dev --stop'" : "^C");
     fflush(stdout);
-    dashboard_greet(cli);
+    dashboard_print_link(cli);
     if (detach) return EXIT_OK;
     struct pollfd f = {.fd = signals, .events = POLLIN};
     while (poll(&f, 1, -1) < 0 && errno == EINTR) {

@@ -12,13 +12,13 @@ struct dev_cluster {
     uint32_t nodes; /* else DEV_ONE_MACHINE */
     const char *kill, *revive;
     const char *as; /* internal: run as a daemon (dev_daemon.h) */
-    struct pools_wish pools;
+    struct pools_options pools;
 };
 
 /* 0 or EXIT_USAGE. */
 must_use int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop);
 /* True if the options select a cluster, or one already exists. */
-bool dev_cluster_is_meant(const struct cli *cli, const struct dev_cluster *d);
+bool dev_cluster_selected(const struct cli *cli, const struct dev_cluster *d);
 /* An exit code. */
 int dev_cluster_run(struct cli *cli, const struct dev_cluster *d, bool detach, bool stop);
 

@@ -13,7 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 
-int role_start(const struct paths *p, const char *role) {
+int dev_daemon_start(const struct paths *p, const char *role) {
     static char self[PROGRAM_PATH_MAX];
     struct err err = {0};
     int ready[2];
@@ -37,14 +37,14 @@ int role_start(const struct paths *p, const char *role) {
     return is_ready ? 0 : EXIT_FAILED;
 }
 
-int role_leave_parent(void) {
+int dev_daemon_leave_parent(void) {
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid > 0) _exit(0);
     return 0;
 }
 
-int role_ready(const struct paths *p, const char *role) {
+int dev_daemon_ready(const struct paths *p, const char *role) {
     char name[64], path[PATHS_FULL_MAX];
     struct err err = {0};
     int lock; /* until the process ends */

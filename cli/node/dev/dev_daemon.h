@@ -9,11 +9,11 @@
 #include "cli/core/cli.h"
 
 /* Start ROLE for P and wait until it is ready. 0 or an exit code, the reason printed. */
-must_use int role_start(const struct paths *p, const char *role);
+must_use int dev_daemon_start(const struct paths *p, const char *role);
 
 /* In the daemon: forks and exits the parent. Returns in the child. */
-must_use int role_leave_parent(void);
+must_use int dev_daemon_leave_parent(void);
 /* In the daemon: takes RUN/ROLE.lock, signals readiness, and logs to RUN/logs/ROLE.log from then on. */
-must_use int role_ready(const struct paths *p, const char *role);
+must_use int dev_daemon_ready(const struct paths *p, const char *role);
 
 #endif

@@ -48,7 +48,7 @@ static void lead_api(const struct lan *l) {
 static void on_time(uv_timer_t *t) {
     struct lan *l = t->data;
     lead_api(l);
-    ports_look(&l->ports);
+    ports_scan(&l->ports);
 }
 
 static int open_net(int *ret) {
@@ -76,11 +76,11 @@ int lan_main(const struct paths *p) {
     int host = -1, here = -1;
     l.paths = p;
     log_init("lan");
-    int r = role_leave_parent();
+    int r = dev_daemon_leave_parent();
     for (unsigned i = 0; i < MACHINES_MAX && !r; i++) r = machine_at(p, i + 1, &l.machines[i]);
     if (!r) r = make_switch(&host, &here);
     if (!r && uv_loop_init(&l.loop) < 0) r = cli_fail(EXIT_FAILED, "cannot create an event loop");
-    if (!r) r = role_ready(p, "lan");
+    if (!r) r = dev_daemon_ready(p, "lan");
     if (r) return r;
     ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);
     (void) uv_timer_init(&l.loop, &l.timer); /* fails without a callback only, as its start */

@@ -74,7 +74,7 @@ static int plug_in(const struct machine *m, pid_t lan) {
 
 int machine_on(const struct machine *m, pid_t lan) {
     int r = anchor_make_dirs(&m->paths);
-    if (!r) r = role_start(&m->paths, "machine");
+    if (!r) r = dev_daemon_start(&m->paths, "machine");
     return r ? r : plug_in(m, lan);
 }
 
@@ -213,8 +213,8 @@ static int reap_for_ever(void) {
 int machine_main(const struct paths *p) {
     if (unshare(NAMESPACES) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
-    int r = role_leave_parent(); /* the child is pid 1 */
+    int r = dev_daemon_leave_parent(); /* the child is pid 1 */
     if (!r) r = move_in(p);
-    if (!r) r = role_ready(p, "machine");
+    if (!r) r = dev_daemon_ready(p, "machine");
     return r ? r : reap_for_ever();
 }

@@ -215,7 +215,7 @@ static void look_at(struct ports *p, unsigned k) {
     if (r < 0) p->failed = r;
 }
 
-void ports_look(struct ports *p) {
+void ports_scan(struct ports *p) {
     list_each (it, &p->all) list_entry(it, struct port, node)->machines = 0;
     for (unsigned k = 0; k < p->n; k++) look_at(p, k);
     list_each_safe (it, &p->all) {

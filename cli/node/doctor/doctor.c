@@ -18,15 +18,15 @@ enum { FILE_MAX = 16 << 20, KERNEL_MAJOR = 6, KERNEL_MINOR = 1, WATCHES_WANTED =
 #define FREE_WANTED (UINT64_C(2) << 30)
 
 struct look {
-    const struct doctor_machine *m;
-    doctor_says say;
+    const struct doctor_host *m;
+    doctor_report_fn say;
     void *ctx;
 };
 
-static void say(const struct look *l, enum doctor_grade grade, const char *what, const char *mend,
-                const char *fmt, ...) printf_like(5, 6);
-static void say(const struct look *l, enum doctor_grade grade, const char *what, const char *mend,
-                const char *fmt, ...) {
+static void say(const struct look *l, enum doctor_severity grade, const char *what,
+                const char *mend, const char *fmt, ...) printf_like(5, 6);
+static void say(const struct look *l, enum doctor_severity grade, const char *what,
+                const char *mend, const char *fmt, ...) {
     char *text = NULL;
     va_list ap;
     va_start(ap, fmt);
@@ -54,9 +54,9 @@ static void look_at_release(const struct look *l) {
     unsigned major = 0, minor = 0;
     bool known = sscanf(l->m->release, "%5u.%5u", &major, &minor) == 2;
     if (known && (major > KERNEL_MAJOR || (major == KERNEL_MAJOR && minor >= KERNEL_MINOR)))
-        say(l, DOCTOR_FINE, "kernel", "", "Linux %s", l->m->release);
+        say(l, DOCTOR_OK, "kernel", "", "Linux %s", l->m->release);
     else
-        say(l, DOCTOR_LACKS, "kernel", "apt-get install linux-image-$(dpkg --print-architecture)",
+        say(l, DOCTOR_ERROR, "kernel", "apt-get install linux-image-$(dpkg --print-architecture)",
             "Linux %s is older than %d.%d, which Orlop needs", l->m->release, KERNEL_MAJOR,
             KERNEL_MINOR);
 }
@@ -106,11 +106,11 @@ static void look_at_modules(const struct look *l) {
     for (size_t i = 0; i < array_len(modules); i++) {
         if (has_module(&m, modules[i].name)) continue;
         missing++;
-        say(l, modules[i].needed ? DOCTOR_LACKS : DOCTOR_NOTE, "modules",
+        say(l, modules[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "modules",
             "apt-get install linux-image-$(dpkg --print-architecture)", "this kernel has no %s: %s",
             modules[i].name, modules[i].what);
     }
-    if (!missing) say(l, DOCTOR_FINE, "modules", "", "all required modules are available");
+    if (!missing) say(l, DOCTOR_OK, "modules", "", "all required modules are available");
 }
 
 /* A line "memory 4 162 1" of /proc/cgroups: the last number says whether it is on. */
@@ -128,7 +128,7 @@ static void look_at_cgroups(const struct look *l) {
     auto_free char *list = read_text(l, "/proc/cgroups");
     bool any = strstr(mounts, " - cgroup2 ") || strstr(mounts, " - cgroup "), fine = any;
     if (!any)
-        say(l, DOCTOR_LACKS, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
+        say(l, DOCTOR_ERROR, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
             "no cgroup file system is mounted");
     for (size_t i = 0; i < array_len(names); i++) {
         int on = controller(list, names[i]);
@@ -137,11 +137,11 @@ static void look_at_cgroups(const struct look *l) {
         auto_free char *mend = need(
             on < 0 ? mem_strdup("")
                    : mem_printf("add cgroup_enable=%s to the kernel's command line", names[i]));
-        say(l, DOCTOR_LACKS, "cgroups", mend, "the %s controller is %s", names[i],
+        say(l, DOCTOR_ERROR, "cgroups", mend, "the %s controller is %s", names[i],
             on < 0 ? "not in this kernel" : "disabled");
     }
     if (fine)
-        say(l, DOCTOR_FINE, "cgroups", "",
+        say(l, DOCTOR_OK, "cgroups", "",
             !strstr(mounts, " - cgroup ")   ? "v2"
             : strstr(mounts, " - cgroup2 ") ? "v1 and v2"
                                             : "v1");
@@ -180,15 +180,15 @@ static void look_at_settings(const struct look *l) {
         fine = false;
         auto_free char *mend = need(mem_printf("sysctl -w %s=%llu", settings[i].name,
                                                (unsigned long long) settings[i].better));
-        say(l, settings[i].needed ? DOCTOR_LACKS : DOCTOR_NOTE, "sysctls", mend, "%s is %llu: %s",
+        say(l, settings[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "sysctls", mend, "%s is %llu: %s",
             settings[i].name, (unsigned long long) value, settings[i].what);
     }
     if (!exists(l, "/proc/sys/kernel/seccomp")) {
         fine = false;
-        say(l, DOCTOR_LACKS, "sysctls", "apt-get install linux-image-$(dpkg --print-architecture)",
+        say(l, DOCTOR_ERROR, "sysctls", "apt-get install linux-image-$(dpkg --print-architecture)",
             "this kernel has no seccomp filters, which container isolation requires");
     }
-    if (fine) say(l, DOCTOR_FINE, "sysctls", "", "limits are sufficient");
+    if (fine) say(l, DOCTOR_OK, "sysctls", "", "limits are sufficient");
 }
 
 /* --- programs --------------------------------------------------------------------------------- */
@@ -219,14 +219,14 @@ static void look_at_programs(const struct look *l) {
         say(l, DOCTOR_NOTE, "packages", mend, "%s is not installed: %s", programs[i].program,
             programs[i].what);
     }
-    if (fine) say(l, DOCTOR_FINE, "packages", "", "the build tools are installed");
+    if (fine) say(l, DOCTOR_OK, "packages", "", "the build tools are installed");
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
 
 static void look_at_clock(const struct look *l) {
     if (l->m->clock_is_set)
-        say(l, DOCTOR_FINE, "time", "", "the clock is synchronized");
+        say(l, DOCTOR_OK, "time", "", "the clock is synchronized");
     else
         say(l, DOCTOR_NOTE, "time", "apt-get install systemd-timesyncd",
             "the clock is not synchronized: certificates and log timestamps depend on it");
@@ -238,17 +238,17 @@ static void look_at_disk(const struct look *l) {
     char text[DISK_TEXT_MAX];
     unsigned long long mib = d->free_bytes >> 20;
     if (l->m->state_on_overlay)
-        say(l, DOCTOR_LACKS, "disk", "mount a volume or a tmpfs there",
+        say(l, DOCTOR_ERROR, "disk", "mount a volume or a tmpfs there",
             "%s is on overlayfs, which cannot hold container file systems", state);
     else if (disk_level(d) != DISK_OK)
-        say(l, disk_level(d) == DISK_FULL ? DOCTOR_LACKS : DOCTOR_NOTE, "disk", "orlop system df",
+        say(l, disk_level(d) == DISK_FULL ? DOCTOR_ERROR : DOCTOR_NOTE, "disk", "orlop system df",
             "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
             disk_describe(d, text));
     else if (d->free_bytes < FREE_WANTED)
         say(l, DOCTOR_NOTE, "disk", "orlop system df",
             "%s has %llu MiB left, which images will soon fill", state, mib);
     else
-        say(l, DOCTOR_FINE, "disk", "", "%llu GiB left for %s", mib >> 10, state);
+        say(l, DOCTOR_OK, "disk", "", "%llu GiB left for %s", mib >> 10, state);
 }
 
 /* --- network ---------------------------------------------------------------------------------- */
@@ -287,7 +287,7 @@ static void look_at_ports(const struct look *l) {
         say(l, DOCTOR_NOTE, "ports", mend, "%u/%s is in use: %s; this command shows the process",
             ports[i].port, protocol, ports[i].what);
     }
-    if (fine) say(l, DOCTOR_FINE, "ports", "", "cluster ports are free or used by Orlop");
+    if (fine) say(l, DOCTOR_OK, "ports", "", "cluster ports are free or used by Orlop");
 }
 
 static void look_at_firewalls(const struct look *l) {
@@ -303,7 +303,7 @@ static void look_at_firewalls(const struct look *l) {
             "firewall-cmd --add-port=7670-7671/tcp --add-port=7671-7672/udp",
             "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
             "command for published ports");
-    if (!closed && !firewalld) say(l, DOCTOR_FINE, "firewall", "", "neither ufw nor firewalld");
+    if (!closed && !firewalld) say(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");
 }
 
 static void look_at_pools(const struct look *l) {
@@ -319,17 +319,17 @@ static void look_at_pools(const struct look *l) {
         return;
     }
     for (size_t i = 0; p && i < l->m->reaches->n; i++) {
-        if (!pools_meet(p, &l->m->reaches->v[i], sentence)) continue;
+        if (!pools_overlap(p, &l->m->reaches->v[i], sentence)) continue;
         fine = false;
         say(l, DOCTOR_NOTE, "addresses", "", "this machine %s", sentence);
     }
     if (!p) p = &next;
     if (fine)
-        say(l, DOCTOR_FINE, "addresses", "", "no conflicts with the container address pool %s",
+        say(l, DOCTOR_OK, "addresses", "", "no conflicts with the container address pool %s",
             pools_cidr(p->networks, p->networks_len, cidr));
 }
 
-void doctor_look(const struct doctor_machine *m, doctor_says to, void *ctx) {
+void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
     const struct look l = {m, to, ctx};
     look_at_release(&l);
     look_at_modules(&l);

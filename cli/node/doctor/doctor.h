@@ -9,13 +9,13 @@
 #include "proto/base/disk.h"
 #include "proto/model/pools.h"
 
-enum doctor_grade {
-    DOCTOR_FINE,
+enum doctor_severity {
+    DOCTOR_OK,
     DOCTOR_NOTE,  /* Orlop runs, but an optional feature does not */
-    DOCTOR_LACKS, /* containers cannot run, or not for long */
+    DOCTOR_ERROR, /* containers cannot run, or not for long */
 };
 
-struct doctor_machine {
+struct doctor_host {
     const char *root;    /* "" for this host; tests pass a directory with mock files */
     const char *release; /* kernel release: "6.1.0-30-amd64" */
     bool orlop_runs;     /* Orlop itself may be using the cluster ports */
@@ -23,14 +23,15 @@ struct doctor_machine {
     const char *state;   /* the state directory; `disk` describes its file system */
     struct disk_space disk;
     bool state_on_overlay;
-    const struct reaches *reaches; /* address ranges that the host can reach; NULL if unknown */
-    const struct pools *pools;     /* the cluster's address pools; NULL if there are none yet */
+    const struct host_subnets
+        *reaches;              /* address ranges that the host can reach; NULL if unknown */
+    const struct pools *pools; /* the cluster's address pools; NULL if there are none yet */
 };
 
 /* Receives one result. MEND is the suggested fix, or "". */
-typedef void (*doctor_says)(void *ctx, enum doctor_grade grade, const char *what, const char *text,
-                            const char *mend);
+typedef void (*doctor_report_fn)(void *ctx, enum doctor_severity grade, const char *what,
+                                 const char *text, const char *mend);
 
-void doctor_look(const struct doctor_machine *m, doctor_says say, void *ctx);
+void doctor_check(const struct doctor_host *m, doctor_report_fn say, void *ctx);
 
 #endif

@@ -28,16 +28,16 @@ static void drop_labels(json_t *labels, const char *prefix, const json_t *of_ima
 static void drop_texts(json_t *list, const json_t *texts) {
     for (size_t i = json_array_size(list); i-- > 0;) {
         const char *text = json_string_value(json_array_get(list, i));
-        if (text && found_has(texts, text)) (void) json_array_remove(list, i);
+        if (text && inventory_has(texts, text)) (void) json_array_remove(list, i);
     }
 }
 
 /* The one that runs comes from Docker, under a name: no digest of a registry leads to the copy. */
 static void name_image(const json_t *found, const char *key, json_t *service) {
-    const char *image = shape_text(service, "image");
-    if (!found_first(found, key)) return;
-    if (str_starts(image, "sha256:") || found_is_anonymous(image))
-        create_set(service, "image", json_sprintf("%s-%s", shape_text(found, "Name"), key));
+    const char *image = schema_text(service, "image");
+    if (!inventory_first(found, key)) return;
+    if (str_starts(image, "sha256:") || inventory_is_anonymous(image))
+        create_set(service, "image", json_sprintf("%s-%s", schema_text(found, "Name"), key));
     else
         create_set(service, "image", json_stringn(image, strcspn(image, "@")));
 }
@@ -45,13 +45,13 @@ static void name_image(const json_t *found, const char *key, json_t *service) {
 /* --- a container ------------------------------------------------------------------------------- */
 
 static bool is_short_id(const json_t *container, const char *text) {
-    return strlen(text) == SHORT_ID && str_starts(shape_text(container, "Id"), text);
+    return strlen(text) == SHORT_ID && str_starts(schema_text(container, "Id"), text);
 }
 
 static void trim_config(json_t *config, const json_t *container, const json_t *image) {
     static const char *const inherited[] = {
         "User", "WorkingDir", "StopSignal", "Healthcheck", "Entrypoint", "ExposedPorts", "Volumes"};
-    const char *host = shape_text(config, "Hostname");
+    const char *host = schema_text(config, "Hostname");
     for (size_t i = 0; i < array_len(inherited); i++)
         if (json_equal(json_object_get(config, inherited[i]), json_object_get(image, inherited[i])))
             drop(config, inherited[i]);
@@ -59,10 +59,11 @@ static void trim_config(json_t *config, const json_t *container, const json_t *i
         json_equal(json_object_get(config, "Cmd"), json_object_get(image, "Cmd")))
         drop(config, "Cmd");
     drop_texts(json_object_get(config, "Env"), json_object_get(image, "Env"));
-    drop_labels(json_object_get(config, "Labels"), FOUND_COMPOSE, json_object_get(image, "Labels"));
-    const char *mode = found_text(container, "HostConfig.NetworkMode");
-    if (is_short_id(container, host) || str_eq(host, found_name(container)) ||
-        str_eq(mode, "host") || join_container(mode))
+    drop_labels(json_object_get(config, "Labels"), INVENTORY_COMPOSE,
+                json_object_get(image, "Labels"));
+    const char *mode = inventory_text(container, "HostConfig.NetworkMode");
+    if (is_short_id(container, host) || str_eq(host, inventory_name(container)) ||
+        str_eq(mode, "host") || shared_ns_container(mode))
         drop(config, "Hostname");
 }
 
@@ -72,13 +73,13 @@ static void trim_host(json_t *host) {
     json_t *each;
     size_t i;
     for (i = 0; i < array_len(usual); i++) drop(host, usual[i]);
-    if (shape_integer(host, "ShmSize") == USUAL_SHM_BYTES) drop(host, "ShmSize");
-    if (str_eq(found_text(host, "LogConfig.Type"), "json-file") &&
+    if (schema_integer(host, "ShmSize") == USUAL_SHM_BYTES) drop(host, "ShmSize");
+    if (str_eq(inventory_text(host, "LogConfig.Type"), "json-file") &&
         create_is_default(swarm_get(host, "LogConfig.Config")))
         drop(host, "LogConfig");
     /* So Compose hands an anonymous volume on to the next container. */
     json_array_foreach(json_object_get(host, "Mounts"), i, each) {
-        if (found_is_anonymous(shape_text(each, "Source"))) drop(each, "Source");
+        if (inventory_is_anonymous(schema_text(each, "Source"))) drop(each, "Source");
     }
 }
 
@@ -90,9 +91,9 @@ static json_t *endpoints_of(const json_t *container) {
         json_t *aliases = need(json_array());
         json_array_foreach(json_object_get(each, "Aliases"), i, alias) {
             const char *text = json_string_value(alias);
-            if (text && !is_short_id(container, text) && !str_eq(text, found_name(container)) &&
-                !str_eq(text, shape_text(container, "Service")))
-                found_add(aliases, text);
+            if (text && !is_short_id(container, text) && !str_eq(text, inventory_name(container)) &&
+                !str_eq(text, schema_text(container, "Service")))
+                inventory_add(aliases, text);
         }
         create_set(all, network,
                    json_pack("{s:o, s:O?}", "Aliases", aliases, "IPAMConfig",
@@ -106,8 +107,8 @@ static const char *service_named(const json_t *found, const char *word) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
-        if (str_eq(shape_text(each, "Id"), word) || str_eq(found_name(each), word))
-            return shape_text(each, "Service");
+        if (str_eq(schema_text(each, "Id"), word) || str_eq(inventory_name(each), word))
+            return schema_text(each, "Service");
     }
     return NULL;
 }
@@ -119,7 +120,7 @@ static bool add_borrowed_from(const json_t *found, const json_t *host, json_t *s
     json_t *each;
     size_t i;
     for (i = 0; i < array_len(modes); i++) {
-        const char *word = join_container(shape_text(host, modes[i][0]));
+        const char *word = shared_ns_container(schema_text(host, modes[i][0]));
         const char *other = word ? service_named(found, word) : NULL;
         if (word && !other) return false;
         if (other) create_set(service, modes[i][1], json_sprintf("service:%s", other));
@@ -138,13 +139,13 @@ static bool add_borrowed_from(const json_t *found, const json_t *host, json_t *s
 /* The label is "db:service_healthy:false,cache:service_started:false". */
 static json_t *dependencies_of(const json_t *found, const json_t *container) {
     json_t *all = need(json_object());
-    for (const char *at = found_label(container, FOUND_COMPOSE "depends_on"); *at;
+    for (const char *at = inventory_label(container, INVENTORY_COMPOSE "depends_on"); *at;
          at += strspn(at, ",")) {
         size_t n = strcspn(at, ":,");
         auto_free char *name = need(mem_strndup(at, n));
         const char *how = at + n + (at[n] == ':');
         n = strcspn(how, ":,");
-        if (found_first(found, name))
+        if (inventory_first(found, name))
             create_set(all, name,
                        json_pack("{s:o, s:b}", "condition",
                                  n ? json_stringn(how, n) : json_string("service_started"),
@@ -155,14 +156,14 @@ static json_t *dependencies_of(const json_t *found, const json_t *container) {
 }
 
 static bool has_own_name(const json_t *found, const json_t *container) {
-    const char *app = shape_text(found, "Name"), *service = shape_text(container, "Service");
+    const char *app = schema_text(found, "Name"), *service = schema_text(container, "Service");
     auto_free char *now = need(mem_printf("%s-%s-", app, service)),
                    *once = need(mem_printf("%s_%s_", app, service));
-    return !strstr(found_name(container), now) && !strstr(found_name(container), once);
+    return !strstr(inventory_name(container), now) && !strstr(inventory_name(container), once);
 }
 
 static json_t *container_file(const json_t *found, const json_t *container, struct err *err) {
-    const char *key = shape_text(container, "Service");
+    const char *key = schema_text(container, "Service");
     const json_t *config = json_object_get(container, "Config"),
                  *host = json_object_get(container, "HostConfig");
     if (!json_is_object(config) || !json_is_object(host)) {
@@ -170,12 +171,12 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
         return NULL;
     }
     json_t *body = need(json_deep_copy(config));
-    trim_config(body, container, found_image(found, container));
+    trim_config(body, container, inventory_image(found, container));
     create_set(body, "HostConfig", json_deep_copy(host));
     trim_host(json_object_get(body, "HostConfig"));
     create_set(body, "NetworkingConfig",
                json_pack("{s:o}", "EndpointsConfig", endpoints_of(container)));
-    const struct docker_wish wish = {.container = key, .app = key, .as_service = true};
+    const struct docker_create_options wish = {.container = key, .app = key, .as_service = true};
     json_t *file = docker_container_file(body, &wish, err);
     json_t *service = json_object_get(json_object_get(file, "services"), key);
     json_decref(body);
@@ -186,10 +187,11 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
         json_decref(file);
         return NULL;
     }
-    size_t n = found_count(found, key);
+    size_t n = inventory_count(found, key);
     create_set(service, "depends_on", dependencies_of(found, container));
-    create_set(service, "container_name",
-               json_string(n == 1 && has_own_name(found, container) ? found_name(container) : ""));
+    create_set(
+        service, "container_name",
+        json_string(n == 1 && has_own_name(found, container) ? inventory_name(container) : ""));
     if (n > 1) swarm_put(service, "deploy.replicas", json_integer((json_int_t) n));
     return file;
 }
@@ -200,7 +202,7 @@ static const char *network_named(const json_t *found, const char *id) {
     json_t *each;
     const char *name;
     json_object_foreach(json_object_get(found, "Networks"), name, each) {
-        if (str_eq(shape_text(each, "Id"), id)) return name;
+        if (str_eq(schema_text(each, "Id"), id)) return name;
     }
     return id;
 }
@@ -210,9 +212,9 @@ static void name_references(const json_t *found, json_t *spec, const char *full)
     json_t *each;
     size_t i;
     json_array_foreach(swarm_get(spec, "TaskTemplate.Networks"), i, each) {
-        create_set(each, "Target", json_string(network_named(found, shape_text(each, "Target"))));
+        create_set(each, "Target", json_string(network_named(found, schema_text(each, "Target"))));
         if (!json_object_get(each, "Aliases")) create_set(each, "Aliases", json_array());
-        found_add(json_object_get(each, "Aliases"), full);
+        inventory_add(json_object_get(each, "Aliases"), full);
     }
     json_array_foreach(swarm_get(spec, "TaskTemplate.ContainerSpec.Secrets"), i, each) {
         drop(each, "SecretID");
@@ -223,10 +225,10 @@ static void name_references(const json_t *found, json_t *spec, const char *full)
 }
 
 static json_t *service_file(const json_t *found, const json_t *service, struct err *err) {
-    json_t *spec = shape_read(json_object_get(service, "Spec"), swarm_service_shape, err);
+    json_t *spec = schema_validate(json_object_get(service, "Spec"), swarm_service_schema, err);
     if (!spec) return NULL;
-    create_set(spec, "Name", json_string(found_service_key(found, service)));
-    name_references(found, spec, found_text(service, "Spec.Name"));
+    create_set(spec, "Name", json_string(inventory_service_key(found, service)));
+    name_references(found, spec, inventory_text(service, "Spec.Name"));
     drop_labels(json_object_get(spec, "Labels"), "com.docker.stack.", NULL);
     drop_labels(swarm_get(spec, "TaskTemplate.ContainerSpec.Labels"), "com.docker.stack.", NULL);
     drop(json_object_get(spec, "TaskTemplate"), "ForceUpdate");
@@ -263,8 +265,8 @@ static bool has_fixed_address(const json_t *file, const char *network) {
     json_t *each;
     const char *key;
     json_object_foreach(json_object_get(file, "services"), key, each) {
-        if (*shape_text(json_object_get(json_object_get(each, "networks"), network),
-                        "ipv4_address"))
+        if (*schema_text(json_object_get(json_object_get(each, "networks"), network),
+                         "ipv4_address"))
             return true;
     }
     return false;
@@ -276,10 +278,11 @@ static void declare_networks(const json_t *found, json_t *file) {
     const char *name;
     json_object_foreach(json_object_get(file, "networks"), name, each) {
         const json_t *its = json_object_get(json_object_get(found, "Networks"), name);
-        const char *subnet = shape_text(json_array_get(swarm_get(its, "IPAM.Config"), 0), "Subnet");
-        if (!found_is_own(found, its)) continue;
+        const char *subnet =
+            schema_text(json_array_get(swarm_get(its, "IPAM.Config"), 0), "Subnet");
+        if (!inventory_is_own(found, its)) continue;
         drop(each, "external");
-        if (shape_flag(its, "Internal")) create_set(each, "internal", json_true());
+        if (schema_flag(its, "Internal")) create_set(each, "internal", json_true());
         if (has_fixed_address(file, name))
             create_set(each, "ipam", json_pack("{s:[{s:s}]}", "config", "subnet", subnet));
     }
@@ -294,25 +297,25 @@ static void declare_volumes(const json_t *found, json_t *file) {
         drop(each, "labels");
         if (json_object_size(options))
             create_set(each, "driver_opts", json_deep_copy(options));
-        else if (its && !found_is_own(found, its))
+        else if (its && !inventory_is_own(found, its))
             create_set(each, "external", json_true());
     }
 }
 
 json_t *describe_app(const json_t *found, struct strv *obstacles) {
-    bool stack = shape_flag(found, "Stack");
-    json_t *file = need(json_pack("{s:s, s:{}}", "name", shape_text(found, "Name"), "services")),
+    bool stack = schema_flag(found, "Stack");
+    json_t *file = need(json_pack("{s:s, s:{}}", "name", schema_text(found, "Name"), "services")),
            *each;
     size_t i;
     json_array_foreach(json_object_get(found, stack ? "Services" : "Containers"), i, each) {
         struct err err = {.text = "invalid service name"};
-        const char *key = stack ? found_service_key(found, each) : shape_text(each, "Service");
-        if (!stack && found_first(found, key) != each) continue;
+        const char *key = stack ? inventory_service_key(found, each) : schema_text(each, "Service");
+        if (!stack && inventory_first(found, key) != each) continue;
         json_t *one = !check_is_name(key, CHECK_NAME_MAX) ? NULL
                       : stack                             ? service_file(found, each, &err)
                                                           : container_file(found, each, &err);
         if (one) merge_file(found, file, key, one);
-        if (!one) found_say(obstacles, "%s: %s", key, err.text);
+        if (!one) inventory_note(obstacles, "%s: %s", key, err.text);
     }
     declare_networks(found, file);
     declare_volumes(found, file);

@@ -18,7 +18,7 @@ struct compared {
 };
 
 static void differs(const struct compared *x, const char *what, const char *which) {
-    found_say(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
+    inventory_note(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
 }
 
 static bool is_same_image(const char *a, const char *b) {
@@ -43,13 +43,13 @@ static void compare_environment(const struct compared *x) {
     for (i = 0; i < x->s->n_environment; i++) {
         const Orlop__KeyValue *v = x->s->environment[i];
         auto_free char *pair = need(mem_printf("%s=%s", v->key, v->value));
-        if (!found_has(runs, pair)) differs(x, "the variable", v->key);
-        found_add(said, pair);
+        if (!inventory_has(runs, pair)) differs(x, "the variable", v->key);
+        inventory_add(said, pair);
     }
     json_array_foreach(runs, i, each) {
         const char *pair = json_string_value(each);
-        if (!pair || !strchr(pair, '=') || found_has(said, pair) ||
-            found_has(json_object_get(x->image, "Env"), pair))
+        if (!pair || !strchr(pair, '=') || inventory_has(said, pair) ||
+            inventory_has(json_object_get(x->image, "Env"), pair))
             continue;
         auto_free char *name = need(mem_strndup(pair, strcspn(pair, "=")));
         differs(x, "the variable", name);
@@ -69,7 +69,7 @@ static bool is_content(const Orlop__Service *s, const char *target) {
 /* With them a volume is any folder of the machine. */
 static bool has_options_of(const json_t *runs, const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_options; i++)
-        if (!str_eq(shape_text(json_object_get(runs, "Options"), v->options[i]->key),
+        if (!str_eq(schema_text(json_object_get(runs, "Options"), v->options[i]->key),
                     v->options[i]->value))
             return false;
     return true;
@@ -77,35 +77,35 @@ static bool has_options_of(const json_t *runs, const Orlop__Volume *v) {
 
 static bool is_same_mount(const struct compared *x, const json_t *runs, const Orlop__Mount *m) {
     char name[TEMPLATE_VOLUME_MAX];
-    const char *target = shape_text(runs, "Destination"), *volume = shape_text(runs, "Name");
+    const char *target = schema_text(runs, "Destination"), *volume = schema_text(runs, "Name");
     if (m && !m->read_only && json_is_false(json_object_get(runs, "RW"))) return false;
-    if (str_eq(shape_text(runs, "Type"), "bind"))
+    if (str_eq(schema_text(runs, "Type"), "bind"))
         return m ? m->kind == ORLOP__MOUNT__KIND__BIND &&
-                       str_eq(m->source, shape_text(runs, "Source"))
+                       str_eq(m->source, schema_text(runs, "Source"))
                  : is_content(x->s, target);
-    if (!str_eq(shape_text(runs, "Type"), "volume"))
+    if (!str_eq(schema_text(runs, "Type"), "volume"))
         return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
     if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
     if (!m && !json_object_get(json_object_get(x->image, "Volumes"), target)) return false;
-    const Orlop__Volume *v = m ? found_volume_in(x->app, m->source) : NULL;
-    uint32_t slot = (uint32_t) shape_integer(x->container, "Slot");
+    const Orlop__Volume *v = m ? inventory_volume_in(x->app, m->source) : NULL;
+    uint32_t slot = (uint32_t) schema_integer(x->container, "Slot");
     return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume) &&
                    has_options_of(json_object_get(x->volumes, volume), v)
-             : found_is_anonymous(volume);
+             : inventory_is_anonymous(volume);
 }
 
 static void compare_mounts(const struct compared *x) {
     json_t *seen = need(json_array()), *each;
     size_t i;
     json_array_foreach(json_object_get(x->container, "Mounts"), i, each) {
-        const char *target = shape_text(each, "Destination");
-        const Orlop__Mount *m = found_mount_in(x->s, target);
-        if (m) found_add(seen, m->target);
+        const char *target = schema_text(each, "Destination");
+        const Orlop__Mount *m = inventory_mount_in(x->s, target);
+        if (m) inventory_add(seen, m->target);
         if (!is_same_mount(x, each, m)) differs(x, "the mount at", target);
     }
     for (i = 0; i < x->s->n_mounts; i++) {
         const Orlop__Mount *m = x->s->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !found_has(seen, m->target))
+        if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !inventory_has(seen, m->target))
             differs(x, "the mount at", m->target);
     }
     json_decref(seen);
@@ -116,10 +116,10 @@ static void compare_lists(const struct compared *x, const char *what, json_t *a,
     json_t *each;
     size_t i;
     json_array_foreach(a, i, each) {
-        if (!found_has(b, json_string_value(each))) differs(x, what, json_string_value(each));
+        if (!inventory_has(b, json_string_value(each))) differs(x, what, json_string_value(each));
     }
     json_array_foreach(b, i, each) {
-        if (!found_has(a, json_string_value(each))) differs(x, what, json_string_value(each));
+        if (!inventory_has(a, json_string_value(each))) differs(x, what, json_string_value(each));
     }
     json_decref(a);
     json_decref(b);
@@ -138,8 +138,8 @@ static void compare_ports(const struct compared *x) {
     uint32_t published;
     json_object_foreach(swarm_get(x->container, "HostConfig.PortBindings"), target, list) {
         json_array_foreach(list, i, each) {
-            if (str_to_u32(shape_text(each, "HostPort"), UINT16_MAX, &published) == 0 && published)
-                create_push(runs, port_text(shape_text(each, "HostIp"), published, target));
+            if (str_to_u32(schema_text(each, "HostPort"), UINT16_MAX, &published) == 0 && published)
+                create_push(runs, port_text(schema_text(each, "HostIp"), published, target));
         }
     }
     for (i = 0; i < x->s->n_ports; i++) {
@@ -154,14 +154,14 @@ static void compare_networks(const struct compared *x) {
     json_t *runs = need(json_array()), *said = need(json_array()), *each;
     const char *name;
     json_object_foreach(swarm_get(x->container, "NetworkSettings.Networks"), name, each) {
-        if (!str_eq(name, x->s->network_mode)) found_add(runs, name);
+        if (!str_eq(name, x->s->network_mode)) inventory_add(runs, name);
     }
     for (size_t i = 0; i < x->s->n_networks; i++)
         for (size_t k = 0; k < x->app->n_networks; k++)
             if (str_eq(x->app->networks[k]->key, x->s->networks[i]->network))
-                found_add(said, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
-                                    ? "bridge"
-                                    : x->app->networks[k]->name);
+                inventory_add(said, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
+                                        ? "bridge"
+                                        : x->app->networks[k]->name);
     compare_lists(x, "the network", runs, said);
 }
 
@@ -172,7 +172,7 @@ static bool has_word(const json_t *list, const char *member, const char *text) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        const char *word = member ? shape_text(each, member) : json_string_value(each);
+        const char *word = member ? schema_text(each, member) : json_string_value(each);
         if (word && strcasecmp(word + (str_starts(word, "CAP_") ? 4 : 0), text) == 0) return true;
     }
     return false;
@@ -217,20 +217,20 @@ static void compare_rights(const struct compared *x) {
     const json_t *host = json_object_get(x->container, "HostConfig");
     const char *seccomp = security_option(host, "seccomp");
     Orlop__Service rest = *x->s;
-    if (shape_flag(host, "Privileged")) return;
+    if (schema_flag(host, "Privileged")) return;
     rest.n_mounts = 0;     /* compare_mounts */
     rest.resources = NULL; /* they only limit */
     drop_lists_of(host, &rest);
-    if (str_eq(rest.pid_mode, shape_text(host, "PidMode"))) rest.pid_mode = none;
-    if (str_eq(rest.ipc_mode, shape_text(host, "IpcMode"))) rest.ipc_mode = none;
-    if (str_eq(rest.network_mode, shape_text(host, "NetworkMode"))) rest.network_mode = none;
+    if (str_eq(rest.pid_mode, schema_text(host, "PidMode"))) rest.pid_mode = none;
+    if (str_eq(rest.ipc_mode, schema_text(host, "IpcMode"))) rest.ipc_mode = none;
+    if (str_eq(rest.network_mode, schema_text(host, "NetworkMode"))) rest.network_mode = none;
     if (str_eq(rest.apparmor, security_option(host, "apparmor"))) rest.apparmor = none;
-    if (str_eq(shape_text(host, "UTSMode"), "host")) rest.host_uts = false;
-    if (str_eq(shape_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
+    if (str_eq(schema_text(host, "UTSMode"), "host")) rest.host_uts = false;
+    if (str_eq(schema_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
     if (str_eq(seccomp, "unconfined")) rest.seccomp_unconfined = false;
     if (*seccomp) rest.seccomp_profile = NULL;
-    if (rest.oom_score_adj >= shape_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
-    if (rest.logging && str_eq(rest.logging->driver, found_text(host, "LogConfig.Type")))
+    if (rest.oom_score_adj >= schema_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
+    if (rest.logging && str_eq(rest.logging->driver, inventory_text(host, "LogConfig.Type")))
         rest.logging = NULL;
     if (check_opens_node(&rest)) differs(x, "only the file has", check_opens_node(&rest));
 }
@@ -246,7 +246,7 @@ static bool is_depended_on(const Orlop__App *app, const char *name) {
 static void compare_idle(const struct compared *x, const json_t *found) {
     const char *what = check_opens_node(x->s);
     for (size_t i = 0; !what && i < x->s->n_mounts; i++) {
-        const Orlop__Volume *v = found_volume_in(x->app, x->s->mounts[i]->source);
+        const Orlop__Volume *v = inventory_volume_in(x->app, x->s->mounts[i]->source);
         if (v && v->n_options) what = "driver_opts of a volume";
         if (v && !json_object_get(json_object_get(found, "Volumes"), v->name))
             differs(x, "only the file has the volume", v->name);
@@ -265,9 +265,9 @@ static bool has_bind(const json_t *container, const char *source, const char *ta
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(container, "Mounts"), i, each) {
-        if (str_eq(shape_text(each, "Type"), "bind") &&
-            str_eq(shape_text(each, "Source"), source) &&
-            str_eq(shape_text(each, "Destination"), target))
+        if (str_eq(schema_text(each, "Type"), "bind") &&
+            str_eq(schema_text(each, "Source"), source) &&
+            str_eq(schema_text(each, "Destination"), target))
             return true;
     }
     return false;
@@ -278,8 +278,8 @@ static void compare_contents(const struct compared *x, const json_t *declared,
                              Orlop__ContentUse *const *uses, size_t n) {
     for (size_t i = 0; i < n; i++) {
         const json_t *its = json_object_get(declared, uses[i]->source);
-        const char *file = shape_text(its, "file");
-        if (!its || shape_flag(its, "external") ||
+        const char *file = schema_text(its, "file");
+        if (!its || schema_flag(its, "external") ||
             (*file && !has_bind(x->container, file, uses[i]->target)))
             differs(x, "the mount at", uses[i]->target);
     }
@@ -287,9 +287,10 @@ static void compare_contents(const struct compared *x, const json_t *declared,
 
 void describe_contents(const json_t *found, const Orlop__App *app, const json_t *model,
                        struct strv *ret) {
-    for (size_t i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++) {
+    for (size_t i = 0; !schema_flag(found, "Stack") && i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
-        const struct compared x = {.s = s, .container = found_first(found, s->name), .ret = ret};
+        const struct compared x = {
+            .s = s, .container = inventory_first(found, s->name), .ret = ret};
         if (!x.container && !is_depended_on(app, s->name)) continue;
         compare_contents(&x, json_object_get(model, "secrets"), s->secrets, s->n_secrets);
         compare_contents(&x, json_object_get(model, "configs"), s->configs, s->n_configs);
@@ -300,12 +301,12 @@ void describe_contents(const json_t *found, const Orlop__App *app, const json_t 
 
 static void compare_container(const struct compared *x, bool of_stack) {
     const Orlop__Service *s = x->s;
-    const char *user = shape_text(x->config, "User");
-    if (!is_same_image(s->image, shape_text(x->config, "Image"))) differs(x, "the image", "");
+    const char *user = schema_text(x->config, "User");
+    if (!is_same_image(s->image, schema_text(x->config, "Image"))) differs(x, "the image", "");
     compare_words(x, "Entrypoint", "the entrypoint", s->has_entrypoint, s->entrypoint,
                   s->n_entrypoint);
     compare_words(x, "Cmd", "the command", s->has_command, s->command, s->n_command);
-    if (!str_eq(user, s->user) && (*s->user || !str_eq(user, shape_text(x->image, "User"))))
+    if (!str_eq(user, s->user) && (*s->user || !str_eq(user, schema_text(x->image, "User"))))
         differs(x, "the user", "");
     compare_environment(x);
     compare_mounts(x);
@@ -320,17 +321,17 @@ void describe_differences(const json_t *found, const Orlop__App *app, struct str
     size_t i;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
         const struct compared x = {.app = app,
-                                   .s = found_service_in(app, shape_text(each, "Service")),
+                                   .s = inventory_service_in(app, schema_text(each, "Service")),
                                    .container = each,
                                    .config = json_object_get(each, "Config"),
-                                   .image = found_image(found, each),
+                                   .image = inventory_image(found, each),
                                    .volumes = json_object_get(found, "Volumes"),
                                    .ret = ret};
-        if (x.s) compare_container(&x, shape_flag(found, "Stack"));
-        if (!x.s) found_say(ret, "%s: the whole service", shape_text(each, "Service"));
+        if (x.s) compare_container(&x, schema_flag(found, "Stack"));
+        if (!x.s) inventory_note(ret, "%s: the whole service", schema_text(each, "Service"));
     }
-    for (i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++)
-        if (!found_first(found, app->services[i]->name) &&
+    for (i = 0; !schema_flag(found, "Stack") && i < app->n_services; i++)
+        if (!inventory_first(found, app->services[i]->name) &&
             is_depended_on(app, app->services[i]->name))
             compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);
 }

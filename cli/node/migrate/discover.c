@@ -27,29 +27,30 @@ static void count_in(json_t *apps, const char *name, bool stack, const char *ser
     if (!json_object_get(apps, name) && *service)
         create_set(apps, name, json_pack("{s:b, s:[]}", "Stack", stack, "Services"));
     json_t *app = json_object_get(apps, name);
-    if (!app || shape_flag(app, "Stack") != stack) return;
-    if (*service) found_add(json_object_get(app, "Services"), service);
-    create_set(app, "Running", json_integer(shape_integer(app, "Running") + runs));
+    if (!app || schema_flag(app, "Stack") != stack) return;
+    if (*service) inventory_add(json_object_get(app, "Services"), service);
+    create_set(app, "Running", json_integer(schema_integer(app, "Running") + runs));
 }
 
 static json_t *apps_of(const struct overview *o) {
     json_t *apps = need(json_object()), *each;
     size_t i;
     json_array_foreach(o->containers, i, each) {
-        if (found_is_of_compose(each))
-            count_in(apps, found_label(each, FOUND_PROJECT), false,
-                     found_label(each, FOUND_COMPOSE "service"), found_runs(each));
+        if (inventory_is_of_compose(each))
+            count_in(apps, inventory_label(each, INVENTORY_PROJECT), false,
+                     inventory_label(each, INVENTORY_COMPOSE "service"), inventory_runs(each));
     }
     json_array_foreach(o->services, i, each) {
-        count_in(apps, found_label(each, SWARM_STACK), true, found_text(each, "Spec.Name"), false);
+        count_in(apps, inventory_label(each, SWARM_STACK), true, inventory_text(each, "Spec.Name"),
+                 false);
     }
     json_array_foreach(o->containers, i, each) {
-        count_in(apps, found_label(each, SWARM_STACK), true, "", found_runs(each));
+        count_in(apps, inventory_label(each, SWARM_STACK), true, "", inventory_runs(each));
     }
     return apps;
 }
 
-int survey_apps(const struct engine *e, json_t **ret) {
+int discover_apps(const struct engine *e, json_t **ret) {
     struct overview o = {0};
     int r = overview_read(e, &o);
     if (!r) *ret = apps_of(&o);
@@ -62,7 +63,8 @@ static void keep_by(json_t *found, const char *to, json_t *list, const char *key
     json_t *all = need(json_object()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        if (*found_text(each, key)) create_set(all, found_text(each, key), json_incref(each));
+        if (*inventory_text(each, key))
+            create_set(all, inventory_text(each, key), json_incref(each));
     }
     create_set(found, to, all);
     json_decref(list);
@@ -73,11 +75,11 @@ static int read_stack(const struct engine *e, const struct overview *o, json_t *
            *names = NULL, *tasks = NULL, *contents = NULL, *each, *config;
     size_t i, k;
     json_array_foreach(o->services, i, each) {
-        if (!found_is_own(found, each)) continue;
+        if (!inventory_is_own(found, each)) continue;
         create_push(own, json_incref(each));
-        found_add(ids, shape_text(each, "ID"));
+        inventory_add(ids, schema_text(each, "ID"));
         json_array_foreach(swarm_get(each, "Spec.TaskTemplate.ContainerSpec.Configs"), k, config) {
-            found_add(configs, shape_text(config, "ConfigID"));
+            inventory_add(configs, schema_text(config, "ConfigID"));
         }
     }
     create_set(found, "Services", own);
@@ -85,7 +87,7 @@ static int read_stack(const struct engine *e, const struct overview *o, json_t *
     if (!r) r = engine_json(e, "inspect --type task", names, &tasks);
     if (!r) r = engine_json(e, "config inspect", configs, &contents);
     keep_by(found, "Configs", contents, "Spec.Name");
-    found_sort_stack(found, o->containers, tasks);
+    inventory_sort_stack(found, o->containers, tasks);
     json_decref(ids);
     json_decref(configs);
     json_decref(names);
@@ -97,7 +99,7 @@ static int read_things(const struct engine *e, json_t *found) {
     json_t *ids = need(json_array()), *images = NULL, *networks = NULL, *volumes = NULL, *each;
     size_t i;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
-        found_add(ids, shape_text(each, "Image"));
+        inventory_add(ids, schema_text(each, "Image"));
     }
     int r = engine_json(e, "image inspect", ids, &images);
     if (!r) r = engine_all(e, "network ls -q --no-trunc", "network inspect", &networks);
@@ -112,27 +114,28 @@ static int read_things(const struct engine *e, json_t *found) {
 /* Its files belong to other numbers on the disk than in its containers. */
 static int check_owners(const json_t *info) {
     const json_t *options = json_object_get(info, "SecurityOptions");
-    if (!found_has(options, "name=rootless") && !found_has(options, "name=userns")) return 0;
+    if (!inventory_has(options, "name=rootless") && !inventory_has(options, "name=userns"))
+        return 0;
     return cli_fail(EXIT_FAILED,
                     "this Docker is rootless or remaps users, so copied volumes would have the "
                     "wrong owners: migrate manually, see 'orlop help migration'");
 }
 
-int survey_app(const struct engine *e, const char *name, json_t **ret) {
+int discover_app(const struct engine *e, const char *name, json_t **ret) {
     struct overview o = {0};
     int r = overview_read(e, &o);
     json_t *apps = apps_of(&o), *app = json_object_get(apps, name);
     json_t *found =
-        need(json_pack("{s:s, s:b, s:s}", "Name", name, "Stack", shape_flag(app, "Stack"), "Node",
-                       found_text(o.info, "Swarm.NodeID")));
+        need(json_pack("{s:s, s:b, s:s}", "Name", name, "Stack", schema_flag(app, "Stack"), "Node",
+                       inventory_text(o.info, "Swarm.NodeID")));
     if (!r && !app)
         r = cli_fail(EXIT_NOT_FOUND,
                      "Docker has no Compose project %s and manages no such stack: 'orlop migrate' "
                      "lists them",
                      name);
     if (!r) r = check_owners(o.info);
-    if (!r && shape_flag(app, "Stack")) r = read_stack(e, &o, found);
-    if (!r && !shape_flag(app, "Stack")) found_sort_project(found, o.containers);
+    if (!r && schema_flag(app, "Stack")) r = read_stack(e, &o, found);
+    if (!r && !schema_flag(app, "Stack")) inventory_sort_project(found, o.containers);
     if (!r) r = read_things(e, found);
     if (!r) *ret = json_incref(found);
     json_decref(found);

@@ -6,8 +6,8 @@
 #include "engine.h"
 
 /* *RET: name -> {Stack, Services: [names], Running: containers on this node}. */
-must_use int survey_apps(const struct engine *e, json_t **ret);
+must_use int discover_apps(const struct engine *e, json_t **ret);
 /* *RET: inventory.h. */
-must_use int survey_app(const struct engine *e, const char *name, json_t **ret);
+must_use int discover_app(const struct engine *e, const char *name, json_t **ret);
 
 #endif

@@ -11,8 +11,8 @@ enum { LOOK_MS = 250 };
 
 static char *filter_of(const json_t *steps) {
     return need(mem_printf("--filter label=%s=%s",
-                           shape_flag(steps, "Stack") ? SWARM_STACK : FOUND_PROJECT,
-                           shape_text(steps, "Name")));
+                           schema_flag(steps, "Stack") ? SWARM_STACK : INVENTORY_PROJECT,
+                           schema_text(steps, "Name")));
 }
 
 static int list_own(const struct engine *e, const json_t *steps, const char *verb, json_t **ret) {
@@ -36,7 +36,7 @@ static int present_containers(const struct engine *e, const json_t *steps, json_
     int r = list_own(e, steps, "ps -aq --no-trunc", &ids);
     *ret = need(json_array());
     json_array_foreach(json_object_get(steps, "Containers"), i, each) {
-        if (found_has(ids, shape_text(each, "Id"))) create_push(*ret, json_incref(each));
+        if (inventory_has(ids, schema_text(each, "Id"))) create_push(*ret, json_incref(each));
     }
     json_decref(ids);
     return r;
@@ -50,14 +50,14 @@ static int in_order(const struct engine *e, const char *verb, const json_t *cont
     size_t i;
     int r = 0;
     json_array_foreach(containers, i, each) {
-        if (shape_integer(each, "Depth") > deepest) deepest = shape_integer(each, "Depth");
+        if (schema_integer(each, "Depth") > deepest) deepest = schema_integer(each, "Depth");
     }
     for (json_int_t n = 0; n <= deepest; n++) {
         json_t *ids = need(json_array());
         json_array_foreach(containers, i, each) {
-            if (shape_integer(each, "Depth") == (upwards ? n : deepest - n) &&
-                (!upwards || shape_flag(each, "Running")))
-                found_add(ids, shape_text(each, "Id"));
+            if (schema_integer(each, "Depth") == (upwards ? n : deepest - n) &&
+                (!upwards || schema_flag(each, "Running")))
+                inventory_add(ids, schema_text(each, "Id"));
         }
         int one = engine_do(e, verb, ids); /* one that fails does not keep the others down */
         if (!r) r = one;
@@ -71,11 +71,11 @@ static int set_restarts(const struct engine *e, const json_t *containers, bool a
     size_t i;
     int r = 0;
     json_array_foreach(containers, i, each) {
-        const char *policy = shape_text(each, "Restart");
+        const char *policy = schema_text(each, "Restart");
         auto_free char *verb =
             need(mem_printf("update --restart %.*s", as_before ? (int) strcspn(policy, " ") : 2,
                             as_before ? policy : "no"));
-        if (!r && *policy) r = do_with(e, verb, shape_text(each, "Id"));
+        if (!r && *policy) r = do_with(e, verb, schema_text(each, "Id"));
     }
     return r;
 }
@@ -98,7 +98,7 @@ static int start_project(const struct engine *e, const json_t *steps, bool stopp
         fprintf(
             stderr,
             "%s: Docker no longer has %zu of its containers: 'docker compose up' recreates them\n",
-            shape_text(steps, "Name"), gone);
+            schema_text(steps, "Name"), gone);
     /* Docker goes on with a stop whose client is gone, and would end what seems to need no start. */
     if (!r && stopping) (void) in_order(e, "stop", containers, false);
     int restarts = r ? r : set_restarts(e, containers, true);
@@ -117,7 +117,7 @@ static int present_services(const struct engine *e, const json_t *steps, json_t 
     if (!r) r = engine_json(e, "service inspect", ids, &all);
     *ret = need(json_object());
     json_array_foreach(all, i, each) {
-        create_set(*ret, shape_text(each, "ID"), json_incref(each));
+        create_set(*ret, schema_text(each, "ID"), json_incref(each));
     }
     json_decref(ids);
     json_decref(all);
@@ -130,12 +130,12 @@ static int park_stack(const struct engine *e, const json_t *steps, bool park) {
     size_t i;
     int r = present_services(e, steps, &services);
     json_array_foreach(json_object_get(steps, "Parked"), i, each) {
-        const json_t *now = json_object_get(services, shape_text(each, "Id"));
-        if (!now || park == (*found_label(now, PLAN_PARKED) != 0) || (r && park)) continue;
+        const json_t *now = json_object_get(services, schema_text(each, "Id"));
+        if (!now || park == (*inventory_label(now, PLAN_PARKED) != 0) || (r && park)) continue;
         auto_free char *update = need(mem_printf(
             "service update --detach --no-resolve-image --label-add " PLAN_PARKED "=true %s",
-            shape_text(each, "Options")));
-        int one = do_with(e, park ? update : "service rollback --detach", shape_text(each, "Id"));
+            schema_text(each, "Options")));
+        int one = do_with(e, park ? update : "service rollback --detach", schema_text(each, "Id"));
         if (!r) r = one;
     }
     json_decref(services);
@@ -158,53 +158,53 @@ static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
 
 /* --- either ------------------------------------------------------------------------------------ */
 
-int old_count(const struct engine *e, const json_t *steps, size_t *ret) {
+int docker_side_count(const struct engine *e, const json_t *steps, size_t *ret) {
     json_t *ids = NULL;
-    int r = list_own(e, steps, shape_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
+    int r = list_own(e, steps, schema_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
     *ret = json_array_size(ids);
     json_decref(ids);
     return r;
 }
 
-int old_runs(const struct engine *e, const json_t *steps, bool *ret) {
-    bool stack = shape_flag(steps, "Stack");
+int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret) {
+    bool stack = schema_flag(steps, "Stack");
     json_t *ids = NULL;
-    int r = list_own(e, steps,
-                     stack ? "ps -q" : "ps -q --filter label=" FOUND_COMPOSE "oneoff=False", &ids);
+    int r = list_own(
+        e, steps, stack ? "ps -q" : "ps -q --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     *ret = json_array_size(ids) > 0;
     json_decref(ids);
     return r || *ret || !stack ? r : tasks_run(e, steps, ret);
 }
 
-int old_stop(const struct engine *e, const json_t *steps, uint32_t wait_s) {
-    bool stack = shape_flag(steps, "Stack"), runs = true;
+int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_s) {
+    bool stack = schema_flag(steps, "Stack"), runs = true;
     int r = stack ? park_stack(e, steps, true) : stop_project(e, steps);
     int64_t until_ms = clock_mono_ms() + (int64_t) wait_s * 1000;
-    while (!r && !(r = old_runs(e, steps, &runs)) && runs) {
+    while (!r && !(r = docker_side_runs(e, steps, &runs)) && runs) {
         if (!stack || (wait_s && clock_mono_ms() > until_ms))
             return cli_fail(EXIT_FAILED, "containers of %s still run in Docker",
-                            shape_text(steps, "Name"));
+                            schema_text(steps, "Name"));
         (void) poll(NULL, 0, LOOK_MS);
     }
     return r;
 }
 
-int old_start(const struct engine *e, const json_t *steps, bool stopping) {
-    return shape_flag(steps, "Stack") ? park_stack(e, steps, false)
-                                      : start_project(e, steps, stopping);
+int docker_side_start(const struct engine *e, const json_t *steps, bool stopping) {
+    return schema_flag(steps, "Stack") ? park_stack(e, steps, false)
+                                       : start_project(e, steps, stopping);
 }
 
-int old_remove(const struct engine *e, const json_t *steps) {
-    bool stack = shape_flag(steps, "Stack");
+int docker_side_remove(const struct engine *e, const json_t *steps) {
+    bool stack = schema_flag(steps, "Stack");
     json_t *ids = NULL, *networks = NULL;
     int r = list_own(
-        e, steps, stack ? "service ls -q" : "ps -aq --filter label=" FOUND_COMPOSE "oneoff=False",
-        &ids);
+        e, steps,
+        stack ? "service ls -q" : "ps -aq --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     if (!r) r = engine_do(e, stack ? "service rm" : "rm", ids);
     if (!r) r = list_own(e, steps, "network ls -q", &networks);
     if (!r && engine_do(e, "network rm", networks)) /* others may be in it */
         fprintf(stderr, "%s: a network could not be removed from Docker\n",
-                shape_text(steps, "Name"));
+                schema_text(steps, "Name"));
     json_decref(ids);
     json_decref(networks);
     return r;

@@ -79,7 +79,7 @@ static int ask_engine(const struct engine *e, const char *verb, const json_t *op
     struct engine_run run = {.out = -1};
     char piece[4096];
     ssize_t n;
-    buf_init(ret, ENGINE_ANSWER_MAX);
+    buf_init(ret, ENGINE_OUTPUT_MAX);
     if (operands && !json_array_size(operands)) return 0;
     int r = engine_begin(e, verb, operands, &run);
     if (r) return r;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Talks to Docker by running the `docker` CLI, which matches the user's engine and avoids loading an HTTP library at
  * each start of `orlop`. The socket is always explicit, so Docker contexts have no effect. Output is limited to
- * ENGINE_ANSWER_MAX bytes. Functions return 0, or an exit code after printing the error. */
+ * ENGINE_OUTPUT_MAX bytes. Functions return 0, or an exit code after printing the error. */
 #ifndef ORLOP_CLI_NODE_MIGRATE_ENGINE_H
 #define ORLOP_CLI_NODE_MIGRATE_ENGINE_H
 
@@ -11,7 +11,7 @@
 #include "cli/core/cli.h"
 #include "proto/platform/program.h"
 
-enum { ENGINE_ANSWER_MAX = 64 << 20 };
+enum { ENGINE_OUTPUT_MAX = 64 << 20 };
 
 struct engine {
     const char *host; /* "unix://PATH"; borrowed */

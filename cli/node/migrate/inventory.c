@@ -8,66 +8,67 @@
 
 enum { SENTENCE_MAX = 1024, SLOT_MAX = 1 << 20 };
 
-const char *found_text(const json_t *of, const char *path) {
+const char *inventory_text(const json_t *of, const char *path) {
     const char *text = json_string_value(swarm_get(of, path));
     return text ? text : "";
 }
 
-const char *found_label(const json_t *of, const char *key) {
+const char *inventory_label(const json_t *of, const char *key) {
     const json_t *labels = swarm_get(of, "Config.Labels");
     if (!labels) labels = swarm_get(of, "Spec.Labels");
-    return shape_text(labels ? labels : json_object_get(of, "Labels"), key);
+    return schema_text(labels ? labels : json_object_get(of, "Labels"), key);
 }
 
-bool found_is_own(const json_t *found, const json_t *thing) {
-    return str_eq(found_label(thing, shape_flag(found, "Stack") ? SWARM_STACK : FOUND_PROJECT),
-                  shape_text(found, "Name"));
+bool inventory_is_own(const json_t *found, const json_t *thing) {
+    return str_eq(
+        inventory_label(thing, schema_flag(found, "Stack") ? SWARM_STACK : INVENTORY_PROJECT),
+        schema_text(found, "Name"));
 }
 
-const char *found_name(const json_t *container) {
-    const char *name = shape_text(container, "Name");
+const char *inventory_name(const json_t *container) {
+    const char *name = schema_text(container, "Name");
     return name + (*name == '/');
 }
 
-bool found_runs(const json_t *container) {
+bool inventory_runs(const json_t *container) {
     return json_is_true(swarm_get(container, "State.Running"));
 }
 
-bool found_is_anonymous(const char *volume) {
+bool inventory_is_anonymous(const char *volume) {
     return !*volume || (strlen(volume) == IMAGE_HEX_LEN && image_is_hex(volume, IMAGE_HEX_LEN));
 }
 
-const char *found_service_key(const json_t *found, const json_t *service) {
-    const char *name = found_text(service, "Spec.Name"), *stack = shape_text(found, "Name");
+const char *inventory_service_key(const json_t *found, const json_t *service) {
+    const char *name = inventory_text(service, "Spec.Name"), *stack = schema_text(found, "Name");
     size_t n = strlen(stack);
     return str_starts(name, stack) && name[n] == '_' ? name + n + 1 : name;
 }
 
-json_t *found_image(const json_t *found, const json_t *container) {
+json_t *inventory_image(const json_t *found, const json_t *container) {
     return json_object_get(
-        json_object_get(json_object_get(found, "Images"), shape_text(container, "Image")),
+        json_object_get(json_object_get(found, "Images"), schema_text(container, "Image")),
         "Config");
 }
 
-json_t *found_first(const json_t *found, const char *service) {
+json_t *inventory_first(const json_t *found, const char *service) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
-        if (str_eq(shape_text(each, "Service"), service)) return each;
+        if (str_eq(schema_text(each, "Service"), service)) return each;
     }
     return NULL;
 }
 
-size_t found_count(const json_t *found, const char *service) {
+size_t inventory_count(const json_t *found, const char *service) {
     json_t *each;
     size_t i, n = 0;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
-        n += str_eq(shape_text(each, "Service"), service);
+        n += str_eq(schema_text(each, "Service"), service);
     }
     return n;
 }
 
-bool found_has(const json_t *texts, const char *text) {
+bool inventory_has(const json_t *texts, const char *text) {
     json_t *each;
     size_t i;
     json_array_foreach(texts, i, each) {
@@ -76,11 +77,11 @@ bool found_has(const json_t *texts, const char *text) {
     return false;
 }
 
-void found_add(json_t *texts, const char *text) {
-    if (!found_has(texts, text)) create_push(texts, json_string_nocheck(text));
+void inventory_add(json_t *texts, const char *text) {
+    if (!inventory_has(texts, text)) create_push(texts, json_string_nocheck(text));
 }
 
-void found_say(struct strv *to, const char *fmt, ...) {
+void inventory_note(struct strv *to, const char *fmt, ...) {
     char text[SENTENCE_MAX];
     va_list ap;
     va_start(ap, fmt);
@@ -90,7 +91,7 @@ void found_say(struct strv *to, const char *fmt, ...) {
     if (!strv_has(to, text)) ensure(strv_add(to, text) == 0);
 }
 
-const Orlop__Service *found_service_in(const Orlop__App *app, const char *name) {
+const Orlop__Service *inventory_service_in(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return app->services[i];
     return NULL;
@@ -102,7 +103,7 @@ static size_t path_len(const char *path) {
     return n;
 }
 
-const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target) {
+const Orlop__Mount *inventory_mount_in(const Orlop__Service *s, const char *target) {
     size_t n = path_len(target);
     for (size_t i = 0; s && i < s->n_mounts; i++)
         if (path_len(s->mounts[i]->target) == n && strncmp(s->mounts[i]->target, target, n) == 0)
@@ -110,7 +111,7 @@ const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target) 
     return NULL;
 }
 
-const Orlop__Volume *found_volume_in(const Orlop__App *app, const char *key) {
+const Orlop__Volume *inventory_volume_in(const Orlop__App *app, const char *key) {
     for (size_t i = 0; i < app->n_volumes; i++)
         if (str_eq(app->volumes[i]->key, key)) return app->volumes[i];
     return NULL;
@@ -125,30 +126,32 @@ static void add_own(json_t *found, json_t *container, const char *service, json_
 }
 
 /* An image that Compose has built gives project and service to every container of it. */
-bool found_is_of_compose(const json_t *container) {
-    return str_eq(found_label(container, FOUND_COMPOSE "oneoff"), "False");
+bool inventory_is_of_compose(const json_t *container) {
+    return str_eq(inventory_label(container, INVENTORY_COMPOSE "oneoff"), "False");
 }
 
 static bool is_replica(const json_t *found, const json_t *container) {
-    return found_is_own(found, container) && found_is_of_compose(container);
+    return inventory_is_own(found, container) && inventory_is_of_compose(container);
 }
 
 static uint32_t number_of(const json_t *container) {
     uint32_t n;
-    return str_to_u32(found_label(container, FOUND_COMPOSE "container-number"), SLOT_MAX, &n) ? 0
-                                                                                              : n;
+    return str_to_u32(inventory_label(container, INVENTORY_COMPOSE "container-number"), SLOT_MAX,
+                      &n)
+               ? 0
+               : n;
 }
 
 /* Docker's numbers may have gaps, slots have none. */
 static json_int_t slot_of(const json_t *found, const json_t *all, size_t at) {
     const json_t *container = json_array_get(all, at);
-    const char *service = found_label(container, FOUND_COMPOSE "service");
+    const char *service = inventory_label(container, INVENTORY_COMPOSE "service");
     json_t *each;
     json_int_t slot = 1;
     size_t i;
     json_array_foreach(all, i, each) {
         if (!is_replica(found, each) ||
-            !str_eq(found_label(each, FOUND_COMPOSE "service"), service))
+            !str_eq(inventory_label(each, INVENTORY_COMPOSE "service"), service))
             continue;
         slot += number_of(each) == number_of(container) ? i < at
                                                         : number_of(each) < number_of(container);
@@ -156,14 +159,14 @@ static json_int_t slot_of(const json_t *found, const json_t *all, size_t at) {
     return slot;
 }
 
-void found_sort_project(json_t *found, const json_t *all) {
+void inventory_sort_project(json_t *found, const json_t *all) {
     json_t *each;
     size_t i;
     create_set(found, "Containers", json_array());
     create_set(found, "Others", json_array());
     json_array_foreach(all, i, each) {
         if (is_replica(found, each))
-            add_own(found, each, found_label(each, FOUND_COMPOSE "service"),
+            add_own(found, each, inventory_label(each, INVENTORY_COMPOSE "service"),
                     slot_of(found, all, i));
         else
             create_push(json_object_get(found, "Others"), json_incref(each));
@@ -174,7 +177,7 @@ static json_t *member_with(const json_t *list, const char *member, const char *v
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        if (*value && str_eq(shape_text(each, member), value)) return each;
+        if (*value && str_eq(schema_text(each, member), value)) return each;
     }
     return NULL;
 }
@@ -184,18 +187,18 @@ static json_t *newest_tasks(const json_t *tasks) {
     json_t *slots = need(json_object()), *each;
     size_t i;
     json_array_foreach(tasks, i, each) {
-        json_int_t slot = shape_integer(each, "Slot");
+        json_int_t slot = schema_integer(each, "Slot");
         auto_free char *key =
-            need(mem_printf("%s %lld %s", shape_text(each, "ServiceID"), (long long) slot,
-                            slot ? "" : shape_text(each, "NodeID")));
+            need(mem_printf("%s %lld %s", schema_text(each, "ServiceID"), (long long) slot,
+                            slot ? "" : schema_text(each, "NodeID")));
         const json_t *other = json_object_get(slots, key);
-        if (!other || strcmp(shape_text(each, "CreatedAt"), shape_text(other, "CreatedAt")) > 0)
+        if (!other || strcmp(schema_text(each, "CreatedAt"), schema_text(other, "CreatedAt")) > 0)
             create_set(slots, key, json_incref(each));
     }
     return slots;
 }
 
-void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks) {
+void inventory_sort_stack(json_t *found, const json_t *all, const json_t *tasks) {
     json_t *slots = newest_tasks(tasks), *each;
     const char *key;
     size_t i;
@@ -204,17 +207,17 @@ void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks) {
     create_set(found, "Tasks", json_array());
     json_object_foreach(slots, key, each) {
         const json_t *service =
-            member_with(json_object_get(found, "Services"), "ID", shape_text(each, "ServiceID"));
+            member_with(json_object_get(found, "Services"), "ID", schema_text(each, "ServiceID"));
         json_t *container =
-            member_with(all, "Id", found_text(each, "Status.ContainerStatus.ContainerID"));
+            member_with(all, "Id", inventory_text(each, "Status.ContainerStatus.ContainerID"));
         if (!service) continue;
-        create_set(each, "Service", json_string(found_service_key(found, service)));
+        create_set(each, "Service", json_string(inventory_service_key(found, service)));
         create_push(json_object_get(found, "Tasks"), json_incref(each));
         if (container)
-            add_own(found, container, shape_text(each, "Service"), shape_integer(each, "Slot"));
+            add_own(found, container, schema_text(each, "Service"), schema_integer(each, "Slot"));
     }
     json_array_foreach(all, i, each) {
-        if (!found_is_own(found, each))
+        if (!inventory_is_own(found, each))
             create_push(json_object_get(found, "Others"), json_incref(each));
     }
     json_decref(slots);

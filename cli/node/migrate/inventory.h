@@ -17,39 +17,39 @@
 #include "cli/docker/service.h"
 #include "proto/base/mem.h"
 
-#define FOUND_COMPOSE "com.docker.compose."
-#define FOUND_PROJECT FOUND_COMPOSE "project"
+#define INVENTORY_COMPOSE "com.docker.compose."
+#define INVENTORY_PROJECT INVENTORY_COMPOSE "project"
 
 /* The string at the dotted PATH, or "". */
-const char *found_text(const json_t *of, const char *path);
+const char *inventory_text(const json_t *of, const char *path);
 /* Of a container, a service, a network or a volume; "": none. */
-const char *found_label(const json_t *of, const char *key);
+const char *inventory_label(const json_t *of, const char *key);
 /* True if THING's labels assign it to the app. */
-bool found_is_own(const json_t *found, const json_t *thing);
-const char *found_name(const json_t *container);
-bool found_is_of_compose(const json_t *container); /* made by `up`, not by `run` */
-bool found_runs(const json_t *container);
-bool found_is_anonymous(const char *volume);
+bool inventory_is_own(const json_t *found, const json_t *thing);
+const char *inventory_name(const json_t *container);
+bool inventory_is_of_compose(const json_t *container); /* made by `up`, not by `run` */
+bool inventory_runs(const json_t *container);
+bool inventory_is_anonymous(const char *volume);
 /* "db" for the service "shop_db" of the stack shop. */
-const char *found_service_key(const json_t *found, const json_t *service);
+const char *inventory_service_key(const json_t *found, const json_t *service);
 /* The `Config` of CONTAINER's image. */
-json_t *found_image(const json_t *found, const json_t *container);
+json_t *inventory_image(const json_t *found, const json_t *container);
 /* The first container of SERVICE; NULL: it has none here. */
-json_t *found_first(const json_t *found, const char *service);
-size_t found_count(const json_t *found, const char *service);
-bool found_has(const json_t *texts, const char *text);
+json_t *inventory_first(const json_t *found, const char *service);
+size_t inventory_count(const json_t *found, const char *service);
+bool inventory_has(const json_t *texts, const char *text);
 /* Appends TEXT unless it is a duplicate. */
-void found_add(json_t *texts, const char *text);
+void inventory_add(json_t *texts, const char *text);
 /* Appends a sanitized message unless it is a duplicate. */
-void found_say(struct strv *to, const char *fmt, ...) printf_like(2, 3);
+void inventory_note(struct strv *to, const char *fmt, ...) printf_like(2, 3);
 
-const Orlop__Service *found_service_in(const Orlop__App *app, const char *name);
-const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target);
-const Orlop__Volume *found_volume_in(const Orlop__App *app, const char *key);
+const Orlop__Service *inventory_service_in(const Orlop__App *app, const char *name);
+const Orlop__Mount *inventory_mount_in(const Orlop__Service *s, const char *target);
+const Orlop__Volume *inventory_volume_in(const Orlop__App *app, const char *key);
 
 /* Splits ALL into Containers and Others, for a Compose project. */
-void found_sort_project(json_t *found, const json_t *all);
+void inventory_sort_project(json_t *found, const json_t *all);
 /* The same for a stack, whose Services must be set. Also selects the relevant TASKS. */
-void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
+void inventory_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
 
 #endif

@@ -33,7 +33,7 @@ static int read_journal(struct journal *j, const char *file) {
     if (r < 0) return r == -ENOENT ? 0 : r;
     j->steps = json_loadb(text, n, 0, NULL);
     for (size_t i = 1; i < array_len(phase_words); i++)
-        if (str_eq(shape_text(j->steps, "Phase"), phase_words[i])) j->phase = (enum phase) i;
+        if (str_eq(schema_text(j->steps, "Phase"), phase_words[i])) j->phase = (enum phase) i;
     return j->phase ? 0 : -EBADMSG;
 }
 
@@ -85,7 +85,7 @@ json_t *journal_all(const struct paths *p) {
     for (const struct dirent *e; d && (e = readdir(d));) {
         struct journal one = {.folder = dirfd(d)};
         if (str_ends(e->d_name, SUFFIX) && read_journal(&one, e->d_name) == 0 && one.phase)
-            create_set(all, shape_text(one.steps, "Name"), json_string(phase_words[one.phase]));
+            create_set(all, schema_text(one.steps, "Name"), json_string(phase_words[one.phase]));
         json_decref(one.steps);
     }
     if (d) closedir(d);

@@ -23,17 +23,17 @@ static uint64_t check_room(const struct move *m, struct migration *p) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
-        const char *path = shape_text(each, "Path");
-        int r = *path ? folder_measure(path, &bytes) : 0;
+        const char *path = schema_text(each, "Path");
+        int r = *path ? volume_dir_measure(path, &bytes) : 0;
         if (r < 0)
-            found_say(&p->obstacles, "the files of the volume %s are not on this node: %s: %s",
-                      shape_text(each, "From"), path, err_text(r));
+            inventory_note(&p->obstacles, "the files of the volume %s are not on this node: %s: %s",
+                           schema_text(each, "From"), path, err_text(r));
     }
     if (statvfs(m->cli->paths.state, &disk) == 0 &&
         bytes > (uint64_t) disk.f_bavail * disk.f_frsize)
-        found_say(&p->obstacles, "the volumes need %s, but %s has %s free",
-                  render_bytes(bytes, needed), m->cli->paths.state,
-                  render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
+        inventory_note(&p->obstacles, "the volumes need %s, but %s has %s free",
+                       render_bytes(bytes, needed), m->cli->paths.state,
+                       render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
     return bytes;
 }
 
@@ -62,16 +62,17 @@ static void print_plan(const json_t *found, const struct source *s, const struct
     json_t *images = need(json_array()), *volumes = need(json_array()), *each;
     const char *name;
     size_t i;
-    json_object_foreach(json_object_get(p->steps, "Images"), name, each) found_add(images, name);
+    json_object_foreach(json_object_get(p->steps, "Images"), name, each)
+        inventory_add(images, name);
     json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
         auto_free char *place =
-            need(mem_printf("%s:%s", shape_text(each, "Service"), shape_text(each, "Target")));
-        if (*shape_text(each, "Path"))
-            found_add(volumes, *shape_text(each, "To") ? shape_text(each, "To") : place);
+            need(mem_printf("%s:%s", schema_text(each, "Service"), schema_text(each, "Target")));
+        if (*schema_text(each, "Path"))
+            inventory_add(volumes, *schema_text(each, "To") ? schema_text(each, "To") : place);
     }
     auto_free char *total = need(mem_printf(" (%s)", render_bytes(bytes, size)));
-    printf("%s is a %s\n", shape_text(found, "Name"),
-           shape_flag(found, "Stack") ? "Swarm stack" : "Compose project");
+    printf("%s is a %s\n", schema_text(found, "Name"),
+           schema_flag(found, "Stack") ? "Swarm stack" : "Compose project");
     print_row(stdout, "  files:   ", json_object_get(s->place, "Files"),
               s->made ? " (generated from the running app)" : "");
     print_row(stdout, "  services:", json_object_get(p->steps, "Services"), "");
@@ -96,19 +97,19 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
                                        .skipped = &m->skipped,
                                        .is_empty = copy_is_empty};
     if (!r && s.app) migration_plan(&in, &p);
-    if (!r) r = ours_compare_images(m->cli, found, &p);
+    if (!r) r = orlop_side_compare_images(m->cli, found, &p);
     /* The scheduler refuses an app whose networks and configs are not there yet. */
     bool early = json_object_size(json_object_get(p.steps, "Networks")) ||
                  json_array_size(json_object_get(p.steps, "Configs"));
-    if (!r && !p.obstacles.n && !early) r = ours_foresee(m->cli, s.app, &p);
+    if (!r && !p.obstacles.n && !early) r = orlop_side_dry_run(m->cli, s.app, &p);
     if (!r) print_plan(found, &s, &p, check_room(m, &p));
     if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n)) r = source_write(&s);
     if (!r && !p.obstacles.n && !m->cli->dry_run) {
         ensure(json_object_update(p.steps, s.place) == 0);
         create_set(p.steps, "Meaning", source_fingerprint(s.app));
         create_set(p.steps, "Host", json_string(m->engine.host));
-        r = ours_provide(m->cli, &m->engine, found, p.steps);
-        if (!r && early) r = ours_foresee(m->cli, s.app, &p);
+        r = orlop_side_provide(m->cli, &m->engine, found, p.steps);
+        if (!r && early) r = orlop_side_dry_run(m->cli, s.app, &p);
         print_sentences(IN_THE_WAY, &p.obstacles);
     }
     if (!r && p.obstacles.n)
@@ -121,8 +122,8 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
 
 static int prepare_move(struct move *m) {
     json_t *found = NULL, *ours = NULL;
-    int r = ours_read(m->cli, &ours);
-    if (!r) r = survey_app(&m->engine, m->name, &found);
+    int r = orlop_side_read(m->cli, &ours);
+    if (!r) r = discover_app(&m->engine, m->name, &found);
     if (!r) r = prepare_with(m, found, ours);
     json_decref(found);
     json_decref(ours);
@@ -134,7 +135,7 @@ static int prepare_move(struct move *m) {
 /* Two copies of the data have gone their own ways then. */
 static int check_stopped(const struct move *m) {
     bool runs = false;
-    int r = old_runs(&m->engine, m->journal.steps, &runs);
+    int r = docker_side_runs(&m->engine, m->journal.steps, &runs);
     if (r || !runs) return r;
     return cli_fail(
         EXIT_FAILED,
@@ -145,8 +146,8 @@ static int check_stopped(const struct move *m) {
 /* By `orlop up` or `start`, on a copy that was not whole. To copy again would empty the volumes under it; and the way back has to keep
  * what it has written. */
 static int check_not_started(struct move *m) {
-    bool ran = shape_flag(m->journal.steps, "Started");
-    int r = ran ? 0 : ours_has_run(m->cli, m->journal.steps, &ran);
+    bool ran = schema_flag(m->journal.steps, "Started");
+    int r = ran ? 0 : orlop_side_has_run(m->cli, m->journal.steps, &ran);
     if (r || !ran) return r;
     create_set(m->journal.steps, "Started", json_true());
     (void) !journal_enter(&m->journal, m->journal.phase); /* has said why not */
@@ -177,17 +178,17 @@ static int take_over(struct move *m) {
                 "'orlop migrate %s' or revert with --undo\n",
                 m->name, m->name);
         r = journal_enter(j, PHASE_STOPPING);
-        if (!r) r = old_stop(&m->engine, j->steps, m->wait_s);
+        if (!r) r = docker_side_stop(&m->engine, j->steps, m->wait_s);
         /* `up` reads them again, and until now a container may have been able to write them. */
         if (!r && !source_is_unchanged(j->steps))
             r = cli_fail(EXIT_FAILED, "the Compose files have changed since the plan was made");
         if (!r) r = journal_enter(j, PHASE_COPYING);
-        if (!r) r = ours_copy(m->cli, j->steps);
+        if (!r) r = orlop_side_copy(m->cli, j->steps);
         if (!r) r = check_stopped(m);
         if (!r) r = check_not_started(m);
         if (!r) r = journal_enter(j, PHASE_STARTING);
     }
-    if (!r) r = ours_start(m->cli, j->steps, m->wait_s);
+    if (!r) r = orlop_side_start(m->cli, j->steps, m->wait_s);
     return r ? r : journal_enter(j, PHASE_MOVED);
 }
 
@@ -195,15 +196,17 @@ static int go_back(struct move *m) {
     struct journal *j = &m->journal;
     json_t *kept = need(json_array());
     if (j->phase == PHASE_STOPPING) create_set(j->steps, "Stopping", json_true());
-    bool started = shape_flag(j->steps, "Started");
+    bool started = schema_flag(j->steps, "Started");
     /* An Orlop that does not answer removes nothing either, and must not keep Docker's containers down. */
-    if (!started && ours_has_run(m->cli, j->steps, &started) == 0 && started)
+    if (!started && orlop_side_has_run(m->cli, j->steps, &started) == 0 && started)
         create_set(j->steps, "Started", json_true());
     /* A full disk must not keep Docker's containers down; who goes on from an older phase finds that they run. */
     (void) !journal_enter(j, PHASE_UNDOING);
-    int r = ours_remove(m->cli, j->steps, kept);
+    int r = orlop_side_remove(m->cli, j->steps, kept);
     /* Never both: bind mounts are the same files. */
-    int old = r && started ? r : old_start(&m->engine, j->steps, shape_flag(j->steps, "Stopping"));
+    int old = r && started
+                  ? r
+                  : docker_side_start(&m->engine, j->steps, schema_flag(j->steps, "Stopping"));
     if (!r) r = old ? old : journal_enter(j, PHASE_NONE);
     if (!old)
         printf("%s is back in Docker, with its data as it was when it stopped there\n", m->name);
@@ -222,7 +225,7 @@ static int say_moved(const struct move *m) {
     return 0;
 }
 
-int move_over(struct move *m) {
+int migrate_run(struct move *m) {
     enum phase phase = m->journal.phase;
     if (phase == PHASE_MOVED) return say_moved(m);
     if (phase > PHASE_MOVED)
@@ -246,12 +249,13 @@ int move_over(struct move *m) {
     return r;
 }
 
-int move_undo(struct move *m) {
+int migrate_undo(struct move *m) {
     size_t n = 1;
     if (m->journal.phase == PHASE_CONFIRMING)
         return cli_fail(EXIT_FAILED, "too late to undo: finish 'orlop migrate --confirm %s'",
                         m->name);
-    int r = m->journal.phase == PHASE_MOVED ? old_count(&m->engine, m->journal.steps, &n) : 0;
+    int r =
+        m->journal.phase == PHASE_MOVED ? docker_side_count(&m->engine, m->journal.steps, &n) : 0;
     if (!r && !n)
         r = cli_fail(EXIT_FAILED,
                      "cannot undo: Docker no longer has %s; run 'orlop migrate --confirm %s'",
@@ -259,7 +263,7 @@ int move_undo(struct move *m) {
     return r ? r : go_back(m);
 }
 
-int move_confirm(struct move *m) {
+int migrate_confirm(struct move *m) {
     struct journal *j = &m->journal;
     json_t *each;
     size_t i;
@@ -268,12 +272,12 @@ int move_confirm(struct move *m) {
                         journal_word(j->phase));
     int r = check_stopped(m);
     if (!r) r = journal_enter(j, PHASE_CONFIRMING);
-    if (!r) r = old_remove(&m->engine, j->steps);
+    if (!r) r = docker_side_remove(&m->engine, j->steps);
     if (!r) r = journal_enter(j, PHASE_NONE);
     if (r) return r;
     json_t *volumes = need(json_array());
     json_array_foreach(json_object_get(j->steps, "Volumes"), i, each) {
-        if (*shape_text(each, "Path")) found_add(volumes, shape_text(each, "From"));
+        if (*schema_text(each, "Path")) inventory_add(volumes, schema_text(each, "From"));
     }
     printf("%s is removed from Docker\n", m->name);
     print_row(stdout, "To delete its old data, run: docker volume rm", volumes, "");

@@ -18,8 +18,8 @@ struct move {
 };
 
 /* Starts the migration, or resumes it from the journal. */
-int move_over(struct move *m);
-int move_undo(struct move *m);
-int move_confirm(struct move *m);
+int migrate_run(struct move *m);
+int migrate_undo(struct move *m);
+int migrate_confirm(struct move *m);
 
 #endif

@@ -66,8 +66,8 @@ static int run_verb_for(const struct asker *k, int (*verb)(struct cli *, int, ch
                         json_t *words) {
     struct cli cli = *k->cli;
     struct strv argv = {0};
-    const char *directory = shape_text(k->steps, "Directory");
-    cli.project = (struct project_flags){.name = shape_text(k->steps, "Name"),
+    const char *directory = schema_text(k->steps, "Directory");
+    cli.project = (struct project_flags){.name = schema_text(k->steps, "Name"),
                                          .directory = *directory ? directory : NULL};
     add_texts(&cli.project.files, json_object_get(k->steps, "Files"));
     add_texts(&cli.project.env_files, json_object_get(k->steps, "EnvFiles"));
@@ -86,7 +86,7 @@ static int run_up(const struct asker *k, const char *option, const char *which) 
            *words = need(json_pack("[s, s, s, s]", "up", option, "--no-build", "--pull=never"));
     const char *name;
     json_object_foreach(json_object_get(k->steps, "Scale"), name, each) {
-        if (found_has(services, name))
+        if (inventory_has(services, name))
             create_push(
                 words, json_sprintf("--scale=%s=%lld", name, (long long) json_integer_value(each)));
     }
@@ -112,20 +112,20 @@ static int read_names(struct asker *k, json_t *to) {
     const Orlop__ContentListAnswer *contents = c;
     const Orlop__NodeListAnswer *nodes = m;
     for (size_t i = 0; i < apps->n_apps; i++)
-        found_add(json_object_get(to, "Apps"), apps->apps[i]->name);
+        inventory_add(json_object_get(to, "Apps"), apps->apps[i]->name);
     for (size_t i = 0; i < volumes->n_volumes; i++) /* a node may say too many to compare each */
         create_push(json_object_get(to, "Volumes"), json_string(volumes->volumes[i]->name));
     for (size_t i = 0; i < networks->n_networks; i++)
-        found_add(json_object_get(to, "Networks"), networks->networks[i]->name);
+        inventory_add(json_object_get(to, "Networks"), networks->networks[i]->name);
     for (size_t i = 0; i < contents->n_contents; i++)
-        found_add(json_object_get(to, str_eq(contents->contents[i]->kind, "config") ? "config"
-                                                                                    : "secret"),
-                  contents->contents[i]->name);
+        inventory_add(json_object_get(to, str_eq(contents->contents[i]->kind, "config") ? "config"
+                                                                                        : "secret"),
+                      contents->contents[i]->name);
     create_set(to, "Cluster", json_boolean(nodes->n_nodes > 1));
     return 0;
 }
 
-int ours_read(struct cli *cli, json_t **ret) {
+int orlop_side_read(struct cli *cli, json_t **ret) {
     ASKER(k, cli, NULL);
     json_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes", "Networks",
                                  "secret", "config"));
@@ -151,14 +151,14 @@ static void note_renamed(struct asker *k, struct client *c, const json_t *found,
             continue;
         json_t *ours = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
         if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(its, "RootFS.Layers")))
-            found_say(&p->notes,
-                      "Docker's image %s replaces Orlop's: other apps get it with their next 'up'",
-                      name);
+            inventory_note(
+                &p->notes,
+                "Docker's image %s replaces Orlop's: other apps get it with their next 'up'", name);
         json_decref(ours);
     }
 }
 
-int ours_compare_images(struct cli *cli, const json_t *found, struct migration *p) {
+int orlop_side_compare_images(struct cli *cli, const json_t *found, struct migration *p) {
     ASKER(k, cli, NULL);
     struct client *c = NULL;
     int r = client_open(cli, &c);
@@ -167,7 +167,7 @@ int ours_compare_images(struct cli *cli, const json_t *found, struct migration *
     return r;
 }
 
-int ours_foresee(struct cli *cli, Orlop__App *app, struct migration *p) {
+int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
     ASKER(k, cli, NULL);
     Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
@@ -185,13 +185,13 @@ int ours_foresee(struct cli *cli, Orlop__App *app, struct migration *p) {
     r = client_try(c, ORLOP__METHOD__DRY_RUN, &q.base, &orlop__dry_run_answer__descriptor, &k.arena,
                    &answer, &err);
     client_close(c);
-    if (r < 0) found_say(&p->obstacles, "%s", err.text);
+    if (r < 0) inventory_note(&p->obstacles, "%s", err.text);
     const Orlop__DryRunAnswer *m = r < 0 ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
         /* No obstacle: it may wait for what Docker has until it stops. */
         if (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__WAITING)
-            found_say(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
+            inventory_note(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
     }
     return 0;
 }
@@ -206,10 +206,10 @@ static int copy_image(struct asker *k, const struct engine *e, const char *name,
     int r = engine_begin(e, "save", ids, &save);
     json_decref(ids);
     if (r) return r;
-    fprintf(stderr, "%s: copying the image %s\n", shape_text(k->steps, "Name"), name);
+    fprintf(stderr, "%s: copying the image %s\n", schema_text(k->steps, "Name"), name);
     auto_free char *source = need(mem_printf("/proc/self/fd/%d", save.out));
     r = client_open(k->cli, &c);
-    if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_SAYS_NOTHING);
+    if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_PRINT_NOTHING);
     client_close(c);
     int ended = engine_end(&save, "save");
     return r ? r : ended;
@@ -234,7 +234,7 @@ static int make_network(struct asker *k, const char *name, const json_t *how) {
     Orlop__Network network = ORLOP__NETWORK__INIT;
     Orlop__RequestId id;
     network.key = network.name = text_in(k, name);
-    network.internal = shape_flag(how, "Internal");
+    network.internal = schema_flag(how, "Internal");
     q.request = &id;
     q.network = &network;
     return ask_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id,
@@ -259,8 +259,8 @@ static int make_config(struct asker *k, const char *name, const char *base64) {
                      &orlop__write_answer__descriptor, NULL);
 }
 
-int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
-                 const json_t *steps) {
+int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *found,
+                       const json_t *steps) {
     ASKER(k, cli, steps);
     json_t *each;
     const char *name;
@@ -278,7 +278,7 @@ int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
     json_array_foreach(json_object_get(steps, "Configs"), i, each) {
         name = json_string_value(each);
         const json_t *its = json_object_get(json_object_get(found, "Configs"), name);
-        if (!r) r = make_config(&k, name, found_text(its, "Spec.Data"));
+        if (!r) r = make_config(&k, name, inventory_text(its, "Spec.Data"));
     }
     return r;
 }
@@ -286,8 +286,8 @@ int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
 /* --- volumes ----------------------------------------------------------------------------------- */
 
 /* Each node says the paths of its own rows, and what is found here is emptied, as root: so the path is ours. */
-const char *ours_folder_of(const struct paths *p, const Orlop__VolumeListAnswer *all,
-                           const char *volume) {
+const char *orlop_side_volume_dir(const struct paths *p, const Orlop__VolumeListAnswer *all,
+                                  const char *volume) {
     auto_free char *own = need(mem_printf("%s/volumes/%s/_data", p->state, volume));
     for (size_t i = 0; i < all->n_volumes; i++) {
         const Orlop__VolumeInfo *v = all->volumes[i];
@@ -300,7 +300,7 @@ const char *ours_folder_of(const struct paths *p, const Orlop__VolumeListAnswer 
 static int find_folder(struct asker *k, const char *volume, const char **ret) {
     void *answer;
     int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &answer);
-    *ret = r ? NULL : ours_folder_of(&k->cli->paths, answer, volume);
+    *ret = r ? NULL : orlop_side_volume_dir(&k->cli->paths, answer, volume);
     return r;
 }
 
@@ -310,7 +310,7 @@ static int make_by_hand(struct asker *k, const char *volume, json_t *options) {
     const char *key;
     q.name = text_in(k, volume);
     json_object_foreach(options, key, each) {
-        create_add_pair(&q.options, &q.n_options, key, shape_text(options, key), &k->arena);
+        create_add_pair(&q.options, &q.n_options, key, schema_text(options, key), &k->arena);
     }
     return ask_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, &orlop__empty__descriptor,
                      NULL);
@@ -330,11 +330,11 @@ static int look_into(struct asker *k, const json_t *volume) {
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
     struct client *c = NULL;
     struct err err = {0};
-    q.app = text_in(k, shape_text(k->steps, "Name"));
-    q.service = text_in(k, shape_text(volume, "Service"));
-    q.slot = (uint32_t) shape_integer(volume, "Slot");
+    q.app = text_in(k, schema_text(k->steps, "Name"));
+    q.service = text_in(k, schema_text(volume, "Service"));
+    q.slot = (uint32_t) schema_integer(volume, "Slot");
     q.path =
-        text_in(k, *shape_text(volume, "To") ? shape_text(volume, "Target") : "/.orlop-migrate");
+        text_in(k, *schema_text(volume, "To") ? schema_text(volume, "Target") : "/.orlop-migrate");
     int r = client_open(k->cli, &c);
     if (r) return r;
     for (int n = 0; n < TRIES; n++) {
@@ -349,7 +349,7 @@ static int look_into(struct asker *k, const json_t *volume) {
 
 static int list_tasks(struct asker *k, void **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    q.app = text_in(k, shape_text(k->steps, "Name"));
+    q.app = text_in(k, schema_text(k->steps, "Name"));
     q.all = true;
     return ask_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
                      &orlop__task_list_answer__descriptor, ret);
@@ -364,10 +364,10 @@ static int find_anonymous(struct asker *k, const json_t *volume, const char **re
     *ret = NULL;
     for (size_t i = 0; !r && i < all->n_tasks; i++) {
         const Orlop__TaskInfo *t = all->tasks[i];
-        if (t->oneoff || !*t->node || !str_eq(t->service, shape_text(volume, "Service")) ||
-            t->slot != shape_integer(volume, "Slot"))
+        if (t->oneoff || !*t->node || !str_eq(t->service, schema_text(volume, "Service")) ||
+            t->slot != schema_integer(volume, "Slot"))
             continue;
-        anonymous_volume_dir(&k->cli->paths, t->task, shape_text(volume, "Target"), dir,
+        anonymous_volume_dir(&k->cli->paths, t->task, schema_text(volume, "Target"), dir,
                              sizeof dir);
         auto_free char *data = need(mem_printf("%s/_data", dir));
         /* A task takes it from the one before only when it starts. */
@@ -377,39 +377,39 @@ static int find_anonymous(struct asker *k, const json_t *volume, const char **re
 }
 
 static int find_place(struct asker *k, const json_t *volume, const char **ret) {
-    const char *to = shape_text(volume, "To");
+    const char *to = schema_text(volume, "To");
     return *to ? find_folder(k, to, ret) : find_anonymous(k, volume, ret);
 }
 
 static int copy_volume(struct asker *k, const json_t *volume) {
-    const char *to = shape_text(volume, "To"), *folder;
+    const char *to = schema_text(volume, "To"), *folder;
     struct strv line = {0};
     int r = find_place(k, volume, &folder);
-    if (!r && !folder && *shape_text(volume, "Service")) {
+    if (!r && !folder && *schema_text(volume, "Service")) {
         r = look_into(k, volume);
         if (!r) r = find_place(k, volume, &folder);
     }
     if (r) return r;
     if (*to)
-        found_say(&line, "the volume %s", to);
+        inventory_note(&line, "the volume %s", to);
     else
-        found_say(&line, "the volume of %s at %s", shape_text(volume, "Service"),
-                  shape_text(volume, "Target"));
-    if (folder) fprintf(stderr, "%s: copying %s\n", shape_text(k->steps, "Name"), line.v[0]);
-    r = folder ? folder_copy(shape_text(volume, "Path"), folder)
+        inventory_note(&line, "the volume of %s at %s", schema_text(volume, "Service"),
+                       schema_text(volume, "Target"));
+    if (folder) fprintf(stderr, "%s: copying %s\n", schema_text(k->steps, "Name"), line.v[0]);
+    r = folder ? volume_dir_copy(schema_text(volume, "Path"), folder)
                : cli_fail(EXIT_FAILED, "%s is not on this node", line.v[0]);
     strv_fini(&line);
     return r;
 }
 
-int ours_has_run(struct cli *cli, const json_t *steps, bool *ret) {
+int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
     ASKER(k, cli, steps);
     void *answer = NULL;
     bool exists = false;
     int r = list_of(&k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &answer);
     const Orlop__AppListAnswer *apps = answer;
     for (size_t i = 0; !r && i < apps->n_apps; i++)
-        exists |= str_eq(apps->apps[i]->name, shape_text(steps, "Name"));
+        exists |= str_eq(apps->apps[i]->name, schema_text(steps, "Name"));
     *ret = false;
     if (!exists) return r;
     r = list_tasks(&k, &answer);
@@ -419,23 +419,23 @@ int ours_has_run(struct cli *cli, const json_t *steps, bool *ret) {
     return r;
 }
 
-int ours_copy(struct cli *cli, const json_t *steps) {
+int orlop_side_copy(struct cli *cli, const json_t *steps) {
     ASKER(k, cli, steps);
     json_t *each;
     size_t i;
     int r = 0;
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
-        if (!r && !*shape_text(each, "Service"))
-            r = make_by_hand(&k, shape_text(each, "To"), json_object_get(each, "Options"));
+        if (!r && !*schema_text(each, "Service"))
+            r = make_by_hand(&k, schema_text(each, "To"), json_object_get(each, "Options"));
     }
     if (!r) r = run_up(&k, "--no-start", "Services");
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
-        if (!r && *shape_text(each, "Path")) r = copy_volume(&k, each);
+        if (!r && *schema_text(each, "Path")) r = copy_volume(&k, each);
     }
     return r;
 }
 
-int ours_start(struct cli *cli, const json_t *steps, uint32_t wait_s) {
+int orlop_side_start(struct cli *cli, const json_t *steps, uint32_t wait_s) {
     ASKER(k, cli, steps);
     auto_free char *option = need(mem_printf("--wait-timeout=%u", wait_s));
     return json_array_size(json_object_get(steps, "Start")) ? run_up(&k, option, "Start") : 0;
@@ -449,14 +449,14 @@ static int keep_anonymous(struct asker *k, const json_t *volume, json_t *kept) {
     int r = find_anonymous(k, volume, &from);
     if (r || !from || copy_is_empty(from) || access(from, F_OK) < 0) return r;
     auto_free char *name = need(mem_printf(
-        "%s_%s-%lld_%08x", shape_text(k->steps, "Name"), shape_text(volume, "Service"),
-        (long long) shape_integer(volume, "Slot"), (unsigned) str_hash(from, strlen(from))));
+        "%s_%s-%lld_%08x", schema_text(k->steps, "Name"), schema_text(volume, "Service"),
+        (long long) schema_integer(volume, "Slot"), (unsigned) str_hash(from, strlen(from))));
     r = make_by_hand(k, name, NULL);
     if (!r) r = find_folder(k, name, &to);
     if (!r)
-        r = to ? folder_copy(from, to)
+        r = to ? volume_dir_copy(from, to)
                : cli_fail(EXIT_FAILED, "the volume %s is not on this node", name);
-    if (!r) found_add(kept, name);
+    if (!r) inventory_add(kept, name);
     return r;
 }
 
@@ -466,7 +466,7 @@ static int remove_app_here(struct asker *k, json_t *kept) {
     bool stopped = false;
     int r = 0;
     json_array_foreach(json_object_get(k->steps, "Volumes"), i, each) {
-        if (r || *shape_text(each, "To") || !shape_flag(k->steps, "Started")) continue;
+        if (r || *schema_text(each, "To") || !schema_flag(k->steps, "Started")) continue;
         if (!stopped) r = run_verb_for(k, cmd_stop, json_pack("[s]", "stop"));
         stopped = true;
         if (!r) r = keep_anonymous(k, each, kept);
@@ -481,7 +481,7 @@ static int remove_copy(struct asker *k, const char *volume) {
                      NULL);
 }
 
-int ours_remove(struct cli *cli, const json_t *steps, json_t *kept) {
+int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {
     ASKER(k, cli, NULL);
     json_t *has = NULL, *each;
     size_t i;
@@ -491,13 +491,13 @@ int ours_remove(struct cli *cli, const json_t *steps, json_t *kept) {
     (void) json_object_del(named, "EnvFiles");
     (void) json_object_del(named, "Directory");
     k.steps = named;
-    int r = ours_read(cli, &has);
-    if (!r && found_has(json_object_get(has, "Apps"), shape_text(steps, "Name")))
+    int r = orlop_side_read(cli, &has);
+    if (!r && inventory_has(json_object_get(has, "Apps"), schema_text(steps, "Name")))
         r = remove_app_here(&k, kept);
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
-        const char *to = shape_text(each, "To");
-        if (r || !found_has(json_object_get(has, "Volumes"), to)) continue;
-        if (shape_flag(steps, "Started") || remove_copy(&k, to)) found_add(kept, to);
+        const char *to = schema_text(each, "To");
+        if (r || !inventory_has(json_object_get(has, "Volumes"), to)) continue;
+        if (schema_flag(steps, "Started") || remove_copy(&k, to)) inventory_add(kept, to);
     }
     json_decref(has);
     json_decref(named);

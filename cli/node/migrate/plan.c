@@ -13,18 +13,19 @@ static void plan_image(const struct migration_input *in, const Orlop__Service *s
                        struct migration *p) {
     json_t *each;
     size_t i;
-    if (strchr(s->image, '@') || !found_first(in->found, s->name)) {
-        found_add(part(p, "Pull"), s->image);
+    if (strchr(s->image, '@') || !inventory_first(in->found, s->name)) {
+        inventory_add(part(p, "Pull"), s->image);
         return;
     }
     json_array_foreach(json_object_get(in->found, "Containers"), i, each) {
-        const char *id = shape_text(each, "Image"),
-                   *before = shape_text(part(p, "Images"), s->image);
-        if (!str_eq(shape_text(each, "Service"), s->name)) continue;
+        const char *id = schema_text(each, "Image"),
+                   *before = schema_text(part(p, "Images"), s->image);
+        if (!str_eq(schema_text(each, "Service"), s->name)) continue;
         if (*before && !str_eq(before, id))
-            found_say(&p->obstacles,
-                      "containers run two versions of the image %s: update them in Docker first",
-                      s->image);
+            inventory_note(
+                &p->obstacles,
+                "containers run two versions of the image %s: update them in Docker first",
+                s->image);
         create_set(part(p, "Images"), s->image, json_string(id));
     }
 }
@@ -34,25 +35,26 @@ static void note_binds(const Orlop__Service *s, struct migration *p) {
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__BIND) continue;
         if (str_ends(m->source, "/docker.sock"))
-            found_say(&p->notes, "%s: its docker.sock will show Orlop's containers, not Docker's",
-                      s->name);
+            inventory_note(&p->notes,
+                           "%s: its docker.sock will show Orlop's containers, not Docker's",
+                           s->name);
         else if (!m->read_only)
-            found_say(&p->notes, "%s is mounted in place: --undo does not revert writes to it",
-                      m->source);
+            inventory_note(&p->notes, "%s is mounted in place: --undo does not revert writes to it",
+                           m->source);
     }
 }
 
 static void plan_service(const struct migration_input *in, const char *name, bool starts,
                          struct migration *p) {
-    const Orlop__Service *s = found_service_in(in->app, name);
+    const Orlop__Service *s = inventory_service_in(in->app, name);
     if (!s) {
-        found_say(&p->notes, "%s is not in the Compose file: it will be stopped and not replaced",
-                  name);
+        inventory_note(&p->notes,
+                       "%s is not in the Compose file: it will be stopped and not replaced", name);
         return;
     }
-    if (starts) found_add(part(p, "Start"), name);
-    if (found_has(part(p, "Services"), name)) return;
-    found_add(part(p, "Services"), name);
+    if (starts) inventory_add(part(p, "Start"), name);
+    if (inventory_has(part(p, "Services"), name)) return;
+    inventory_add(part(p, "Services"), name);
     plan_image(in, s, p);
     note_binds(s, p);
 }
@@ -60,7 +62,7 @@ static void plan_service(const struct migration_input *in, const char *name, boo
 static bool is_needed(const Orlop__App *app, const json_t *by, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_depends_on; k++)
-            if (found_has(by, app->services[i]->name) &&
+            if (inventory_has(by, app->services[i]->name) &&
                 str_eq(app->services[i]->depends_on[k]->service, name))
                 return true;
     return false;
@@ -72,17 +74,19 @@ static void plan_idle(const struct migration_input *in, struct migration *p) {
         before = json_array_size(part(p, "Start"));
         for (size_t i = 0; i < in->app->n_services; i++) {
             const char *name = in->app->services[i]->name;
-            if (found_has(part(p, "Start"), name) || !is_needed(in->app, part(p, "Start"), name))
+            if (inventory_has(part(p, "Start"), name) ||
+                !is_needed(in->app, part(p, "Start"), name))
                 continue;
-            found_say(&p->notes, "%s is not running in Docker, but will be started as a dependency",
-                      name);
+            inventory_note(&p->notes,
+                           "%s is not running in Docker, but will be started as a dependency",
+                           name);
             plan_service(in, name, true, p);
         }
     }
     for (size_t i = 0; i < in->app->n_services; i++)
-        if (!found_has(part(p, "Start"), in->app->services[i]->name))
-            found_say(&p->notes, "%s is not running in Docker and will not be started",
-                      in->app->services[i]->name);
+        if (!inventory_has(part(p, "Start"), in->app->services[i]->name))
+            inventory_note(&p->notes, "%s is not running in Docker and will not be started",
+                           in->app->services[i]->name);
 }
 
 /* --- a project's containers -------------------------------------------------------------------- */
@@ -96,8 +100,8 @@ static json_t *depths_of(const Orlop__App *app) {
         for (size_t i = 0; i < app->n_services; i++) {
             const Orlop__Service *s = app->services[i];
             for (size_t k = 0; k < s->n_depends_on; k++) {
-                json_int_t below = shape_integer(all, s->depends_on[k]->service);
-                if (below < shape_integer(all, s->name)) continue;
+                json_int_t below = schema_integer(all, s->depends_on[k]->service);
+                if (below < schema_integer(all, s->name)) continue;
                 create_set(all, s->name, json_integer(below + 1));
                 moved = true;
             }
@@ -107,35 +111,38 @@ static json_t *depths_of(const Orlop__App *app) {
 }
 
 static void plan_scale(const struct migration_input *in, const char *name, struct migration *p) {
-    const Orlop__Service *s = found_service_in(in->app, name);
-    size_t n = found_count(in->found, name);
+    const Orlop__Service *s = inventory_service_in(in->app, name);
+    size_t n = inventory_count(in->found, name);
     if (!s || s->replicas == n) return;
     create_set(part(p, "Scale"), name, json_integer((json_int_t) n));
-    found_say(&p->notes, "%s keeps its %zu containers until the next 'orlop up': the file says %u",
-              name, n, s->replicas);
+    inventory_note(&p->notes,
+                   "%s keeps its %zu containers until the next 'orlop up': the file says %u", name,
+                   n, s->replicas);
 }
 
 static void plan_containers(const struct migration_input *in, struct migration *p) {
     json_t *depths = depths_of(in->app), *each;
     size_t i;
     json_array_foreach(json_object_get(in->found, "Containers"), i, each) {
-        const char *service = shape_text(each, "Service");
+        const char *service = schema_text(each, "Service");
         json_t *restart = create_restart(swarm_get(each, "HostConfig.RestartPolicy"));
         const char *policy = json_string_value(restart);
         /* These two bring a stopped container back when Docker starts. */
         bool returns = policy && (str_eq(policy, "always") || str_starts(policy, "on-failure"));
         if (returns)
-            found_say(&p->notes, "Docker's %s gets 'restart: no', so that no reboot brings it back",
-                      found_name(each));
+            inventory_note(&p->notes,
+                           "Docker's %s gets 'restart: no', so that no reboot brings it back",
+                           inventory_name(each));
         if (json_is_true(swarm_get(each, "HostConfig.AutoRemove")))
-            found_say(&p->obstacles, "Docker would remove %s when it stops", found_name(each));
+            inventory_note(&p->obstacles, "Docker would remove %s when it stops",
+                           inventory_name(each));
         create_push(part(p, "Containers"),
-                    json_pack("{s:s, s:s, s:s, s:b, s:s, s:I}", "Id", shape_text(each, "Id"),
-                              "Service", service, "Name", found_name(each), "Running",
-                              found_runs(each), "Restart", returns ? policy : "", "Depth",
-                              shape_integer(depths, service)));
+                    json_pack("{s:s, s:s, s:s, s:b, s:s, s:I}", "Id", schema_text(each, "Id"),
+                              "Service", service, "Name", inventory_name(each), "Running",
+                              inventory_runs(each), "Restart", returns ? policy : "", "Depth",
+                              schema_integer(depths, service)));
         json_decref(restart);
-        plan_service(in, service, found_runs(each), p);
+        plan_service(in, service, inventory_runs(each), p);
         plan_scale(in, service, p);
     }
     json_decref(depths);
@@ -152,10 +159,10 @@ static json_t *parking_of(const json_t *spec) {
     (void) buf_puts(&b, swarm_get(spec, "Mode.Global") ? "--constraint-add node.id==" PLAN_PARKED
                                                        : "--replicas 0");
     json_array_foreach(swarm_get(spec, "EndpointSpec.Ports"), i, each) {
-        const char *protocol = shape_text(each, "Protocol");
-        if (str_eq(shape_text(each, "PublishMode"), "host")) continue;
+        const char *protocol = schema_text(each, "Protocol");
+        if (str_eq(schema_text(each, "PublishMode"), "host")) continue;
         (void) buf_printf(&b, " --publish-rm target=%lld,protocol=%s",
-                          (long long) shape_integer(each, "TargetPort"),
+                          (long long) schema_integer(each, "TargetPort"),
                           str_eq(protocol, "udp") || str_eq(protocol, "sctp") ? protocol : "tcp");
     }
     json_t *text = need(json_string(buf_str(&b)));
@@ -168,17 +175,17 @@ static void plan_stack(const struct migration_input *in, struct migration *p) {
     size_t i;
     json_array_foreach(json_object_get(in->found, "Services"), i, each) {
         const json_t *spec = json_object_get(each, "Spec");
-        const char *key = found_service_key(in->found, each);
+        const char *key = inventory_service_key(in->found, each);
         bool lasts = swarm_get(spec, "Mode.Global") || swarm_get(spec, "Mode.Replicated");
-        if (*found_label(each, PLAN_PARKED))
-            found_say(&p->obstacles,
-                      "%s was stopped by another migration: run 'docker service rollback %s'", key,
-                      shape_text(spec, "Name"));
+        if (*inventory_label(each, PLAN_PARKED))
+            inventory_note(&p->obstacles,
+                           "%s was stopped by another migration: run 'docker service rollback %s'",
+                           key, schema_text(spec, "Name"));
         if (json_array_size(swarm_get(spec, "TaskTemplate.Placement.Constraints")))
-            found_say(&p->notes, "%s has constraints: Orlop's nodes need matching names and labels",
-                      key);
+            inventory_note(&p->notes,
+                           "%s has constraints: Orlop's nodes need matching names and labels", key);
         if (lasts) /* an update would run a job again */
-            create_push(part(p, "Parked"), json_pack("{s:s, s:o}", "Id", shape_text(each, "ID"),
+            create_push(part(p, "Parked"), json_pack("{s:s, s:o}", "Id", schema_text(each, "ID"),
                                                      "Options", parking_of(spec)));
         plan_service(in, key, lasts, p);
     }
@@ -191,33 +198,37 @@ static void note_neighbours(const struct migration_input *in, const char *networ
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(in->found, "Others"), i, each) {
-        if (found_runs(each) &&
+        if (inventory_runs(each) &&
             json_object_get(swarm_get(each, "NetworkSettings.Networks"), network))
-            found_say(&p->notes,
-                      "%s stays in Docker's network %s and loses its connection to the app there",
-                      found_name(each), network);
+            inventory_note(
+                &p->notes,
+                "%s stays in Docker's network %s and loses its connection to the app there",
+                inventory_name(each), network);
     }
 }
 
 static void plan_network(const struct migration_input *in, const Orlop__Network *n,
                          struct migration *p) {
     const json_t *its = json_object_get(json_object_get(in->found, "Networks"), n->name);
-    const char *driver = shape_text(its, "Driver");
+    const char *driver = schema_text(its, "Driver");
     json_t *each;
     size_t i;
-    if (n->external && !found_has(json_object_get(in->ours, "Networks"), n->name))
+    if (n->external && !inventory_has(json_object_get(in->ours, "Networks"), n->name))
         create_set(part(p, "Networks"), n->name,
-                   json_pack("{s:b}", "Internal", shape_flag(its, "Internal")));
+                   json_pack("{s:b}", "Internal", schema_flag(its, "Internal")));
     if (*driver && !str_eq(driver, "bridge") && !str_eq(driver, "overlay"))
-        found_say(&p->notes, "the network %s uses the driver %s and becomes an ordinary network",
-                  n->name, driver);
-    if (shape_flag(its, "EnableIPv6")) found_say(&p->notes, "the network %s loses IPv6", n->name);
+        inventory_note(&p->notes,
+                       "the network %s uses the driver %s and becomes an ordinary network", n->name,
+                       driver);
+    if (schema_flag(its, "EnableIPv6"))
+        inventory_note(&p->notes, "the network %s loses IPv6", n->name);
     json_array_foreach(swarm_get(its, "IPAM.Config"), i, each) {
-        if (*n->subnet && str_eq(driver, "bridge") && str_eq(n->subnet, shape_text(each, "Subnet")))
-            found_say(&p->obstacles,
-                      "Docker keeps %s for its network %s, to allow --undo: pass a file with "
-                      "another subnet with -f",
-                      n->subnet, n->name);
+        if (*n->subnet && str_eq(driver, "bridge") &&
+            str_eq(n->subnet, schema_text(each, "Subnet")))
+            inventory_note(&p->obstacles,
+                           "Docker keeps %s for its network %s, to allow --undo: pass a file with "
+                           "another subnet with -f",
+                           n->subnet, n->name);
     }
     note_neighbours(in, n->name, p);
 }
@@ -228,19 +239,20 @@ static void ask_for_content(const struct migration_input *in, const Orlop__Conte
     const char *container = "CONTAINER", *path = "PATH";
     for (size_t i = 0; i < in->app->n_services; i++) {
         const Orlop__Service *s = in->app->services[i];
-        const json_t *runs = found_first(in->found, s->name);
+        const json_t *runs = inventory_first(in->found, s->name);
         Orlop__ContentUse *const *uses = config ? s->configs : s->secrets;
         for (size_t k = 0; k < (config ? s->n_configs : s->n_secrets); k++) {
-            if (!str_eq(uses[k]->source, c->name) || !found_runs(runs)) continue;
-            container = found_name(runs);
+            if (!str_eq(uses[k]->source, c->name) || !inventory_runs(runs)) continue;
+            container = inventory_name(runs);
             path = uses[k]->target;
         }
     }
-    found_say(&p->obstacles,
-              "Docker does not reveal the %s %s. Copy it: docker exec %s cat %s | orlop secret "
-              "create %s%s",
-              config ? "config" : "secret", c->external, container, path, config ? "--config " : "",
-              c->external);
+    inventory_note(
+        &p->obstacles,
+        "Docker does not reveal the %s %s. Copy it: docker exec %s cat %s | orlop secret "
+        "create %s%s",
+        config ? "config" : "secret", c->external, container, path, config ? "--config " : "",
+        c->external);
 }
 
 static void plan_content(const struct migration_input *in, const Orlop__Content *c, bool config,
@@ -248,9 +260,9 @@ static void plan_content(const struct migration_input *in, const Orlop__Content 
     const char *kind = config ? "config" : "secret";
     const json_t *its = json_object_get(json_object_get(in->found, "Configs"), c->external);
     if (!*c->external) return;
-    if (found_has(json_object_get(in->ours, kind), c->external)) return;
-    if (config && *found_text(its, "Spec.Data") && !swarm_get(its, "Spec.Templating"))
-        found_add(part(p, "Configs"), c->external);
+    if (inventory_has(json_object_get(in->ours, kind), c->external)) return;
+    if (config && *inventory_text(its, "Spec.Data") && !swarm_get(its, "Spec.Templating"))
+        inventory_add(part(p, "Configs"), c->external);
     else
         ask_for_content(in, c, config, p);
 }
@@ -258,24 +270,24 @@ static void plan_content(const struct migration_input *in, const Orlop__Content 
 /* --- all of it --------------------------------------------------------------------------------- */
 
 void migration_plan(const struct migration_input *in, struct migration *p) {
-    const char *name = shape_text(in->found, "Name");
-    bool stack = shape_flag(in->found, "Stack");
+    const char *name = schema_text(in->found, "Name");
+    bool stack = schema_flag(in->found, "Stack");
     p->steps =
         need(json_pack("{s:s, s:b, s:[], s:[], s:{}, s:{}, s:[], s:{}, s:[], s:[], s:[], s:[]}",
                        "Name", name, "Stack", stack, "Services", "Start", "Scale", "Images", "Pull",
                        "Networks", "Configs", "Containers", "Parked", "Volumes"));
-    if (found_has(json_object_get(in->ours, "Apps"), name))
-        found_say(&p->obstacles, "app %s already exists in Orlop", name);
+    if (inventory_has(json_object_get(in->ours, "Apps"), name))
+        inventory_note(&p->obstacles, "app %s already exists in Orlop", name);
     if (stack) plan_stack(in, p);
     if (!stack) plan_containers(in, p);
     plan_idle(in, p);
     if (!json_array_size(part(p, "Services")))
-        found_say(&p->obstacles, "the Compose file has none of the services that Docker has");
+        inventory_note(&p->obstacles, "the Compose file has none of the services that Docker has");
     for (size_t i = 0; i < in->app->n_networks; i++) plan_network(in, in->app->networks[i], p);
     for (size_t i = 0; i < in->app->n_secrets; i++) plan_content(in, in->app->secrets[i], false, p);
     for (size_t i = 0; i < in->app->n_configs; i++) plan_content(in, in->app->configs[i], true, p);
     migration__volumes(in, p);
-    found_say(&p->notes, "logs and files written outside volumes are not migrated");
+    inventory_note(&p->notes, "logs and files written outside volumes are not migrated");
 }
 
 void migration_fini(struct migration *p) {

@@ -24,7 +24,7 @@ static bool is_planned(const struct migration *p, const char *member, const char
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
-        if (str_eq(shape_text(each, member), name)) return true;
+        if (str_eq(schema_text(each, member), name)) return true;
     }
     return false;
 }
@@ -34,15 +34,16 @@ static void check_sharers(const struct migration_input *in, const char *name, st
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Others"), i, other) {
         json_array_foreach(json_object_get(other, "Mounts"), k, mount) {
-            if (!str_eq(shape_text(mount, "Name"), name)) continue;
-            if (found_runs(other) && shape_flag(mount, "RW"))
-                found_say(&p->obstacles,
-                          "%s is not part of the app and may write to the volume %s: stop it first",
-                          found_name(other), name);
+            if (!str_eq(schema_text(mount, "Name"), name)) continue;
+            if (inventory_runs(other) && schema_flag(mount, "RW"))
+                inventory_note(
+                    &p->obstacles,
+                    "%s is not part of the app and may write to the volume %s: stop it first",
+                    inventory_name(other), name);
             else
-                found_say(&p->notes,
-                          "%s keeps Docker's volume %s: it will not see what the app writes",
-                          found_name(other), name);
+                inventory_note(&p->notes,
+                               "%s keeps Docker's volume %s: it will not see what the app writes",
+                               inventory_name(other), name);
         }
     }
 }
@@ -56,47 +57,49 @@ static bool is_joined(const Orlop__Service *s) {
 static bool check_anonymous(const struct migration_input *in, const char *name, const char *path,
                             const struct destination *d, struct migration *p) {
     const char *why = NULL;
-    if (is_joined(found_service_in(in->app, d->service))) why = "it shares a container's namespace";
-    if (shape_flag(in->ours, "Cluster"))
+    if (is_joined(inventory_service_in(in->app, d->service)))
+        why = "it shares a container's namespace";
+    if (schema_flag(in->ours, "Cluster"))
         why = "such a volume does not pin its container to this node";
-    if (shape_flag(in->found, "Stack")) why = "Swarm deletes it with its task";
+    if (schema_flag(in->found, "Stack")) why = "Swarm deletes it with its task";
     if (why && !in->is_empty(path))
-        found_say(&p->obstacles, "%s has files in an anonymous volume at %s, and %s; " OR_SKIP,
-                  d->service, d->target, why, name);
+        inventory_note(&p->obstacles, "%s has files in an anonymous volume at %s, and %s; " OR_SKIP,
+                       d->service, d->target, why, name);
     return !why;
 }
 
 static void plan_copy(const struct migration_input *in, const char *name,
                       const struct destination *d, struct migration *p) {
     const json_t *its = dockers_volume(in, name), *options = json_object_get(its, "Options");
-    const char *path = shape_text(its, "Mountpoint");
-    bool elsewhere = *shape_text(options, "device"),
+    const char *path = schema_text(its, "Mountpoint");
+    bool elsewhere = *schema_text(options, "device"),
          declares = d->declared && d->declared->n_options;
-    bool exists = found_has(json_object_get(in->ours, "Volumes"), d->to);
+    bool exists = inventory_has(json_object_get(in->ours, "Volumes"), d->to);
     if (strv_has(in->skipped, name)) {
-        found_say(&p->notes, "the volume %s is not copied", name);
+        inventory_note(&p->notes, "the volume %s is not copied", name);
         if (d->declared && d->declared->external && !exists && !is_planned(p, "To", d->to))
             create_push(json_object_get(p->steps, "Volumes"), json_pack("{s:s}", "To", d->to));
         return;
     }
-    if (elsewhere) found_say(&p->notes, "the volume %s is used in place, not copied", name);
+    if (elsewhere) inventory_note(&p->notes, "the volume %s is used in place, not copied", name);
     if (elsewhere && (declares || exists)) return;
     if (*d->to && is_planned(p, "To", d->to)) {
         if (!is_planned(p, "From", name))
-            found_say(&p->obstacles, "two volumes would become %s; " OR_SKIP, d->to, name);
+            inventory_note(&p->obstacles, "two volumes would become %s; " OR_SKIP, d->to, name);
         return;
     }
-    if (!str_eq(shape_text(its, "Driver"), "local") || (!elsewhere && *path != '/') || declares ||
+    if (!str_eq(schema_text(its, "Driver"), "local") || (!elsewhere && *path != '/') || declares ||
         (*d->to && !check_is_name(d->to, CHECK_RESOURCE_NAME_MAX))) {
-        found_say(&p->obstacles,
-                  "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP,
-                  name, name);
+        inventory_note(&p->obstacles,
+                       "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP,
+                       name, name);
         return;
     }
     if (exists)
-        found_say(&p->obstacles,
-                  "volume %s already exists in Orlop: 'orlop volume rm %s' deletes it; " OR_SKIP,
-                  d->to, d->to, name);
+        inventory_note(
+            &p->obstacles,
+            "volume %s already exists in Orlop: 'orlop volume rm %s' deletes it; " OR_SKIP, d->to,
+            d->to, name);
     if (!*d->to && !check_anonymous(in, name, path, d, p)) return;
     if (!elsewhere) check_sharers(in, name, p);
     create_push(json_object_get(p->steps, "Volumes"),
@@ -109,31 +112,31 @@ static void plan_copy(const struct migration_input *in, const char *name,
 /* One that a container makes is the app's own, and goes with `down -v`. One made by hand ties containers to this node. */
 static bool is_made_by_hand(const struct migration_input *in, const Orlop__Volume *v,
                             const Orlop__Mount *m) {
-    return v->external || v->size_bytes || *m->subpath || shape_flag(in->ours, "Cluster");
+    return v->external || v->size_bytes || *m->subpath || schema_flag(in->ours, "Cluster");
 }
 
 static void plan_mount(const struct migration_input *in, const json_t *container,
                        const json_t *mount, struct migration *p) {
     char room[TEMPLATE_VOLUME_MAX];
-    const char *name = shape_text(mount, "Name");
+    const char *name = schema_text(mount, "Name");
     struct destination d = {.to = "",
-                            .service = shape_text(container, "Service"),
-                            .target = shape_text(mount, "Destination"),
-                            .slot = shape_integer(container, "Slot")};
-    const Orlop__Service *s = found_service_in(in->app, d.service);
-    const Orlop__Mount *m = found_mount_in(s, d.target);
+                            .service = schema_text(container, "Service"),
+                            .target = schema_text(mount, "Destination"),
+                            .slot = schema_integer(container, "Slot")};
+    const Orlop__Service *s = inventory_service_in(in->app, d.service);
+    const Orlop__Mount *m = inventory_mount_in(s, d.target);
     if (!s || (m && *m->of_service)) return;
     if (m ? m->kind != ORLOP__MOUNT__KIND__VOLUME
-          : !json_object_get(json_object_get(found_image(in->found, container), "Volumes"),
+          : !json_object_get(json_object_get(inventory_image(in->found, container), "Volumes"),
                              d.target)) {
         if (!strv_has(in->skipped, name))
-            found_say(&p->obstacles,
-                      "%s has a volume at %s, and the Compose file has none there; " OR_SKIP,
-                      d.service, d.target, name);
+            inventory_note(&p->obstacles,
+                           "%s has a volume at %s, and the Compose file has none there; " OR_SKIP,
+                           d.service, d.target, name);
         return;
     }
     if (m) d.target = m->target;
-    d.declared = m ? found_volume_in(in->app, m->source) : NULL;
+    d.declared = m ? inventory_volume_in(in->app, m->source) : NULL;
     if (d.declared) d.to = template_volume(d.declared->name, d.service, (uint32_t) d.slot, room);
     if (m && d.declared && (is_joined(s) || is_made_by_hand(in, d.declared, m))) d.service = "";
     plan_copy(in, name, &d, p);
@@ -143,20 +146,21 @@ static void check_other_nodes(const struct migration_input *in, struct migration
     json_t *task, *mount;
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Tasks"), i, task) {
-        const char *node = shape_text(task, "NodeID");
-        if (!*node || str_eq(node, shape_text(in->found, "Node"))) continue;
+        const char *node = schema_text(task, "NodeID");
+        if (!*node || str_eq(node, schema_text(in->found, "Node"))) continue;
         json_array_foreach(swarm_get(task, "Spec.ContainerSpec.Mounts"), k, mount) {
-            const char *name = shape_text(mount, "Source"), *service = shape_text(task, "Service");
-            bool volume = str_eq(shape_text(mount, "Type"), "volume");
-            if (str_eq(shape_text(mount, "Type"), "bind"))
-                found_say(
+            const char *name = schema_text(mount, "Source"),
+                       *service = schema_text(task, "Service");
+            bool volume = str_eq(schema_text(mount, "Type"), "volume");
+            if (str_eq(schema_text(mount, "Type"), "bind"))
+                inventory_note(
                     &p->notes,
                     "%s mounts %s on another node: the path must also exist on its Orlop node",
                     service, name);
             else if (volume && *name && !strv_has(in->skipped, name) &&
                      !swarm_get(mount, "VolumeOptions.DriverConfig.Options.device"))
-                found_say(&p->obstacles, "%s has its volume %s on another node (%s); " OR_SKIP,
-                          service, name, node, name);
+                inventory_note(&p->obstacles, "%s has its volume %s on another node (%s); " OR_SKIP,
+                               service, name, node, name);
         }
     }
 }
@@ -173,14 +177,14 @@ void migration__volumes(const struct migration_input *in, struct migration *p) {
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Containers"), i, each) {
         json_array_foreach(json_object_get(each, "Mounts"), k, mount) {
-            if (str_eq(shape_text(mount, "Type"), "volume") && *shape_text(mount, "Name"))
+            if (str_eq(schema_text(mount, "Type"), "volume") && *schema_text(mount, "Name"))
                 plan_mount(in, each, mount, p);
         }
     }
     json_object_foreach(json_object_get(in->found, "Volumes"), name, each) {
         const struct destination d = {
             .to = name, .service = "", .target = "", .declared = declared_as(in->app, name)};
-        if ((d.declared || found_is_own(in->found, each)) && !found_is_anonymous(name) &&
+        if ((d.declared || inventory_is_own(in->found, each)) && !inventory_is_anonymous(name) &&
             !is_planned(p, "From", name))
             plan_copy(in, name, &d, p);
     }

@@ -40,7 +40,7 @@ static void add_all(struct strv *to, const json_t *list, const char *member) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        ensure(strv_add(to, member ? shape_text(each, member) : json_string_value(each)) == 0);
+        ensure(strv_add(to, member ? schema_text(each, member) : json_string_value(each)) == 0);
     }
 }
 
@@ -64,7 +64,7 @@ static void compare(const json_t *found, const struct compose_project *p, const 
 static Orlop__App *load_app(const json_t *found, struct source *s, const char *text,
                             struct strv *notes, struct strv *wrong, struct strv *differences) {
     struct compose_project *p = NULL;
-    struct compose_options o = {.project_name = shape_text(found, "Name"),
+    struct compose_options o = {.project_name = schema_text(found, "Name"),
                                 .more = text,
                                 .no_files = text != NULL,
                                 .environ = text ? NULL : environ};
@@ -83,10 +83,11 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
         auto_free char *at = need(text || str_empty(e->file) ? mem_strdup("")
                                   : e->line ? mem_printf("%s:%u:%u: ", e->file, e->line, e->column)
                                             : mem_printf("%s: ", e->file));
-        found_say(e->warning ? notes : wrong, "%s%s%s%s", at, str_empty(e->path) ? "" : e->path,
-                  str_empty(e->path) ? "" : ": ", e->text);
+        inventory_note(e->warning ? notes : wrong, "%s%s%s%s", at,
+                       str_empty(e->path) ? "" : e->path, str_empty(e->path) ? "" : ": ", e->text);
     }
-    if (r < 0 && !wrong->n) found_say(wrong, "the Compose file cannot be read: %s", err_text(r));
+    if (r < 0 && !wrong->n)
+        inventory_note(wrong, "the Compose file cannot be read: %s", err_text(r));
     if (r == 0 && differences) compare(found, p, app, differences);
     compose_project_free(p);
     strv_fini(&o.files);
@@ -108,7 +109,7 @@ static int use_named(const struct project_flags *flags, const json_t *found, str
         r = add_path(json_object_get(s->place, "EnvFiles"), flags->env_files.v[i]);
     if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles, &differences);
     for (size_t i = 0; i < differences.n; i++)
-        found_say(&p->notes, "differs from the running app: %s", differences.v[i]);
+        inventory_note(&p->notes, "differs from the running app: %s", differences.v[i]);
     strv_fini(&differences);
     return r;
 }
@@ -126,22 +127,23 @@ static void add_labelled(json_t *to, const char *directory, const char *list) {
 /* False: why not is a note. */
 static bool use_own(const json_t *found, struct migration *p, struct source *s) {
     const json_t *first = json_array_get(json_object_get(found, "Containers"), 0);
-    const char *directory = found_label(first, FOUND_PROJECT ".working_dir"),
-               *files = found_label(first, FOUND_PROJECT ".config_files");
+    const char *directory = inventory_label(first, INVENTORY_PROJECT ".working_dir"),
+               *files = inventory_label(first, INVENTORY_PROJECT ".config_files");
     struct strv notes = {0}, wrong = {0};
-    if (shape_flag(found, "Stack") || *directory != '/' || !*files) return false;
+    if (schema_flag(found, "Stack") || *directory != '/' || !*files) return false;
     s->place = new_place(directory);
     add_labelled(json_object_get(s->place, "Files"), directory, files);
     /* Compose sets this label only with --env-file: else it may be the image's. */
-    const char *env = found_label(first, FOUND_PROJECT ".environment_file");
-    if (!str_eq(env, found_label(found_image(found, first), FOUND_PROJECT ".environment_file")))
+    const char *env = inventory_label(first, INVENTORY_PROJECT ".environment_file");
+    if (!str_eq(env, inventory_label(inventory_image(found, first),
+                                     INVENTORY_PROJECT ".environment_file")))
         add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
     Orlop__App *app = load_app(found, s, NULL, &notes, &wrong, &wrong);
     if (!wrong.n) s->app = app;
-    for (size_t i = 0; s->app && i < notes.n; i++) found_say(&p->notes, "%s", notes.v[i]);
+    for (size_t i = 0; s->app && i < notes.n; i++) inventory_note(&p->notes, "%s", notes.v[i]);
     for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
-        found_say(&p->notes, "the project's files are not used%s: %s",
-                  app ? ", as they differ from the running app" : "", wrong.v[i]);
+        inventory_note(&p->notes, "the project's files are not used%s: %s",
+                       app ? ", as they differ from the running app" : "", wrong.v[i]);
     strv_fini(&notes);
     strv_fini(&wrong);
     return s->app;
@@ -173,10 +175,10 @@ static int use_made(const json_t *found, const char *output, struct migration *p
     int r = add_path(json_object_get(s->place, "Files"), output);
     if (!r && buf_error(&json))
         r = cli_fail(EXIT_FAILED, "the app is too large for a Compose file");
-    if (!r) s->made = text_of(buf_str(&json), shape_text(found, "Name"));
+    if (!r) s->made = text_of(buf_str(&json), schema_text(found, "Name"));
     if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
     if (!r && !s->app)
-        found_say(
+        inventory_note(
             &p->obstacles,
             "write the generated file with --dry-run --output FILE, fix it, and pass it with -f");
     buf_fini(&json);

@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 
-int folder_measure(const char *path, uint64_t *bytes) {
+int volume_dir_measure(const char *path, uint64_t *bytes) {
     struct stat st;
     if (stat(path, &st) < 0) return -errno;
     if (!S_ISDIR(st.st_mode)) return -ENOTDIR;
@@ -59,7 +59,7 @@ static bool is_same_folder(int fd, const char *path) {
            a.st_ino == b.st_ino;
 }
 
-int folder_copy(const char *from, const char *to) {
+int volume_dir_copy(const char *from, const char *to) {
     auto_free char *inside = need(mem_printf("%s/.", from));
     int r = fd_mkdirs(AT_FDCWD, to, 0700);
     auto_fd int folder = r < 0 ? -1 : open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

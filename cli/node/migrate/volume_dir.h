@@ -8,8 +8,8 @@
 #include "cli/core/cli.h"
 
 /* Adds PATH's disk usage to *BYTES. Returns 0 or a negative errno. */
-must_use int folder_measure(const char *path, uint64_t *bytes);
+must_use int volume_dir_measure(const char *path, uint64_t *bytes);
 /* Makes TO an exact copy of FROM, creating it if needed, and syncs it. Returns 0 or an exit code. */
-must_use int folder_copy(const char *from, const char *to);
+must_use int volume_dir_copy(const char *from, const char *to);
 
 #endif

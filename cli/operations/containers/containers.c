@@ -26,7 +26,7 @@ int containers_list(struct client *c, const struct containers_query *q, struct a
     Orlop__TaskListAnswer *list = *ret = answer;
     size_t n = 0;
     for (size_t i = 0; i < list->n_tasks; i++)
-        if (render_is_now(list->tasks[i])) list->tasks[n++] = list->tasks[i];
+        if (render_is_current(list->tasks[i])) list->tasks[n++] = list->tasks[i];
     list->n_tasks = n;
     if (n) qsort(list->tasks, n, sizeof(void *), by_name);
     return 0;

@@ -114,7 +114,7 @@ static void on_listener(uv_poll_t *poll, int status, int events) {
     }
     if (fd < 0) return;
     struct forwarded *k = need(mem_alloc(sizeof *k));
-    *k = (struct forwarded){.f = f, .fd = fd, .until_ms = clock_mono_ms() + FORWARDER_PATIENCE_MS};
+    *k = (struct forwarded){.f = f, .fd = fd, .until_ms = clock_mono_ms() + FORWARDER_TIMEOUT_MS};
     list_add_tail(&f->connections, &k->link);
     if (++f->n >= FORWARDER_MAX) uv_poll_stop(poll);
     ask_for_tunnel(k);
@@ -137,7 +137,7 @@ static void end_forwarder(struct forwarder *f) {
     }
     uv_close((uv_handle_t *) &f->poll, on_handle_closed);
     uv_close((uv_handle_t *) &f->retry, on_handle_closed);
-    while (f->handles || f->n) client_turn(f->client);
+    while (f->handles || f->n) client_run_once(f->client);
 }
 
 void forwarder_run(struct client *c, int listener, const Orlop__PortForwardRequest *q) {
@@ -147,6 +147,6 @@ void forwarder_run(struct client *c, int listener, const Orlop__PortForwardReque
     ensure(uv_timer_init(client_loop(c), &f.retry) == 0);
     f.poll.data = f.retry.data = &f;
     listen_on(&f);
-    while (!client_interrupted(c) && bus_conn_is_up(client_conn(c))) client_turn(c);
+    while (!client_interrupted(c) && bus_conn_is_up(client_conn(c))) client_run_once(c);
     end_forwarder(&f);
 }

@@ -3,8 +3,8 @@
 
 #include "proto/base/str.h"
 
-const struct life_words *life_words(Orlop__LifeVerb verb) {
-    static const struct life_words words[] = {
+const struct lifecycle_words *lifecycle_words(Orlop__LifeVerb verb) {
+    static const struct lifecycle_words words[] = {
         [ORLOP__LIFE_VERB__LIFE_STOP] = {"Stopping", "Stopped"},
         [ORLOP__LIFE_VERB__LIFE_START] = {"Starting", "Started"},
         [ORLOP__LIFE_VERB__LIFE_RESTART] = {"Restarting", "Started"},
@@ -29,7 +29,7 @@ static bool runs(const Orlop__TaskInfo *t) {
     return state_of(t) == ORLOP__TASK_STATE__RUNNING;
 }
 
-bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
+bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     switch (verb) {
     case ORLOP__LIFE_VERB__LIFE_STOP:
     case ORLOP__LIFE_VERB__LIFE_RESTART:
@@ -52,8 +52,8 @@ bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     return false;
 }
 
-const char *life_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
-    if (life_concerns(verb, t)) return NULL;
+const char *lifecycle_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
+    if (lifecycle_applies(verb, t)) return NULL;
     if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && runs(t)) return "is already paused";
     if (verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE && runs(t)) return "is not paused";
     if (!by_name || verb == ORLOP__LIFE_VERB__LIFE_START) return NULL;
@@ -66,22 +66,22 @@ static bool is_to_go(const Orlop__TaskInfo *t) {
     return has_ended(t) || !t->current || t->want != ORLOP__WANT__WANT_RUN;
 }
 
-static enum progress_mark look_at_start(enum life_wait wait, const Orlop__TaskInfo *t) {
+static enum progress_mark look_at_start(enum lifecycle_wait wait, const Orlop__TaskInfo *t) {
     const Orlop__TaskStatus *s = t->status;
     if (has_ended(t)) {
-        bool well = s->started_unix_ms && !(t->stopped && wait != LIFE_STARTED) &&
-                    (wait < LIFE_SUCCEEDED || s->state == ORLOP__TASK_STATE__COMPLETE);
+        bool well = s->started_unix_ms && !(t->stopped && wait != LIFECYCLE_STARTED) &&
+                    (wait < LIFECYCLE_SUCCEEDED || s->state == ORLOP__TASK_STATE__COMPLETE);
         return well ? PROGRESS_DONE : PROGRESS_FAILED;
     }
     if (!runs(t)) return PROGRESS_BUSY;
-    if (wait == LIFE_STARTED || t->paused) return PROGRESS_DONE;
-    if (wait == LIFE_COMPLETED) return PROGRESS_BUSY;
+    if (wait == LIFECYCLE_STARTED || t->paused) return PROGRESS_DONE;
+    if (wait == LIFECYCLE_COMPLETED) return PROGRESS_BUSY;
     if (s->health == ORLOP__HEALTH__HEALTH_UNHEALTHY) return PROGRESS_FAILED;
     return s->health == ORLOP__HEALTH__HEALTH_STARTING ? PROGRESS_BUSY : PROGRESS_DONE;
 }
 
-enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Orlop__TaskInfo *t,
-                             const char *before) {
+enum progress_mark lifecycle_progress(Orlop__LifeVerb verb, enum lifecycle_wait wait,
+                                      const Orlop__TaskInfo *t, const char *before) {
     switch (verb) {
     case ORLOP__LIFE_VERB__LIFE_START:
     case ORLOP__LIFE_VERB__LIFE_RESTART:
@@ -107,18 +107,18 @@ enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Or
     return PROGRESS_DONE;
 }
 
-bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
+bool lifecycle_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
     return s->failed && !str_empty(t->waiting) && str_eq(t->waiting, s->detail);
 }
 
-bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
-                       const char *before) {
+bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
+                            const char *before) {
     bool stuck = false;
     if (!str_eq(t->task, before) || t->current) return false;
     for (size_t i = 0; i < s->n_tasks; i++) {
         const Orlop__TaskInfo *other = s->tasks[i];
         if (!other->newest || has_ended(other)) continue;
-        if (life_is_stuck(s, other))
+        if (lifecycle_is_stuck(s, other))
             stuck = true;
         else if (!runs(other) || other->want != ORLOP__WANT__WANT_RUN ||
                  other->status->health == ORLOP__HEALTH__HEALTH_STARTING)
@@ -127,8 +127,8 @@ bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
     return stuck;
 }
 
-const char *life_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
-                         const Orlop__TaskInfo *t, const char *before) {
+const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                              const Orlop__TaskInfo *t, const char *before) {
     if (!t) return "";
     if (!str_empty(t->blocker)) return t->blocker;
     if (!str_empty(t->unknown)) return t->unknown; /* schedulers before 0.4.0 report no blockers */

@@ -7,34 +7,35 @@
 #include "api.pb-c.h"
 #include "cli/output/progress.h"
 
-struct life_words {
+struct lifecycle_words {
     const char *doing, *done; /* "Stopping", "Stopped"; DOING is NULL if immediate */
 };
-const struct life_words *life_words(Orlop__LifeVerb verb);
+const struct lifecycle_words *lifecycle_words(Orlop__LifeVerb verb);
 
 /* True if VERB applies to T, the newest task of its container. */
-bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t);
+bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t);
 /* The error if VERB does not apply to T, which the user named directly (BY_NAME) or through its service. NULL:
  * nothing to report. */
-const char *life_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name);
+const char *lifecycle_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name);
 
-enum life_wait {
-    LIFE_STARTED,   /* it has run */
-    LIFE_HEALTHY,   /* and its health check, if there is one, succeeds */
-    LIFE_SUCCEEDED, /* and if it ends, then without an error */
-    LIFE_COMPLETED, /* and it has exited, as its dependents require */
+enum lifecycle_wait {
+    LIFECYCLE_STARTED,   /* it has run */
+    LIFECYCLE_HEALTHY,   /* and its health check, if there is one, succeeds */
+    LIFECYCLE_SUCCEEDED, /* and if it ends, then without an error */
+    LIFECYCLE_COMPLETED, /* and it has exited, as its dependents require */
 };
 
 /* The command's progress. T is the newest task, or NULL; BEFORE was the newest when the command was sent. */
-enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Orlop__TaskInfo *t,
-                             const char *before);
+enum progress_mark lifecycle_progress(Orlop__LifeVerb verb, enum lifecycle_wait wait,
+                                      const Orlop__TaskInfo *t, const char *before);
 
 /* True if S failed because its task T cannot start, usually for lack of capacity. */
-bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);
+bool lifecycle_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);
 /* True if T is still the task BEFORE, because a restart pauses while another replica is stuck. */
-bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t, const char *before);
+bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
+                            const char *before);
 /* What blocks VERB for T, which is not done (cli/client/wait.h); "": nothing. S and T may be NULL. */
-const char *life_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
-                         const Orlop__TaskInfo *t, const char *before);
+const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                              const Orlop__TaskInfo *t, const char *before);
 
 #endif

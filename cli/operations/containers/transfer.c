@@ -12,7 +12,7 @@
 #include "runtime/fs/tree.h"
 
 static int say_left_out(size_t n) {
-    tree_tell_left_out(n, STDERR_FILENO);
+    tree_warn_skipped(n, STDERR_FILENO);
     return EXIT_OK;
 }
 

@@ -9,13 +9,14 @@
 
 enum { FIRST_MS = 500, EACH_MS = 1000, SCREEN_BYTES = 64 << 10 };
 
-const Orlop__TaskUsage *live_usage(const Orlop__TaskUsageAnswer *a, const char *task) {
+const Orlop__TaskUsage *usage_poll_find(const Orlop__TaskUsageAnswer *a, const char *task) {
     for (size_t i = 0; a && i < a->n_tasks; i++)
         if (str_eq(a->tasks[i]->task, task)) return a->tasks[i];
     return NULL;
 }
 
-static int look(struct client *c, const struct live *l, struct arena *a, struct live_look *ret) {
+static int look(struct client *c, const struct live *l, struct arena *a,
+                struct usage_poll_sample *ret) {
     Orlop__TaskListAnswer *list;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     int r = containers_list(c, &l->of, a, &list);
@@ -36,7 +37,7 @@ static int look(struct client *c, const struct live *l, struct arena *a, struct 
 }
 
 /* One write a picture: nothing flickers. */
-static int draw(const struct live *l, const struct live_look *seen) {
+static int draw(const struct live *l, const struct usage_poll_sample *seen) {
     bool redraw = l->stream && isatty(STDOUT_FILENO);
     if (redraw) fputs("\033[H\033[J", stdout);
     int r = l->print(l->ctx, seen);
@@ -45,7 +46,7 @@ static int draw(const struct live *l, const struct live_look *seen) {
 }
 
 static int follow(struct client *c, const struct live *l, struct arena arenas[static 2]) {
-    struct live_look seen = {0};
+    struct usage_poll_sample seen = {0};
     unsigned round = 0;
     int r = look(c, l, &arenas[0], &seen);
     if (!r && !l->rates) r = draw(l, &seen);
@@ -61,7 +62,7 @@ static int follow(struct client *c, const struct live *l, struct arena arenas[st
     return r;
 }
 
-int live_run(struct cli *cli, const struct live *l) {
+int usage_poll_run(struct cli *cli, const struct live *l) {
     static char screen[SCREEN_BYTES];
     struct client *c = NULL;
     struct arena arenas[2];

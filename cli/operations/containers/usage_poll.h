@@ -5,7 +5,7 @@
 
 #include "containers.h"
 
-struct live_look {
+struct usage_poll_sample {
     const Orlop__TaskListAnswer *containers;
     const Orlop__TaskUsageAnswer *now, *before; /* the previous sample; lacks newly started tasks */
 };
@@ -15,14 +15,14 @@ struct live {
     bool processes; /* also fetch process lists */
     bool rates;     /* take two samples before the first output */
     bool stream;    /* until ^C */
-    int (*print)(void *ctx, const struct live_look *look); /* an exit code */
+    int (*print)(void *ctx, const struct usage_poll_sample *look); /* an exit code */
     void *ctx;
 };
 
 /* An exit code. */
-int live_run(struct cli *cli, const struct live *l);
+int usage_poll_run(struct cli *cli, const struct live *l);
 
 /* The usage of TASK; NULL if it is not running. */
-const Orlop__TaskUsage *live_usage(const Orlop__TaskUsageAnswer *a, const char *task);
+const Orlop__TaskUsage *usage_poll_find(const Orlop__TaskUsageAnswer *a, const char *task);
 
 #endif

@@ -139,7 +139,7 @@ static int pin(struct provider *p, const char *path, char *image, const struct c
         return 0;
     }
     if (p->how->dry_run) {
-        dry_run_say("Image", image, policy->built ? "Built" : "Pulled");
+        dry_run_print("Image", image, policy->built ? "Built" : "Pulled");
         return 0;
     }
     if (policy->when != COMPOSE_PULL_NEVER && policy->when != COMPOSE_PULL_BUILD)

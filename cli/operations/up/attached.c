@@ -22,7 +22,7 @@
 enum { HOLD_MS = 60000, RETRY_MS = 500, PAUSE_MS = 250 };
 
 struct run {
-    struct logview_beside beside;
+    struct logview_hooks beside;
     const struct attached *a;
     struct cli *cli;
     const struct usage *usage;
@@ -55,9 +55,9 @@ static void say_ends(struct run *x, struct sink *s, const Orlop__AppStatusAnswer
             if (x->a->how.short_names && str_starts(name, x->a->app) && name[n] == '-')
                 name += n + 1;
             if (t->status->exit_known)
-                logview_say(s, "%s exited with code %d", name, t->status->exit_code);
+                logview_message(s, "%s exited with code %d", name, t->status->exit_code);
             else
-                logview_say(s, "%s ended: %s", name, t->status->reason);
+                logview_message(s, "%s ended: %s", name, t->status->reason);
         }
 }
 
@@ -69,7 +69,7 @@ static void print_blockers(struct run *x, const Orlop__AppStatusAnswer *now) {
             map_del(&x->blocked, s->service);
         } else if (strv_has(x->a->services, s->service) && !map_get(&x->blocked, s->service)) {
             ensure(map_set(&x->blocked, s->service, x) == 0);
-            render_say("orlop: service %s is blocked: %s", s->service, s->blocker);
+            render_message("orlop: service %s is blocked: %s", s->service, s->blocker);
         }
     }
 }
@@ -159,7 +159,7 @@ static void on_pressed(uv_poll_t *p, int status, int events) {
     sink_stop(x->sink);
 }
 
-static void joined(struct logview_beside *b, struct sink *s) {
+static void joined(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     uv_loop_t *loop = client_loop(s->client);
     x->sink = s;
@@ -172,7 +172,7 @@ static void joined(struct logview_beside *b, struct sink *s) {
     ask(x);
 }
 
-static void leaving(struct logview_beside *b) {
+static void leaving(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     x->sink = NULL;
     uv_close((uv_handle_t *) &x->retry, NULL);
@@ -183,10 +183,10 @@ static int stop(struct run *x, Orlop__LifeVerb verb) {
     const struct life l = {.verb = verb,
                            .timeout = verb == ORLOP__LIFE_VERB__LIFE_STOP ? x->a->timeout : NULL};
     const struct args names = {.operands = x->a->services->v, .n = (int) x->a->services->n};
-    return life_run(x->cli, x->usage, &l, &names);
+    return lifecycle_run(x->cli, x->usage, &l, &names);
 }
 
-static int finish(struct logview_beside *b) {
+static int finish(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     if (x->interrupted)
         fprintf(stderr, "Gracefully stopping... (press Ctrl+C again to force)\n");
@@ -198,7 +198,7 @@ static int finish(struct logview_beside *b) {
     return r == EXIT_INTERRUPTED ? stop(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
 }
 
-static void last(struct logview_beside *b, struct sink *s) {
+static void last(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     struct arena a;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
@@ -237,7 +237,7 @@ int attached_run(struct cli *cli, const struct usage *u, const struct attached *
     q.follow = true;
     q.tail = LOGVIEW_ALL;
     q.since_unix_ns = a->since_unix_ns;
-    buf_init(&x.answer, CLIENT_ANSWER_MAX);
+    buf_init(&x.answer, CLIENT_RESPONSE_MAX);
     catch_signals(true);
     say_attached(a);
     int r = logview_run(cli, how, &q);

@@ -192,7 +192,7 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
     if (client_try(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, &a, &answer,
                    NULL) == 0) {
         const Orlop__WhyAnswer *why = answer;
-        for (size_t i = 0; i < why->n_lines; i++) render_say("  %s", why->lines[i]);
+        for (size_t i = 0; i < why->n_lines; i++) render_message("  %s", why->lines[i]);
     }
     arena_fini(&a);
 }
@@ -249,8 +249,8 @@ static enum wait_result check_wait(struct wait *w, const struct deploy *d,
 static void print_blockers(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++)
         if (is_blocked(d, a->services[i]))
-            render_say("orlop: service %s of %s is blocked: %s", a->services[i]->service, d->app,
-                       a->services[i]->blocker);
+            render_message("orlop: service %s of %s is blocked: %s", a->services[i]->service,
+                           d->app, a->services[i]->blocker);
 }
 
 int deploy_check_wait(struct wait *w, const struct deploy *d, const Orlop__AppStatusAnswer *now) {
@@ -268,7 +268,7 @@ static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
         for (size_t k = 0; k < s->n_notes && concerns(d, s->service); k++)
-            render_say("%s: %s", s->service, s->notes[k]);
+            render_message("%s: %s", s->service, s->notes[k]);
     }
 }
 

@@ -79,7 +79,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     strv_fini(&ranked);
 }
 
-void file_changed_say(struct cli *cli, const struct args *names) {
+void file_changed_warn(struct cli *cli, const struct args *names) {
     struct compose_project *p = NULL;
     struct client *c = NULL;
     struct arena a;

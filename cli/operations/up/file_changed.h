@@ -7,6 +7,6 @@
 
 /* Lists on stderr those of NAMES (empty: all) that `up` would recreate. Silent if the Compose file is missing or
  * invalid. */
-void file_changed_say(struct cli *cli, const struct args *names);
+void file_changed_warn(struct cli *cli, const struct args *names);
 
 #endif

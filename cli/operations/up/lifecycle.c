@@ -143,7 +143,7 @@ static bool choose_service(struct run *x, const Orlop__TaskListAnswer *a, const 
 static bool is_older(const struct run *x, const Orlop__TaskListAnswer *a, const Orlop__TaskInfo *t,
                      const char *operand) {
     if (x->life->verb != ORLOP__LIFE_VERB__LIFE_KILL || str_eq(t->name, operand) ||
-        !life_concerns(x->life->verb, t))
+        !lifecycle_applies(x->life->verb, t))
         return false;
     for (size_t i = 0; i < a->n_tasks; i++)
         if (a->tasks[i]->newest && str_eq(a->tasks[i]->container, t->container)) return false;
@@ -237,13 +237,13 @@ static int choose(struct run *x) {
         const Orlop__TaskInfo *t = a->tasks[i];
         bool by_name = false;
         if (!t->newest || !is_chosen(x, t, &by_name)) continue;
-        bool ended = life_concerns(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
+        bool ended = lifecycle_applies(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
         if (t->run && ended && !by_name) continue; /* the history of its job */
         bool end_first = l->stop || (l->force && by_name);
-        const char *why_not = end_first ? NULL : life_refusal(l->verb, t, by_name);
+        const char *why_not = end_first ? NULL : lifecycle_refusal(l->verb, t, by_name);
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
         x->by_service |= !by_name;
-        if (end_first || life_concerns(l->verb, t) || is_start_pending(l->verb, t))
+        if (end_first || lifecycle_applies(l->verb, t) || is_start_pending(l->verb, t))
             add(x, (struct container){.app = t->app,
                                       .name = t->name,
                                       .service = t->service,
@@ -283,7 +283,7 @@ static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb
     if (x->dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.life = &q;
-        return dry_run_ask(x->client, &dry);
+        return dry_run_preview(x->client, &dry);
     }
     void *answer;
     struct err err = {0};
@@ -350,18 +350,18 @@ static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
 /* It waits for what cannot come any more. */
 static bool is_hopeless(const struct container *c) {
     if (!c->of || !c->now) return false;
-    return c->of->blocked || life_is_stuck(c->of, c->now) ||
+    return c->of->blocked || lifecycle_is_stuck(c->of, c->now) ||
            (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
 }
 
 /* What has to complete is not there while it runs, as with `up`. */
-static enum life_wait wait_of(const struct run *x, const struct container *c) {
-    enum life_wait wait = x->life->wait;
-    return wait != LIFE_STARTED && c->of && c->of->awaited ? LIFE_COMPLETED : wait;
+static enum lifecycle_wait wait_of(const struct run *x, const struct container *c) {
+    enum lifecycle_wait wait = x->life->wait;
+    return wait != LIFECYCLE_STARTED && c->of && c->of->awaited ? LIFECYCLE_COMPLETED : wait;
 }
 
 static void show(struct run *x, struct progress *p, Orlop__LifeVerb verb) {
-    const struct life_words *words = life_words(verb);
+    const struct lifecycle_words *words = lifecycle_words(verb);
     size_t done = 0;
     for (size_t i = 0; i < x->n; i++) done += x->list[i].mark == PROGRESS_DONE;
     progress_title(p, "[+] %s %zu/%zu", words->doing ? words->doing : words->done, done, x->n);
@@ -420,12 +420,12 @@ static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
 /* Another replica lacks room, so the service has failed, as with `up`. */
 static bool is_held_back(struct container *c, Orlop__LifeVerb verb) {
     bool held = verb == ORLOP__LIFE_VERB__LIFE_RESTART && c->now && c->of &&
-                life_is_held_back(c->of, c->now, c->before);
+                lifecycle_is_held_back(c->of, c->now, c->before);
     return lasts(held, &c->held_ms, HELD_MS);
 }
 
 static const char *blocker_of(const struct container *c, Orlop__LifeVerb verb) {
-    return c->mark == PROGRESS_BUSY ? life_blocker(verb, c->of, c->now, c->before) : "";
+    return c->mark == PROGRESS_BUSY ? lifecycle_blocker(verb, c->of, c->now, c->before) : "";
 }
 
 /* VERB only prepares a removal, which does not need C's node. */
@@ -433,7 +433,7 @@ static bool can_be_removed_unstopped(const struct run *x, const struct container
                                      Orlop__LifeVerb verb) {
     if (x->life->before_removal) return *blocker_of(c, verb);
     return x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && verb != x->life->verb && c->now &&
-           life_concerns(x->life->verb, c->now);
+           lifecycle_applies(x->life->verb, c->now);
 }
 
 /* Some containers are not done. -1: keep waiting. */
@@ -478,7 +478,7 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
         if (c->mark != PROGRESS_BUSY) continue;
         if (c->oneoff || c->older) see_by_id(x, c, arena);
         if (takes_time(x, verb))
-            c->mark = life_look(verb, wait_of(x, c), c->now, c->before);
+            c->mark = lifecycle_progress(verb, wait_of(x, c), c->now, c->before);
         else if (!*blocker_of(c, verb))
             c->mark = PROGRESS_DONE;
         if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
@@ -528,12 +528,12 @@ static int act(struct run *x, Orlop__LifeVerb verb, bool by_name) {
 
 /* --- the whole ------------------------------------------------------------------------------- */
 
-int life_timeout(const struct usage *u, const char *text, uint64_t *ret_ms) {
+int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *ret_ms) {
     uint32_t s = 0;
     *ret_ms = INT32_MAX; /* "-1": as long as it takes */
     if (!text || str_eq(text, "-1")) return 0;
     if (str_to_u32(text, INT32_MAX / 1000, &s) < 0)
-        return args_wrong(u, "--timeout: '%s' is not a number of seconds", text);
+        return args_error(u, "--timeout: '%s' is not a number of seconds", text);
     *ret_ms = (uint64_t) s * 1000;
     return 0;
 }
@@ -612,10 +612,10 @@ static int run_parts(struct run *x) {
     return r ? r : act(x, l->verb, false);
 }
 
-int life_run(struct cli *cli, const struct usage *u, const struct life *l,
-             const struct args *names) {
+int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
+                  const struct args *names) {
     struct run x = {.life = l, .names = names, .dry_run = cli->dry_run};
-    int r = life_timeout(u, l->timeout, &x.timeout_ms);
+    int r = lifecycle_parse_timeout(u, l->timeout, &x.timeout_ms);
     if (!r) r = project_app(cli, names->n > 0, &x.app);
     if (!r && !names->n && !l->whole && mode_of(cli)->by_file)
         x.by_file = project_services(cli, false, &x.file);

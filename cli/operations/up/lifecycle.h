@@ -13,7 +13,7 @@ struct life {
     int32_t signal;
     const char *timeout; /* -t SECONDS; NULL: stop_grace_period */
     bool detach;
-    enum life_wait wait;
+    enum lifecycle_wait wait;
     uint32_t wait_timeout_s;
     const char *nothing; /* message if no container matches; may be NULL */
     /* Called with the affected containers before any change. False cancels. */
@@ -26,9 +26,9 @@ struct life {
 };
 
 /* Parses -t SECONDS; "-1" and NULL mean no limit. 0 or EXIT_USAGE. */
-must_use int life_timeout(const struct usage *u, const char *text, uint64_t *ret_ms);
+must_use int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *ret_ms);
 /* NAMES: services or containers; none: all of the app. An exit code. */
-int life_run(struct cli *cli, const struct usage *u, const struct life *l,
-             const struct args *names);
+int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
+                  const struct args *names);
 
 #endif

@@ -13,7 +13,7 @@ void orphans_find(const Orlop__AppStatusAnswer *now, const struct strv *file, st
     }
 }
 
-void orphans_say(const struct strv *containers) {
+void orphans_warn(const struct strv *containers) {
     if (!containers->n) return;
     fputs("orlop: warning: Found orphan containers ([", stderr);
     for (size_t i = 0; i < containers->n; i++)

@@ -10,6 +10,6 @@
 /* FILE lists the file's services in all profiles. Appends the orphans' names to RET. */
 void orphans_find(const Orlop__AppStatusAnswer *now, const struct strv *file, struct strv *ret);
 /* Prints Docker Compose's warning, if there are orphans. */
-void orphans_say(const struct strv *containers);
+void orphans_warn(const struct strv *containers);
 
 #endif

@@ -16,15 +16,16 @@ static bool is_ours(const Orlop__App *app, const char *key) {
     return false;
 }
 
-void shared_volumes_say(const Orlop__App *app, const Orlop__Service *s, uint32_t before,
-                        uint32_t replicas) {
+void shared_volumes_warn(const Orlop__App *app, const Orlop__Service *s, uint32_t before,
+                         uint32_t replicas) {
     if (before > 1 || replicas < 2 || s->mode == ORLOP__SERVICE__MODE__GLOBAL) return;
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__VOLUME || m->read_only || !is_ours(app, m->source))
             continue;
-        render_say("orlop: all replicas of %s write to the volume %s: fine for shared files, but a "
-                   "database needs one per replica, '%s-{{.Task.Slot}}:%s'",
-                   s->name, m->source, m->source, m->target);
+        render_message(
+            "orlop: all replicas of %s write to the volume %s: fine for shared files, but a "
+            "database needs one per replica, '%s-{{.Task.Slot}}:%s'",
+            s->name, m->source, m->source, m->target);
     }
 }

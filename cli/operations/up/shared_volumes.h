@@ -6,7 +6,7 @@
 #include "api.pb-c.h"
 
 /* Warns if scaling S from BEFORE to REPLICAS makes a volume shared. */
-void shared_volumes_say(const Orlop__App *app, const Orlop__Service *s, uint32_t before,
-                        uint32_t replicas);
+void shared_volumes_warn(const Orlop__App *app, const Orlop__Service *s, uint32_t before,
+                         uint32_t replicas);
 
 #endif

@@ -23,7 +23,7 @@ struct swap_watch {
 };
 
 static void say_of_swap(const struct swap_watch *w, const char *text) {
-    render_say("%s: %s", w->app, text);
+    render_message("%s: %s", w->app, text);
 }
 
 static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
@@ -68,7 +68,7 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
         if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
         bool blocked = !str_empty(now->blocker);
         if (wait_check(&w->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE) {
-            if (blocked) render_say("orlop: app %s is blocked: %s", w->app, now->blocker);
+            if (blocked) render_message("orlop: app %s is blocked: %s", w->app, now->blocker);
             return cli_fail(EXIT_DEPLOYMENT,
                             "no longer waiting; the operation continues: see 'orlop why %s'",
                             w->app);
@@ -108,8 +108,8 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
     q.app = w->app;
     if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
                    &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
-        render_say("%s: cannot tell whether containers resumed from saved memory: %s", w->app,
-                   err.text);
+        render_message("%s: cannot tell whether containers resumed from saved memory: %s", w->app,
+                       err.text);
         return;
     }
     const Orlop__SwapStatusAnswer *now = answer;

@@ -193,12 +193,12 @@ static int follow_start(struct client *c, const struct up *up, const Orlop__App 
                         const struct strv *services) {
     struct strv jobs = {0};
     find_jobs(app, services, &jobs);
-    int r = started_follow(c, &(struct started){.app = app->name,
-                                                .services = services,
-                                                .jobs = &jobs,
-                                                .before = up->before,
-                                                .timeout_s = up->timeout_s,
-                                                .revision = up->revision});
+    int r = wait_started_run(c, &(struct started){.app = app->name,
+                                                  .services = services,
+                                                  .jobs = &jobs,
+                                                  .before = up->before,
+                                                  .timeout_s = up->timeout_s,
+                                                  .revision = up->revision});
     strv_fini(&jobs);
     return r;
 }

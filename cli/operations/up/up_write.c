@@ -136,14 +136,14 @@ static void leave_orphans(const struct up *up, const Orlop__App *app, const stru
                           struct strv *only) {
     struct strv orphans = {0};
     up_leave_orphans(up->before, app, keep, only, &orphans);
-    orphans_say(&orphans);
+    orphans_warn(&orphans);
     strv_fini(&orphans);
 }
 
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
              const struct strv *only, const struct strv *keep, struct arena *a) {
     int r = look_before(c, up, app->name, a, &up->before);
-    if (!r) r = routes_known(c, app, a);
+    if (!r) r = route_compat_check(c, app, a);
     if (!r) r = keep_definitions(c, up, app, a);
     if (r) return r;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -176,7 +176,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     if (up->images.dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.apply = &q;
-        r = dry_run_ask(c, &dry);
+        r = dry_run_preview(c, &dry);
         strv_fini(&recreated);
         strv_fini(&ranked);
         strv_fini(&touched);
@@ -193,7 +193,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppApplyAnswer *done = answer;
     for (size_t i = 0; i < done->n_warnings; i++)
-        render_say("orlop: warning: %s", done->warnings[i]);
+        render_message("orlop: warning: %s", done->warnings[i]);
     say_written(app->name, done);
     up->revision = done->revision;
     return 0;

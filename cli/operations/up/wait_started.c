@@ -23,8 +23,8 @@ bool started_is_old(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo 
     return state_of(find(before, t->task)) >= ORLOP__TASK_STATE__COMPLETE;
 }
 
-enum progress_mark started_look(const Orlop__AppStatusAnswer *before, const Orlop__ServiceStatus *s,
-                                const Orlop__TaskInfo *t) {
+enum progress_mark started_progress(const Orlop__AppStatusAnswer *before,
+                                    const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
     if (!t->current || started_is_old(before, t)) return PROGRESS_BUSY;
     if (state_of(t) >= ORLOP__TASK_STATE__RUNNING && t->status->started_unix_ms)
         return PROGRESS_DONE;
@@ -81,7 +81,7 @@ static int look(struct follow *f, struct arena *a) {
         for (size_t k = 0; k < s->n_tasks; k++) {
             const Orlop__TaskInfo *t = s->tasks[k];
             if (!t->newest || t->slot > s->replicas) continue;
-            enum progress_mark mark = started_look(what->before, s, t);
+            enum progress_mark mark = started_progress(what->before, s, t);
             show(f, mark, t);
             seen++;
             busy += mark == PROGRESS_BUSY;
@@ -106,7 +106,7 @@ static int look(struct follow *f, struct arena *a) {
     return r ? r : -1;
 }
 
-int started_follow(struct client *c, const struct started *what) {
+int wait_started_run(struct client *c, const struct started *what) {
     struct follow f = {.client = c,
                        .what = what,
                        .seen = {.revision = what->revision},

@@ -9,8 +9,8 @@
 /* Whether T had already exited in BEFORE (NULL: a new app), and will be replaced. */
 bool started_is_old(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t);
 /* Start progress of T, the newest task of its container. */
-enum progress_mark started_look(const Orlop__AppStatusAnswer *before, const Orlop__ServiceStatus *s,
-                                const Orlop__TaskInfo *t);
+enum progress_mark started_progress(const Orlop__AppStatusAnswer *before,
+                                    const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);
 
 struct started {
     const char *app;
@@ -22,6 +22,6 @@ struct started {
 };
 
 /* Prints Docker-style progress. Returns an exit code. */
-int started_follow(struct client *c, const struct started *what);
+int wait_started_run(struct client *c, const struct started *what);
 
 #endif

@@ -85,7 +85,7 @@ static void judge(struct restarted *c, Orlop__LifeVerb verb, int64_t now_ms) {
                                                 : PROGRESS_BUSY;
         return;
     }
-    c->state = life_look(verb, LIFE_STARTED, c->now, c->was->task);
+    c->state = lifecycle_progress(verb, LIFECYCLE_STARTED, c->now, c->was->task);
     if (verb == ORLOP__LIFE_VERB__LIFE_STOP || c->state != PROGRESS_DONE) return;
     c->stays_mono_ms = now_ms + BRIEFLY_MS;
     c->attempt = c->now->status->attempt;

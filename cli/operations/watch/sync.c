@@ -187,7 +187,7 @@ static int copy_to(struct cli *cli, char *container, int tar) {
     bool again = false;
     const struct console console = {
         .in = tar, .told = -EAGAIN, .ret_told = &again, .keeps_signals = true};
-    if (!code && console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code) == CONSOLE_LEFT)
+    if (!code && console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code) == CONSOLE_DETACHED)
         code = EXIT_INTERRUPTED;
     if (again) code = SYNC_AGAIN;
     client_close(c);

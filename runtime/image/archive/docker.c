@@ -51,9 +51,9 @@ static int import_one(struct image_import *im, const json_t *item, struct err *e
     const char *config = NULL;
     int r = 0;
     if (!json_is_object(item)) r = err_set(err, -EINVAL, "must hold objects");
-    if (r == 0) r = image__doc_string(item, "Config", &config, err);
-    if (r == 0) r = image__doc_strv(item, "Layers", &layers, err);
-    if (r == 0) r = image__doc_strv(item, "RepoTags", &tags, err);
+    if (r == 0) r = image__json_string(item, "Config", &config, err);
+    if (r == 0) r = image__json_strv(item, "Layers", &layers, err);
+    if (r == 0) r = image__json_strv(item, "RepoTags", &tags, err);
     if (r == 0 && (!config || layers.n == 0))
         r = err_set(err, -EINVAL, "an image needs \"Config\" and \"Layers\"");
     if (r == 0 && layers.n > IMAGE_LAYERS_MAX)
@@ -71,7 +71,7 @@ int image__import_docker(struct image_import *im, struct err *err) {
     auto_json json_t *doc = NULL;
     size_t n = 0;
     int r = image__bundle_read(&im->bundle, name, IMAGE_JSON_MAX, &text, &n, err);
-    if (r == 0) r = image__doc_load(text, n, name, &doc, err);
+    if (r == 0) r = image__json_load(text, n, name, &doc, err);
     if (r < 0) return r;
     if (!json_is_array(doc)) return err_set(err, -EINVAL, "%s: must be a list", name);
     if (json_array_size(doc) > IMAGE_IMAGES_MAX)

@@ -38,7 +38,7 @@ static bool is_archive(const char *name) {
     return false;
 }
 
-int image__check_misplaced(const struct image_bundle *b, struct err *err) {
+int image__check_nested(const struct image_bundle *b, struct err *err) {
     char folder[IMAGE_NAME_BYTES_MAX + 2];
     const char *name;
     size_t i = 0;

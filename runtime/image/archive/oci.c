@@ -135,8 +135,8 @@ static int check_layout(const struct image_import *im, struct err *err) {
     const char *version = NULL;
     size_t n = 0;
     int r = image__bundle_read(&im->bundle, "oci-layout", IMAGE_JSON_MAX, &text, &n, err);
-    if (r == 0) r = image__doc_load(text, n, "oci-layout", &doc, err);
-    if (r == 0) r = image__doc_string(doc, "imageLayoutVersion", &version, err);
+    if (r == 0) r = image__json_load(text, n, "oci-layout", &doc, err);
+    if (r == 0) r = image__json_string(doc, "imageLayoutVersion", &version, err);
     if (r < 0) return r;
     if (!version || !str_starts(version, "1."))
         return err_set(err, -EINVAL, "oci-layout: version \"%.20s\" is not supported",

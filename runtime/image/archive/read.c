@@ -239,7 +239,7 @@ static int by_kind(struct image_import *im, struct err *err) {
     bool oci = image__bundle_has(b, "oci-layout") && image__bundle_has(b, "index.json");
     bool docker = !oci && image__bundle_has(b, "manifest.json");
     if (!oci && !docker) {
-        r = image__check_misplaced(b, err);
+        r = image__check_nested(b, err);
         return r < 0 ? r : image__import_rootfs(im, err);
     }
     if (b->overflow)

@@ -28,7 +28,7 @@ static void add(struct buf *b, const struct entry *e) {
     pad(b);
 }
 
-void cpio_add_folder(struct buf *b, const char *name) {
+void cpio_add_dir(struct buf *b, const char *name) {
     add(b, &(struct entry){.name = name, .mode = S_IFDIR | 0755});
 }
 

@@ -168,9 +168,9 @@ static int make_initrd(struct boot *b, struct buf *initrd, struct err *err) {
     size_t n;
     int r = fd_read_file(AT_FDCWD, b->init, MODULE_MAX, &init, &n);
     if (r < 0) return err_set(err, r, "the guest's init %s", b->init);
-    cpio_add_folder(initrd, "dev");
+    cpio_add_dir(initrd, "dev");
     cpio_add_device(initrd, "dev/console", 0600, 5, 1); /* the kernel opens it for init */
-    cpio_add_folder(initrd, "modules");
+    cpio_add_dir(initrd, "modules");
     cpio_add_file(initrd, "init", 0555, init, n);
     r = add_modules(b, initrd, err);
     cpio_end(initrd);

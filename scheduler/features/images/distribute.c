@@ -28,10 +28,10 @@ enum { TICKET_LEN = 16, ANSWER_BUDGET = 1024, FOUND_MAX = 4 };
 
 struct spread_image {
     struct sched *sched;
-    char digest[FIND_DIGEST_MAX];
-    struct holders holders;
+    char digest[IMAGE_SEARCH_DIGEST_MAX];
+    struct image_sources holders;
     struct list takers;
-    struct find *find; /* nobody is known to have it: all are asked */
+    struct image_search *find; /* nobody is known to have it: all are asked */
     int64_t used_ms;
 };
 
@@ -39,7 +39,7 @@ struct taker {
     struct list link;
     struct spread_image *image;
     struct bus_stream *stream;
-    char node[HOLDERS_NODE_MAX], not_from[HOLDERS_NODE_MAX];
+    char node[IMAGE_SOURCES_NODE_MAX], not_from[IMAGE_SOURCES_NODE_MAX];
     struct holder *from, *self; /* NULL: nobody was chosen yet */
     struct bus_stream *offer;   /* to FROM; NULL: it is over, or there was none */
     uv_timer_t silence;         /* of the offer */
@@ -53,8 +53,8 @@ static const struct bus_stream_ops nobody = {0};
 
 static void image_free(struct spread_image *i) {
     (void) map_del(&i->sched->cluster->spreading, i->digest);
-    find_stop(i->find);
-    holders_fini(&i->holders);
+    image_search_stop(i->find);
+    image_sources_fini(&i->holders);
     mem_free(i);
 }
 
@@ -64,7 +64,7 @@ static void forget_old(struct cluster *c) {
     void *value;
     for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
         struct spread_image *i = value;
-        if (list_empty(&i->takers) && now - i->used_ms > SPREAD_KEEP_MS) image_free(i);
+        if (list_empty(&i->takers) && now - i->used_ms > DISTRIBUTE_KEEP_MS) image_free(i);
     }
 }
 
@@ -74,8 +74,9 @@ static void add_runs(struct spread_image *i) {
     for (size_t k = 0; map_next(&i->sched->state.tasks, &k, NULL, &value);) {
         const struct task *t = value;
         if (t->node && t->status.state == ORLOP__TASK_STATE__RUNNING &&
-            needs_task_has(t, i->digest))
-            (void) holders_add(&i->holders, t->node->name); /* without memory: one source less */
+            image_authz_task_uses(t, i->digest))
+            (void) image_sources_add(&i->holders,
+                                     t->node->name); /* without memory: one source less */
     }
 }
 
@@ -83,11 +84,11 @@ static struct spread_image *image_of(struct sched *s, const char *digest) {
     struct map *all = &s->cluster->spreading;
     struct spread_image *i = map_get(all, digest);
     if (i) return i;
-    i = strlen(digest) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
+    i = strlen(digest) < IMAGE_SEARCH_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
     if (!i) return NULL;
     i->sched = s;
     snprintf(i->digest, sizeof i->digest, "%s", digest);
-    holders_init(&i->holders);
+    image_sources_init(&i->holders);
     list_init(&i->takers);
     if (map_set(all, digest, i) < 0) {
         mem_free(i);
@@ -196,7 +197,7 @@ static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct e
     else if (err->code == -ENOSYS || err->code == -EOPNOTSUPP)
         from->by_scheduler = true;
     else
-        from->not_before_ms = clock_mono_ms() + HOLDERS_REFUSED_MS;
+        from->not_before_ms = clock_mono_ms() + IMAGE_SOURCES_REFUSED_MS;
     bool refuses = !from->gone && !from->by_scheduler;
     holder_unref(from);
     if (refuses) look_for_others(t->image);
@@ -215,7 +216,8 @@ static int offer(struct taker *t, struct bus_conn *node) {
     m.digest = t->image->digest;
     m.node = t->node;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
-    (void) uv_timer_start(&t->silence, on_offer_silent, FIND_SILENT_MS, 0); /* has a callback */
+    (void) uv_timer_start(&t->silence, on_offer_silent, IMAGE_SEARCH_TIMEOUT_MS,
+                          0); /* has a callback */
     return bus_request_pb(node, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &m.base, &ops, t, &t->offer);
 }
 
@@ -230,8 +232,9 @@ static void serve_all(struct spread_image *i) {
 
 static bool on_found(void *ctx, const char *node) {
     struct spread_image *i = ctx;
-    (void) holders_add(&i->holders, node); /* without memory nobody is served: they ask again */
-    bool enough = holders_count(&i->holders) >= FOUND_MAX;
+    (void) image_sources_add(&i->holders,
+                             node); /* without memory nobody is served: they ask again */
+    bool enough = image_sources_count(&i->holders) >= FOUND_MAX;
     if (enough) i->find = NULL;
     serve_all(i);
     return enough;
@@ -251,8 +254,8 @@ static void on_nobody(void *ctx) {
 }
 
 static int ask_all(struct spread_image *i) {
-    static const struct find_ops ops = {on_found, on_nobody};
-    return i->find ? 0 : find_begin(i->sched, i->digest, NULL, &ops, i, &i->find);
+    static const struct image_search_ops ops = {on_found, on_nobody};
+    return i->find ? 0 : image_search_begin(i->sched, i->digest, NULL, &ops, i, &i->find);
 }
 
 static void look_for_it(struct taker *t) {
@@ -261,7 +264,7 @@ static void look_for_it(struct taker *t) {
 
 /* One that is known has not given it, and may never do so: who only keeps a copy is not known until he is asked. */
 static void look_for_others(struct spread_image *i) {
-    if (holders_count(&i->holders) < FOUND_MAX) (void) ask_all(i); /* or there is no other */
+    if (image_sources_count(&i->holders) < FOUND_MAX) (void) ask_all(i); /* or there is no other */
 }
 
 /* ---- */
@@ -271,14 +274,15 @@ static void serve(struct taker *t) {
     struct holder *from, *self;
     struct bus_conn *conn = NULL;
     bool busy;
-    while ((from = holders_choose(&i->holders, t->node, t->not_from, clock_mono_ms(), &busy)) &&
-           !(conn = agents_conn(i->sched->agents, from->node)))
-        holders_drop(from);
+    while (
+        (from = image_sources_choose(&i->holders, t->node, t->not_from, clock_mono_ms(), &busy)) &&
+        !(conn = agents_conn(i->sched->agents, from->node)))
+        image_sources_drop(from);
     if (busy) {
         refuse(t, -EAGAIN, "no source node is free to send image");
     } else if (!from) {
         look_for_it(t);
-    } else if (!(self = holders_add(&i->holders, t->node))) {
+    } else if (!(self = image_sources_add(&i->holders, t->node))) {
         refuse(t, -ENOMEM, "out of memory while locating image");
     } else {
         if (from->failed) look_for_others(i);
@@ -318,16 +322,16 @@ static bool has_place_already(struct spread_image *i, const Orlop__ImageWanted *
     return false;
 }
 
-void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void distribute_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
     const Orlop__ImageWanted *m = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     forget_old(s->cluster);
-    if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= HOLDERS_NODE_MAX) {
+    if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= IMAGE_SOURCES_NODE_MAX) {
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
-    if (!needs_image(s, m->node, m->digest)) {
+    if (!image_authz_node(s, m->node, m->digest)) {
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", m->digest);
         return;
     }
@@ -352,7 +356,7 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
     serve(t);
 }
 
-void spread_close(struct cluster *c) {
+void distribute_close(struct cluster *c) {
     void *value;
     for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
         struct spread_image *i = value;

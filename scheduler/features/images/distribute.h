@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Coordinates peer-to-peer image distribution. The leader responds to IMAGE_SOURCE with a source node, and carries
- * no image data. Sources are kept in memory until SPREAD_KEEP_MS after the last transfer. Running transfers survive
+ * no image data. Sources are kept in memory until DISTRIBUTE_KEEP_MS after the last transfer. Running transfers survive
  * a leader change. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_DISTRIBUTE_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_DISTRIBUTE_H
 
 #include "scheduler/core/sched.h"
 
-enum { SPREAD_KEEP_MS = 60000 };
+enum { DISTRIBUTE_KEEP_MS = 60000 };
 
-void spread_close(struct cluster *c); /* before the bus */
+void distribute_close(struct cluster *c); /* before the bus */
 
 /* IMAGE_SOURCE, of api/methods.c. */
-void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void distribute_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

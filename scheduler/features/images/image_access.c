@@ -11,7 +11,7 @@
 struct given {
     int64_t since_ms; /* the tenant is of then: another one had its name before */
     struct strv digests;
-    size_t next; /* once there are IMAGE_GIVEN_MAX: whose place is taken */
+    size_t next; /* once there are IMAGE_ACCESS_MAX: whose place is taken */
 };
 
 static void forget(struct given *g) {
@@ -48,11 +48,11 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
     return g;
 }
 
-void image_given_note(struct sched *s, const char *tenant, const char *digest) {
+void image_access_grant(struct sched *s, const char *tenant, const char *digest) {
     const Orlop__Tenant *t = tenants_find(&s->state, tenant);
     struct given *g = t && *digest ? make(s, t) : NULL;
     if (!g || strv_has(&g->digests, digest)) return;
-    if (g->digests.n < IMAGE_GIVEN_MAX) {
+    if (g->digests.n < IMAGE_ACCESS_MAX) {
         (void) !strv_add(&g->digests, digest); /* without memory it is asked for again */
         return;
     }
@@ -60,7 +60,7 @@ void image_given_note(struct sched *s, const char *tenant, const char *digest) {
     if (!one) return;
     mem_free(g->digests.v[g->next]);
     g->digests.v[g->next] = one;
-    g->next = (g->next + 1) % IMAGE_GIVEN_MAX;
+    g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
 }
 
 /* --- what it may run ------------------------------------------------------------------------- */
@@ -97,7 +97,7 @@ static int collect(const struct sched *s, const Orlop__Tenant *t, struct map *re
     return r ? r : add_given(find(s, t), ret);
 }
 
-bool image_given_has(const struct sched *s, const char *tenant, const char *digest) {
+bool image_access_has(const struct sched *s, const char *tenant, const char *digest) {
     const Orlop__Tenant *t = tenants_find(&s->state, tenant);
     struct map may = {0};
     bool has = t && *digest && collect(s, t, &may) == 0 && map_get(&may, digest);
@@ -120,8 +120,8 @@ static int check_one(void *ctx, const Orlop__Service *d, const char *image, cons
                    d->name, c->tenant, image);
 }
 
-int image_given_check(const struct sched *s, const Orlop__App *app, char *const *only,
-                      size_t n_only, struct err *why) {
+int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
+                       size_t n_only, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? tenants_find(&s->state, app->tenant) : NULL;
     struct check c = {.tenant = app->tenant};
     if (!t) return 0; /* of nobody: the log says so */
@@ -132,7 +132,7 @@ int image_given_check(const struct sched *s, const Orlop__App *app, char *const 
     return r;
 }
 
-void image_given_fini(struct sched *s) {
+void image_access_fini(struct sched *s) {
     void *value;
     for (size_t i = 0; map_next(&s->tenants_images, &i, NULL, &value);) {
         forget(value);

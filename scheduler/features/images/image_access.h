@@ -2,22 +2,22 @@
 /* Controls which images a tenant may run. Nodes share images by digest, regardless of whose credentials pulled them.
  * An image is allowed if the tenant resolved it with its own registry credentials under this leader, if one of its
  * apps already uses it, or if an administrator imported, built or tagged it.
- * The newest IMAGE_GIVEN_MAX grants per tenant are kept in memory; after a leader change, `up` queries the registry
+ * The newest IMAGE_ACCESS_MAX grants per tenant are kept in memory; after a leader change, `up` queries the registry
  * again. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_ACCESS_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_ACCESS_H
 
 #include "scheduler/core/sched.h"
 
-enum { IMAGE_GIVEN_MAX = 1000 };
+enum { IMAGE_ACCESS_MAX = 1000 };
 
 /* Records that a registry gave TENANT access to DIGEST. */
-void image_given_note(struct sched *s, const char *tenant, const char *digest);
+void image_access_grant(struct sched *s, const char *tenant, const char *digest);
 /* Whether TENANT may run DIGEST; false for "". */
-bool image_given_has(const struct sched *s, const char *tenant, const char *digest);
+bool image_access_has(const struct sched *s, const char *tenant, const char *digest);
 /* Call after tenants_pin, with the same ONLY. -EPERM: APP's tenant lacks access to one of the images. */
-must_use int image_given_check(const struct sched *s, const Orlop__App *app, char *const *only,
-                               size_t n_only, struct err *why);
-void image_given_fini(struct sched *s);
+must_use int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
+                                size_t n_only, struct err *why);
+void image_access_fini(struct sched *s);
 
 #endif

@@ -8,7 +8,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/spec.h"
 
-bool needs_task_has(const struct task *t, const char *digest) {
+bool image_authz_task_uses(const struct task *t, const char *digest) {
     const Orlop__Service *def = t->def->def;
     bool has = str_eq(def->image_digest, digest);
     for (size_t i = 0; !has && i < def->n_mounts; i++)
@@ -28,19 +28,19 @@ static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const c
     return false;
 }
 
-bool needs_image(const struct sched *s, const char *node, const char *digest) {
+bool image_authz_node(const struct sched *s, const char *node, const char *digest) {
     const struct node *n = state_node(&s->state, node);
     if (state_member_on(&s->state, node)) return true; /* it saves what plain nodes have */
     if (!n || !*digest) return false;                  /* as each mount has it that is no image */
     list_each (it, &n->tasks)
-        if (needs_task_has(list_entry(it, struct task, node_link), digest)) return true;
+        if (image_authz_task_uses(list_entry(it, struct task, node_link), digest)) return true;
     const Orlop__Swap *w;
     for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
         if (is_moving_there(&s->state, w, node, digest)) return true;
-    return s->cluster && copies_asked(&s->cluster->copies, digest, node);
+    return s->cluster && image_copies_pending(&s->cluster->copies, digest, node);
 }
 
-bool needs_image_there(const struct sched *s, const struct bus_conn *c, const char *digest) {
+bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {
     struct bus_peer p = bus_conn_peer(c);
-    return p.uid != (uid_t) -1 || needs_image(s, p.name, digest);
+    return p.uid != (uid_t) -1 || image_authz_node(s, p.name, digest);
 }

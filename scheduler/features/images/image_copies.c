@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Each imported image in use on only one node goes from WANTED to ASKED to KEPT. KEPT lasts until the copy's node is
- * unavailable or COPIES_SURE_MS pass. After a refusal or timeout, the next node is tried COPIES_AGAIN_MS later. */
+ * unavailable or IMAGE_COPIES_VERIFY_MS pass. After a refusal or timeout, the next node is tried IMAGE_COPIES_RETRY_MS later. */
 #include "image_copies.h"
 
 #include <errno.h>
@@ -23,7 +23,7 @@ enum { DIGEST_MAX = 72 };
 enum copy_state { WANTED, ASKED, KEPT };
 
 struct copy {
-    struct copies *owner;
+    struct image_copies *owner;
     char digest[DIGEST_MAX];
     const struct node *on, *also;    /* where it runs, of this look */
     char holder[CHECK_NAME_MAX + 1]; /* the same, to be told */
@@ -52,9 +52,9 @@ static bool may_keep(const struct node *n, const struct node *holder) {
            str_eq(n->inventory->arch, holder->inventory->arch);
 }
 
-const struct node *copies_choose(const struct state *s, const char *digest,
-                                 const struct node *holder, unsigned refused,
-                                 bool (*is_there)(void *ctx, const char *node), void *ctx) {
+const struct node *image_copies_choose(const struct state *s, const char *digest,
+                                       const struct node *holder, unsigned refused,
+                                       bool (*is_there)(void *ctx, const char *node), void *ctx) {
     const struct node *best = NULL;
     uint64_t lowest = 0;
     void *value;
@@ -99,7 +99,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
         return;
     }
     bool busy = err->code == -EBUSY || err->code == -EAGAIN;
-    become(c, WANTED, clock_mono_ms() + (busy ? 0 : COPIES_AGAIN_MS));
+    become(c, WANTED, clock_mono_ms() + (busy ? 0 : IMAGE_COPIES_RETRY_MS));
     if (busy) return;
     c->refused++;
     if (str_eq(c->to, c->had)) *c->had = 0;
@@ -117,10 +117,10 @@ static const struct node *who_had_it(const struct copy *c, struct sched *s) {
 }
 
 /* A node that has all places, and may never answer, leaves one more to the others. */
-static bool has_place(const struct copies *c, const char *node) {
+static bool has_place(const struct image_copies *c, const char *node) {
     const char *all_to = NULL;
     void *value;
-    if (c->open != COPIES_AT_ONCE) return c->open < COPIES_AT_ONCE;
+    if (c->open != IMAGE_COPIES_AT_ONCE) return c->open < IMAGE_COPIES_AT_ONCE;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
         const struct copy *row = value;
         if (!row->stream) continue;
@@ -134,7 +134,7 @@ static void ask(struct copy *c, struct sched *s) {
     static const struct bus_stream_ops ops = {.data = on_kept, .closed = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     const struct node *n = who_had_it(c, s);
-    if (!n) n = copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
+    if (!n) n = image_copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
     if (!n || !has_place(c->owner, n->name)) return;
     ref.name = c->digest;
@@ -160,12 +160,12 @@ static void drop(struct copy *c) {
     mem_free(c);
 }
 
-static void drop_all(struct copies *c) {
+static void drop_all(struct image_copies *c) {
     void *row;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) drop(row);
 }
 
-static struct copy *row_of(struct copies *c, const Orlop__ImageName *file) {
+static struct copy *row_of(struct image_copies *c, const Orlop__ImageName *file) {
     const char *digest = file->digest;
     struct copy *row = map_get(&c->rows, digest);
     if (row) return row;
@@ -181,7 +181,7 @@ static struct copy *row_of(struct copies *c, const Orlop__ImageName *file) {
 }
 
 /* Without memory the next look finds it. */
-static void note(struct copies *c, const struct map *files, const char *digest,
+static void note(struct image_copies *c, const struct map *files, const char *digest,
                  const struct node *on) {
     const Orlop__ImageName *file = map_get(files, digest);
     struct copy *row = file ? row_of(c, file) : NULL;
@@ -194,7 +194,7 @@ static bool runs_there(const struct task *t) {
     return t->node && t->node->up && t->status.state == ORLOP__TASK_STATE__RUNNING;
 }
 
-static void find_runs(struct copies *c, const struct map *files) {
+static void find_runs(struct image_copies *c, const struct map *files) {
     void *value;
     for (size_t i = 0; map_next(&c->sched->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
@@ -218,12 +218,12 @@ static int list_files(const struct state *s, struct map *ret) {
 
 static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
     if (c->on) c->ran_ms = now_ms;
-    if (c->also ||
-        now_ms - c->ran_ms > COPIES_SURE_MS) { /* on several machines, or on none for long */
+    if (c->also || now_ms - c->ran_ms >
+                       IMAGE_COPIES_VERIFY_MS) { /* on several machines, or on none for long */
         drop(c);
         return;
     }
-    if (c->stream && now_ms - c->asked_ms > COPIES_ANSWER_MS) /* others wait for its place */
+    if (c->stream && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* others wait for its place */
         bus_fail(c->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
     if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
     if (!c->on) return;                                        /* it may be on its way to another */
@@ -231,12 +231,12 @@ static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
     snprintf(c->holder, sizeof c->holder, "%s", c->on->name);
     const struct node *to = state_node(&s->state, c->to);
     bool lost = !to || !to->up || to == c->on;
-    if (c->state == KEPT && (lost || now_ms - c->since_ms > COPIES_SURE_MS))
+    if (c->state == KEPT && (lost || now_ms - c->since_ms > IMAGE_COPIES_VERIFY_MS))
         become(c, WANTED, now_ms);
     if (c->state == WANTED && !c->stream && now_ms >= c->since_ms) ask(c, s);
 }
 
-static void look(struct copies *c, int64_t now_ms) {
+static void look(struct image_copies *c, int64_t now_ms) {
     struct sched *s = c->sched;
     struct map files = {0};
     void *row;
@@ -252,7 +252,7 @@ static void look(struct copies *c, int64_t now_ms) {
 
 static void on_time(uv_timer_t *t);
 
-static void look_after(struct copies *c, int64_t pause_ms) {
+static void look_after(struct image_copies *c, int64_t pause_ms) {
     int64_t now_ms = clock_mono_ms();
     bool leads = c->sched->ready && map_len(&c->sched->state.nodes) > 1;
     if (c->closing) return;
@@ -263,16 +263,16 @@ static void look_after(struct copies *c, int64_t pause_ms) {
         look(c, now_ms);
     }
     if (leads && !uv_is_active((uv_handle_t *) &c->timer))
-        (void) uv_timer_start(&c->timer, on_time, COPIES_LOOK_MS,
-                              COPIES_LOOK_MS); /* has a callback */
+        (void) uv_timer_start(&c->timer, on_time, IMAGE_COPIES_SCAN_MS,
+                              IMAGE_COPIES_SCAN_MS); /* has a callback */
 }
 
 static void on_time(uv_timer_t *t) {
-    copies_look(container_of(t, struct copies, timer));
+    image_copies_scan(container_of(t, struct image_copies, timer));
 }
 
-void copies_look(struct copies *c) {
-    look_after(c, COPIES_LOOK_MS);
+void image_copies_scan(struct image_copies *c) {
+    look_after(c, IMAGE_COPIES_SCAN_MS);
 }
 
 /* ---- */
@@ -288,9 +288,9 @@ static bool runs_beside(const struct service *svc, const char *digest, const cha
     return false;
 }
 
-bool copies_lack(struct copies *c, const struct service *svc, const char *digest,
-                 char text[static ERR_TEXT_MAX]) {
-    look_after(c, COPIES_ASKED_MS);
+bool image_copies_lack(struct image_copies *c, const struct service *svc, const char *digest,
+                       char text[static ERR_TEXT_MAX]) {
+    look_after(c, IMAGE_COPIES_STATUS_MS);
     const struct copy *row = map_get(&c->rows, digest);
     if (!row || !row->on || row->state == KEPT || who_had_it(row, c->sched) ||
         runs_beside(svc, digest, row->holder))
@@ -307,22 +307,22 @@ bool copies_lack(struct copies *c, const struct service *svc, const char *digest
     return true;
 }
 
-bool copies_asked(const struct copies *c, const char *digest, const char *node) {
+bool image_copies_pending(const struct image_copies *c, const char *digest, const char *node) {
     const struct copy *row = map_get(&c->rows, digest);
     return row && row->state == ASKED && str_eq(row->to, node);
 }
 
-void copies_init(struct copies *c, struct sched *s) {
-    *c = (struct copies){.sched = s};
+void image_copies_init(struct image_copies *c, struct sched *s) {
+    *c = (struct image_copies){.sched = s};
     uv_timer_init(s->loop, &c->timer);
 }
 
-void copies_close(struct copies *c) {
+void image_copies_close(struct image_copies *c) {
     c->closing = true;
     drop_all(c);
     uv_close((uv_handle_t *) &c->timer, NULL);
 }
 
-void copies_fini(struct copies *c) {
+void image_copies_fini(struct image_copies *c) {
     map_fini(&c->rows);
 }

@@ -54,13 +54,13 @@ static void keep(struct sched *s, const char *full, const char *digest, const ch
 }
 
 static void tell(struct sched *s, const char *kind, const char *name, const char *digest) {
-    events_tell(s->events, kind, sched_now_ms(s), "", name, digest);
+    events_emit(s->events, kind, sched_now_ms(s), "", name, digest);
     sched__soon(s);
 }
 
 /* A plain node would name the digest of anybody's image: the tenant could run it there, and it would be sent it. */
 static void note_given(struct sched *s, const char *tenant, const char *digest, const char *node) {
-    if (route_trusts(s, node)) image_given_note(s, tenant, digest);
+    if (forward_is_trusted(s, node)) image_access_grant(s, tenant, digest);
 }
 
 struct arrival {
@@ -82,8 +82,8 @@ static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, con
          : m->n_names ? m->names[0]
                       : m->digest,
          m->digest);
-    if (!file && !w->full && !route_trusts(w->sched, node)) return; /* pulled by its digest */
-    size_t left = w->full ? 1 : route_trusts(w->sched, node) ? SIZE_MAX : PLAIN_NAMES_MAX;
+    if (!file && !w->full && !forward_is_trusted(w->sched, node)) return; /* pulled by its digest */
+    size_t left = w->full ? 1 : forward_is_trusted(w->sched, node) ? SIZE_MAX : PLAIN_NAMES_MAX;
     for (size_t i = 0; left && i < m->n_names; i++) {
         auto_free char *full = full_name(m->names[i]);
         if (!full || (w->full && !str_eq(full, w->full))) continue;
@@ -125,7 +125,7 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const char *node
     }
     *w = (struct arrival){.sched = s, .method = method, .full = *name ? full_name(name) : NULL};
     snprintf(w->tenant, sizeof w->tenant, "%s", tenant);
-    route_overheard(s, stream, node, method, req, on_heard, w);
+    forward_observed(s, stream, node, method, req, on_heard, w);
 }
 
 void image_names_import(struct sched *s, struct bus_stream *stream,
@@ -141,12 +141,12 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
     pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant);
 }
 
-void image_names_ask_registry(struct sched *s, struct bus_stream *stream,
-                              const Orlop__ImageRef *r) {
+void image_names_query_registry(struct sched *s, struct bus_stream *stream,
+                                const Orlop__ImageRef *r) {
     if (*r->tenant)
         pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, "", r->tenant);
     else
-        route_one(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
+        forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }
 
 void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
@@ -165,7 +165,7 @@ static bool may_unname(const struct sched *s, const ProtobufCMessage *req, const
     const Orlop__ImageName *was = images_find(&s->state, full);
     if (was && str_eq(was->node, node)) return true;
     if (was && agents_conn(s->agents, was->node)) return false;
-    if (route_trusts(s, node)) return true;
+    if (forward_is_trusted(s, node)) return true;
     if (req->descriptor != &orlop__image_ref__descriptor) return false;
     auto_free char *asked = full_name(((const Orlop__ImageRef *) (const void *) req)->name);
     return asked && str_eq(asked, full);
@@ -182,7 +182,7 @@ void image_names_removed(struct sched *s, const ProtobufCMessage *req, const Pro
         keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
         (void) !map_set(&done, full, s); /* without memory the log may have it twice */
     }
-    for (size_t i = 0; route_trusts(s, node) && i < m->n_deleted; i++)
+    for (size_t i = 0; forward_is_trusted(s, node) && i < m->n_deleted; i++)
         tell(s, "image.deleted", m->deleted[i], m->deleted[i]);
     map_fini(&done);
 }
@@ -213,7 +213,7 @@ int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *s
     int r = 0;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = m->images[i];
-        if (x->n_nodes && route_trusts(s, x->nodes[0]))
+        if (x->n_nodes && forward_is_trusted(s, x->nodes[0]))
             x->disputed = false; /* the row is that one's */
         r = map_set(&by_digest, x->digest, x);
     }
@@ -277,7 +277,7 @@ bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
                             const ProtobufCMessage *one, const char *node) {
     const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
     const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
-    return route_trusts(s, node) || means(s, name, got) || is_id_of(name, got);
+    return forward_is_trusted(s, node) || means(s, name, got) || is_id_of(name, got);
 }
 
 /* A plain node that was taken over would say that it has whatever is asked for, and all others would run that. */
@@ -285,7 +285,7 @@ static bool is_meant(const struct sched *s, const ProtobufCMessage *req,
                      const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
-    return route_trusts(s, node) || means(s, r->name, got);
+    return forward_is_trusted(s, node) || means(s, r->name, got);
 }
 
 bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
@@ -302,8 +302,8 @@ bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage
                                    const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     if (!image_names_is_not_denied(s, req, one, node)) return false;
-    return route_trusts(s, node) || r->without_values || !image_names_is_known(s, r->name) ||
-           image_proof_holds((const void *) one);
+    return forward_is_trusted(s, node) || r->without_values || !image_names_is_known(s, r->name) ||
+           image_verify_config((const void *) one);
 }
 
 /* A request that waits for another one. */
@@ -312,7 +312,7 @@ struct waiting {
     struct arena arena;
     uint32_t method;
     ProtobufCMessage *req;
-    const struct route_kind *kind;
+    const struct fanout_ops *kind;
     Orlop__ImageName *name; /* given before; NULL: none is */
 };
 
@@ -324,7 +324,7 @@ static void waiting_free(struct waiting *w) {
 
 /* NULL: STREAM was told why. */
 static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, uint32_t method,
-                                   const ProtobufCMessage *req, const struct route_kind *kind,
+                                   const ProtobufCMessage *req, const struct fanout_ops *kind,
                                    const Orlop__ImageName *name) {
     struct waiting *w = mem_zalloc(sizeof *w);
     if (w) {
@@ -343,10 +343,10 @@ static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, u
 static bool tells_password(const struct waiting *w, const char *node) {
     const Orlop__ImagePushRequest *r = (const void *) w->req;
     return w->method == ORLOP__METHOD__IMAGE_PUSH && r->login && node &&
-           !route_trusts(w->sched, node);
+           !forward_is_trusted(w->sched, node);
 }
 
-static void on_found(void *ctx, struct bus_stream *stream, const struct route_result *found) {
+static void on_found(void *ctx, struct bus_stream *stream, const struct fanout_result *found) {
     struct waiting *w = ctx;
     const char *node = found->node;
     if (stream && tells_password(w, node))
@@ -354,37 +354,37 @@ static void on_found(void *ctx, struct bus_stream *stream, const struct route_re
                  "the image is only on worker node %s, which is not trusted with your registry "
                  "credentials; copy it here with 'orlop image save' and 'orlop image import'",
                  node);
-    else if (stream && node && w->kind && !route_trusts(w->sched, node))
+    else if (stream && node && w->kind && !forward_is_trusted(w->sched, node))
         w->kind->plain(w->sched, stream, node, w->req);
     else if (stream)
-        route_one(w->sched, stream, node ? node : "", w->method, w->req);
+        forward_to_node(w->sched, stream, node ? node : "", w->method, w->req);
     waiting_free(w);
 }
 
-static const struct route_kind has_it = {
+static const struct fanout_ops has_it = {
     .answer = &orlop__image_info__descriptor, .first = true, .counts = image_names_is_not_denied};
 
 /* NODE: to be asked first. */
 static void ask(struct sched *s, struct bus_stream *stream, const char *node, const char *name,
-                uint32_t method, const ProtobufCMessage *req, const struct route_kind *kind) {
+                uint32_t method, const ProtobufCMessage *req, const struct fanout_ops *kind) {
     if (kind && !kind->plain) {
-        route_all_from(s, stream, node, method, req, kind);
+        fanout_all_from(s, stream, node, method, req, kind);
         return;
     }
     struct waiting *w = waiting_new(s, stream, method, req, kind, NULL);
     Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
     who.name = (char *) (uintptr_t) name;
     if (w)
-        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found,
-                     w);
+        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found, w);
 }
 
 /* Anybody can say that it has the image: a plain node does not become the name's giver by that. */
-static void on_named(void *ctx, struct bus_stream *stream, const struct route_result *named) {
+static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *named) {
     struct waiting *w = ctx;
     const char *node = named->node;
     const Orlop__ImageName *m = w->name;
-    if (node && route_trusts(w->sched, node)) keep(w->sched, m->name, m->digest, node, m->origin);
+    if (node && forward_is_trusted(w->sched, node))
+        keep(w->sched, m->name, m->digest, node, m->origin);
     if (stream) ask(w->sched, stream, node, m->name, w->method, w->req, w->kind);
     waiting_free(w);
 }
@@ -392,15 +392,16 @@ static void on_named(void *ctx, struct bus_stream *stream, const struct route_re
 /* Who has the image gives it the name; then REQ goes on. */
 static void name_before(struct sched *s, struct bus_stream *stream, const Orlop__ImageName *name,
                         uint32_t method, const ProtobufCMessage *req,
-                        const struct route_kind *kind) {
-    static const struct route_kind all = {.answer = &orlop__empty__descriptor};
+                        const struct fanout_ops *kind) {
+    static const struct fanout_ops all = {.answer = &orlop__empty__descriptor};
     struct waiting *w = waiting_new(s, stream, method, req, kind, name);
     if (w)
-        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
+        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
 }
 
-void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,
-                     const ProtobufCMessage *req, const struct route_kind *kind) {
+void image_names_request(struct sched *s, struct bus_stream *stream, const char *name,
+                         uint32_t method, const ProtobufCMessage *req,
+                         const struct fanout_ops *kind) {
     auto_free char *full = full_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
     if (m && image_names_is_orphan(s, m))
@@ -432,7 +433,7 @@ static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufC
     answer.remote = true;
     answer.lost_on = m->node;
     answer.origin = m->origin;
-    bus_answer_pb(stream, &answer.base);
+    bus_respond_pb(stream, &answer.base);
     return true;
 }
 
@@ -444,13 +445,13 @@ static void learn(struct sched *s, const ProtobufCMessage *req, const ProtobufCM
     const Orlop__ImageRef *r = (const void *) req;
     if (*r->tenant) note_given(s, r->tenant, m->digest, node);
     auto_free char *full = *r->tenant ? NULL : full_name(r->name);
-    if (full && m->origin && route_trusts(s, node) && !images_find(&s->state, full))
+    if (full && m->origin && forward_is_trusted(s, node) && !images_find(&s->state, full))
         keep(s, full, m->digest, node, m->origin);
 }
 
 static bool ask_apps(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                      const struct err *why) {
-    static const struct route_kind again = {.answer = &orlop__image_info__descriptor,
+    static const struct fanout_ops again = {.answer = &orlop__image_info__descriptor,
                                             .first = true,
                                             .counts = is_meant,
                                             .nobody = say_lost};
@@ -468,7 +469,7 @@ static bool ask_apps(struct sched *s, struct bus_stream *stream, const ProtobufC
     return true;
 }
 
-static const struct route_kind last_attempt = {.answer = &orlop__image_info__descriptor,
+static const struct fanout_ops last_attempt = {.answer = &orlop__image_info__descriptor,
                                                .first = true,
                                                .counts = is_meant,
                                                .done = learn,
@@ -490,11 +491,11 @@ static bool on_unresolved(struct sched *s, struct bus_stream *stream, const Prot
 }
 
 void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
-    static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
                                            .counts = is_meant,
                                            .done = learn,
                                            .nobody = on_unresolved};
     if (!resolve_orphan(s, stream, r))
-        image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
+        image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
 }

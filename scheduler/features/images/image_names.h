@@ -7,11 +7,13 @@
 #include "scheduler/fanout/fanout.h"
 
 /* Sends REQ about the image NAME. With a NULL KIND, one node that has the image responds. */
-void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,
-                     const ProtobufCMessage *req, const struct route_kind *kind);
+void image_names_request(struct sched *s, struct bus_stream *stream, const char *name,
+                         uint32_t method, const ProtobufCMessage *req,
+                         const struct fanout_ops *kind);
 void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r);
 /* Resolves R's name at the registry, through a single node. */
-void image_names_ask_registry(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r);
+void image_names_query_registry(struct sched *s, struct bus_stream *stream,
+                                const Orlop__ImageRef *r);
 
 /* Forward to the requested node ("": the client's), and record the resulting names. */
 void image_names_import(struct sched *s, struct bus_stream *stream,

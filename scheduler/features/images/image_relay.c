@@ -19,9 +19,9 @@ struct search {
     struct list link; /* cluster->searches */
     struct sched *sched;
     struct bus_stream *stream; /* who asked */
-    struct find *find;
+    struct image_search *find;
     char node[CERT_NAME_MAX + 1]; /* who asked; "": on this machine */
-    char digest[FIND_DIGEST_MAX];
+    char digest[IMAGE_SEARCH_DIGEST_MAX];
 };
 
 static const struct bus_stream_ops nobody = {0};
@@ -51,7 +51,8 @@ static struct bus_conn *runs_somewhere(const struct sched *s, const char *digest
     void *value;
     for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING || !needs_task_has(t, digest))
+        if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING ||
+            !image_authz_task_uses(t, digest))
             continue;
         struct bus_conn *c = other_node(s, t->node->name, who);
         if (c) return c;
@@ -95,15 +96,15 @@ static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err)
     struct search *q = ctx;
     (void) stream;
     (void) err;
-    find_stop(q->find);
+    image_search_stop(q->find);
     search_free(q);
 }
 
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = on_gone};
-    static const struct find_ops find_ops = {on_found, on_over};
+    static const struct image_search_ops find_ops = {on_found, on_over};
     const Orlop__ImageRef *ref = (const void *) req;
-    if (!needs_image_there(s, bus_stream_conn(stream), ref->name)) {
+    if (!image_authz_peer(s, bus_stream_conn(stream), ref->name)) {
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
         return;
     }
@@ -113,12 +114,12 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
         return;
     }
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
-    if (*peer.name && count_searches(s, peer.name) >= FIND_OF_ONE_MAX) {
+    if (*peer.name && count_searches(s, peer.name) >= IMAGE_SEARCH_PER_NODE) {
         bus_fail(stream, -EAGAIN, "%d image searches are already in progress; retry",
-                 FIND_OF_ONE_MAX);
+                 IMAGE_SEARCH_PER_NODE);
         return;
     }
-    struct search *q = strlen(ref->name) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *q) : NULL;
+    struct search *q = strlen(ref->name) < IMAGE_SEARCH_DIGEST_MAX ? mem_zalloc(sizeof *q) : NULL;
     if (!q) {
         bus_fail(stream, -EINVAL, "invalid image digest");
         return;
@@ -128,7 +129,7 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
     memcpy(q->node, peer.name, sizeof q->node);
     list_add_tail(&s->cluster->searches, &q->link);
     snprintf(q->digest, sizeof q->digest, "%s", ref->name);
-    if (find_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
+    if (image_search_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
         fail(stream, q->digest);
         search_free(q);
         return;

@@ -19,7 +19,7 @@ struct saving {
     char *name; /* that is under way */
 };
 
-static const struct route_kind done = {.answer = &orlop__empty__descriptor};
+static const struct fanout_ops done = {.answer = &orlop__empty__descriptor};
 
 static void saving_free(struct saving *x) {
     if (x) arena_fini(&x->arena);
@@ -27,7 +27,7 @@ static void saving_free(struct saving *x) {
 }
 
 /* True: it is over, and X is freed. */
-static bool has_failed(struct saving *x, struct bus_stream *stream, const struct route_result *r) {
+static bool has_failed(struct saving *x, struct bus_stream *stream, const struct fanout_result *r) {
     if (stream && r->node) return false;
     if (stream)
         bus_fail(stream, r->err.code && r->err.code != -EBUSY ? r->err.code : -EAGAIN,
@@ -39,28 +39,28 @@ static bool has_failed(struct saving *x, struct bus_stream *stream, const struct
 
 static void go_on(struct saving *x, struct bus_stream *stream);
 
-static void on_named(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     if (!has_failed(ctx, stream, r)) go_on(ctx, stream);
 }
 
-static void on_fetched(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+static void on_fetched(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     struct saving *x = ctx;
     Orlop__ImageName name;
     if (has_failed(x, stream, r)) return;
     if (image_names_entry(x->sched, x->name, &x->arena, &name))
-        route_before(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base, &done,
-                     on_named, x);
+        fanout_then(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base, &done,
+                    on_named, x);
     else
         go_on(x, stream);
 }
 
-static void on_resolved(void *ctx, struct bus_stream *stream, const struct route_result *r) {
+static void on_resolved(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     struct saving *x = ctx;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     if (has_failed(x, stream, r)) return;
     const Orlop__ImageInfo *m = (const void *) r->answer;
     Orlop__ImageName name;
-    if (m->all_platforms && !route_trusts(x->sched, r->node) &&
+    if (m->all_platforms && !forward_is_trusted(x->sched, r->node) &&
         image_names_entry(x->sched, x->name, &x->arena, &name) && str_eq(name.node, r->node)) {
         bus_fail(stream, -ENOTSUP,
                  "only worker node %s has all platforms of %s; pull the image on a scheduler node",
@@ -69,8 +69,8 @@ static void on_resolved(void *ctx, struct bus_stream *stream, const struct route
         return;
     }
     ref.name = m->digest;
-    route_before(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &done,
-                 on_fetched, x);
+    fanout_then(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &done,
+                on_fetched, x);
 }
 
 /* X->next becomes the next name that the cluster knows. False: there is none. */
@@ -81,26 +81,26 @@ static bool find_known(struct saving *x) {
 }
 
 static void go_on(struct saving *x, struct bus_stream *stream) {
-    static const struct route_kind has_it = {.answer = &orlop__image_info__descriptor,
+    static const struct fanout_ops has_it = {.answer = &orlop__image_info__descriptor,
                                              .first = true,
                                              .counts = image_names_is_not_denied};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     if (!find_known(x)) {
-        route_one(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_SAVE, &x->request->base);
+        forward_to_node(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_SAVE, &x->request->base);
         saving_free(x);
         return;
     }
     ref.name = x->name = x->request->names[x->next++];
-    route_before(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &has_it,
-                 on_resolved, x);
+    fanout_then(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &has_it,
+                on_resolved, x);
 }
 
 void image_save_checked(struct sched *s, struct bus_stream *stream, const char *plain,
                         const ProtobufCMessage *req) {
     const Orlop__ImageSaveRequest *r = (const void *) req;
-    const char *trusted = route_trusted_node(s);
+    const char *trusted = forward_trusted_node(s);
     if (!find_known(&(struct saving){.sched = s, .request = r})) {
-        route_one(s, stream, plain, ORLOP__METHOD__IMAGE_SAVE, &r->base);
+        forward_to_node(s, stream, plain, ORLOP__METHOD__IMAGE_SAVE, &r->base);
         return;
     }
     if (!trusted) {

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-void holders_init(struct holders *h) {
+void image_sources_init(struct image_sources *h) {
     list_init(&h->all);
 }
 
@@ -16,11 +16,11 @@ static void free_if_gone(struct holder *h) {
     mem_free(h);
 }
 
-void holders_fini(struct holders *h) {
-    list_each_safe (it, &h->all) holders_drop(list_entry(it, struct holder, link));
+void image_sources_fini(struct image_sources *h) {
+    list_each_safe (it, &h->all) image_sources_drop(list_entry(it, struct holder, link));
 }
 
-struct holder *holders_add(struct holders *h, const char *node) {
+struct holder *image_sources_add(struct image_sources *h, const char *node) {
     list_each (it, &h->all) {
         struct holder *old = list_entry(it, struct holder, link);
         if (!str_eq(old->node, node)) continue;
@@ -34,12 +34,12 @@ struct holder *holders_add(struct holders *h, const char *node) {
     return new;
 }
 
-void holders_drop(struct holder *h) {
+void image_sources_drop(struct holder *h) {
     h->gone = true;
     free_if_gone(h);
 }
 
-size_t holders_count(const struct holders *h) {
+size_t image_sources_count(const struct image_sources *h) {
     size_t n = 0;
     list_each (it, &h->all) n += !list_entry(it, struct holder, link)->gone;
     return n;
@@ -54,35 +54,36 @@ void holder_unref(struct holder *h) {
     free_if_gone(h);
 }
 
-/* Nodes between H and one that has all of it; HOLDERS_CHAIN_MAX: too many, or NODE is among them. */
+/* Nodes between H and one that has all of it; IMAGE_SOURCES_CHAIN_MAX: too many, or NODE is among them. */
 static unsigned distance(const struct holder *h, const char *node) {
     unsigned n = 0;
-    for (; h && n < HOLDERS_CHAIN_MAX; h = h->from, n++)
-        if (str_eq(h->node, node)) return HOLDERS_CHAIN_MAX;
+    for (; h && n < IMAGE_SOURCES_CHAIN_MAX; h = h->from, n++)
+        if (str_eq(h->node, node)) return IMAGE_SOURCES_CHAIN_MAX;
     return n;
 }
 
 /* Who is reached by the scheduler alone comes last: its bytes pass through there. Before it who has failed, be it that
  * what he gives is something else. */
 static unsigned cost(const struct holder *h, const char *not_from, unsigned away) {
-    unsigned failed = h->failed < HOLDERS_FAILED_MAX ? h->failed : HOLDERS_FAILED_MAX - 1;
+    unsigned failed =
+        h->failed < IMAGE_SOURCES_FAILED_MAX ? h->failed : IMAGE_SOURCES_FAILED_MAX - 1;
     unsigned c = str_eq(h->node, not_from) * 2u + h->by_scheduler;
-    c = c * HOLDERS_FAILED_MAX + failed;
-    c = c * HOLDERS_GIVES_MAX + h->gives;
-    return c * HOLDERS_CHAIN_MAX + away;
+    c = c * IMAGE_SOURCES_FAILED_MAX + failed;
+    c = c * IMAGE_SOURCES_UPLOADS_MAX + h->gives;
+    return c * IMAGE_SOURCES_CHAIN_MAX + away;
 }
 
-struct holder *holders_choose(const struct holders *h, const char *node, const char *not_from,
-                              int64_t now_ms, bool *ret_busy) {
+struct holder *image_sources_choose(const struct image_sources *h, const char *node,
+                                    const char *not_from, int64_t now_ms, bool *ret_busy) {
     struct holder *best = NULL;
     unsigned least = 0;
     *ret_busy = false;
     list_each (it, &h->all) {
         struct holder *v = list_entry(it, struct holder, link);
         unsigned away = distance(v, node);
-        if (v->gone || away == HOLDERS_CHAIN_MAX) continue;
+        if (v->gone || away == IMAGE_SOURCES_CHAIN_MAX) continue;
         *ret_busy = true;
-        if (v->gives >= HOLDERS_GIVES_MAX || now_ms < v->not_before_ms) continue;
+        if (v->gives >= IMAGE_SOURCES_UPLOADS_MAX || now_ms < v->not_before_ms) continue;
         unsigned c = cost(v, not_from, away);
         if (best && c >= least) continue;
         best = v;

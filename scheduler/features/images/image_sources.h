@@ -11,16 +11,16 @@
 #include "proto/base/list.h"
 
 enum {
-    HOLDERS_NODE_MAX = 65,
-    HOLDERS_GIVES_MAX = 4,     /* at a time: AGENT_IMAGES_SENDINGS_MAX */
-    HOLDERS_CHAIN_MAX = 16,    /* maximum pipeline length */
-    HOLDERS_FAILED_MAX = 8,    /* cap on the failure count */
-    HOLDERS_REFUSED_MS = 1000, /* retry delay */
+    IMAGE_SOURCES_NODE_MAX = 65,
+    IMAGE_SOURCES_UPLOADS_MAX = 4,   /* at a time: AGENT_IMAGES_SENDINGS_MAX */
+    IMAGE_SOURCES_CHAIN_MAX = 16,    /* maximum pipeline length */
+    IMAGE_SOURCES_FAILED_MAX = 8,    /* cap on the failure count */
+    IMAGE_SOURCES_REFUSED_MS = 1000, /* retry delay */
 };
 
 struct holder {
     struct list link;
-    char node[HOLDERS_NODE_MAX];
+    char node[IMAGE_SOURCES_NODE_MAX];
     struct holder *from; /* its source; NULL: it has the whole image */
     unsigned gives;      /* active uploads */
     unsigned users;
@@ -30,23 +30,23 @@ struct holder {
     bool gone;             /* dropped, but still referenced */
 };
 
-struct holders {
+struct image_sources {
     struct list all;
 };
 
-void holders_init(struct holders *h);
-void holders_fini(struct holders *h);
+void image_sources_init(struct image_sources *h);
+void image_sources_fini(struct image_sources *h);
 /* Adds NODE, or returns its existing entry. NULL: out of memory. */
-struct holder *holders_add(struct holders *h, const char *node);
+struct holder *image_sources_add(struct image_sources *h, const char *node);
 /* Records that the node does not have the image. */
-void holders_drop(struct holder *h);
+void image_sources_drop(struct holder *h);
 void holder_ref(struct holder *h);
 void holder_unref(struct holder *h);
-size_t holders_count(const struct holders *h); /* including nodes still receiving */
+size_t image_sources_count(const struct image_sources *h); /* including nodes still receiving */
 
 /* Selects NODE's source by fewest failures, fewest uploads, then shortest pipeline. Avoids cycles, and uses NOT_FROM
  * only as a last resort. NULL: there is none, or (*ret_busy) all are busy. */
-struct holder *holders_choose(const struct holders *h, const char *node, const char *not_from,
-                              int64_t now_ms, bool *ret_busy);
+struct holder *image_sources_choose(const struct image_sources *h, const char *node,
+                                    const char *not_from, int64_t now_ms, bool *ret_busy);
 
 #endif

@@ -45,7 +45,7 @@ static bool names_config(struct text json, const char *digest) {
     return false;
 }
 
-bool image_proof_holds(const Orlop__ImageInfo *m) {
+bool image_verify_config(const Orlop__ImageInfo *m) {
     char digest[DIGEST_MAX];
     const struct text manifest = {m->manifest.data, m->manifest.len};
     return digest_of(manifest.p, manifest.n, digest) && strcmp(digest, m->digest) == 0 &&

@@ -8,6 +8,6 @@
 #include "api.pb-c.h"
 
 /* M's manifest has M's digest, and names M's config_json as its config. */
-bool image_proof_holds(const Orlop__ImageInfo *m);
+bool image_verify_config(const Orlop__ImageInfo *m);
 
 #endif

@@ -38,7 +38,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     mem_free(ctx);
 }
 
-void collect_on_node(struct sched *s, const char *node) {
+void node_gc_start(struct sched *s, const char *node) {
     static const struct bus_stream_ops ops = {.data = on_response, .closed = on_closed};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct bus_conn *conn = agents_conn(s->agents, node);

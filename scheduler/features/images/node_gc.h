@@ -8,6 +8,6 @@
 #include "scheduler/core/sched.h"
 
 /* Best effort: the caller repeats it while the disk stays nearly full. */
-void collect_on_node(struct sched *s, const char *node);
+void node_gc_start(struct sched *s, const char *node);
 
 #endif

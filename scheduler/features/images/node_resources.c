@@ -203,12 +203,12 @@ void api__image_import(struct sched *s, struct bus_stream *stream, const Protobu
 }
 
 void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_list_answer__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
                                            .sift = sift_images,
                                            .finish = finish_images,
                                            .mark = mark_images};
-    route_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
+    fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
 }
 
 static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
@@ -217,13 +217,13 @@ static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
 }
 
 void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
                                            .counts = image_names_inspection_counts,
                                            .narrow = drop_manifest};
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
     r.with_manifest = map_len(&s->state.nodes) > 1 && !r.without_values;
-    image_names_ask(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base, &kind);
+    image_names_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base, &kind);
 }
 
 void api__image_pull(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -234,10 +234,10 @@ void api__image_resolve(struct sched *s, struct bus_stream *stream, const Protob
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
     const char *at = strchr(r.name, '@');
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
-    r.imported = *r.tenant && !(at && image_given_has(s, r.tenant, at + 1));
+    r.imported = *r.tenant && !(at && image_access_has(s, r.tenant, at + 1));
     if (*r.tenant && r.ask != ORLOP__IMAGE_REF__ASK__NEVER) r.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (r.ask != ORLOP__IMAGE_REF__ASK__NEVER) {
-        image_names_ask_registry(s, stream, &r);
+        image_names_query_registry(s, stream, &r);
         return;
     }
     r.login = NULL; /* all nodes are asked, and no registry */
@@ -245,35 +245,35 @@ void api__image_resolve(struct sched *s, struct bus_stream *stream, const Protob
 }
 
 void api__image_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_remove_answer__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_removed,
                                            .done = image_names_removed};
     const Orlop__ImageRef *r = (const void *) req;
-    image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
+    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
 }
 
 void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_tag_answer__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_tag_answer__descriptor,
                                            .counts = image_names_tag_counts,
                                            .done = image_names_tagged};
     const Orlop__ImageTagRequest *r = (const void *) req;
-    image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);
+    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);
 }
 
 void api__image_save(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.plain = image_save_checked};
+    static const struct fanout_ops kind = {.plain = image_save_checked};
     const Orlop__ImageSaveRequest *r = (const void *) req;
-    image_names_ask(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req,
-                    &kind);
+    image_names_request(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req,
+                        &kind);
 }
 
 void api__image_push(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ImagePushRequest *r = (const void *) req;
-    image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_PUSH, req, NULL);
+    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_PUSH, req, NULL);
 }
 
 void api__registry_login(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    route_one(s, stream, "", ORLOP__METHOD__REGISTRY_LOGIN, req);
+    forward_to_node(s, stream, "", ORLOP__METHOD__REGISTRY_LOGIN, req);
 }
 
 static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into,
@@ -310,9 +310,9 @@ static int mark_usage(const struct sched *s, ProtobufCMessage *sum) {
 }
 
 void api__image_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {
+    static const struct fanout_ops kind = {
         .answer = &orlop__image_usage_answer__descriptor, .merge = merge_usage, .mark = mark_usage};
-    route_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
+    fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
 }
 
 /* Their names went with a machine, and may come back with it. */
@@ -338,7 +338,7 @@ int api__images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePrun
 }
 
 void api__image_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_remove_answer__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_removed,
                                            .done = image_names_removed};
     Orlop__ImagePruneRequest q = *(const Orlop__ImagePruneRequest *) (const void *) req;
@@ -347,7 +347,7 @@ void api__image_prune(struct sched *s, struct bus_stream *stream, const Protobuf
     if (api__images_to_keep(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
-        route_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);
+        fanout_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);
     arena_fini(&a);
 }
 
@@ -393,7 +393,7 @@ static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
 }
 
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__task_usage_answer__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__task_usage_answer__descriptor,
                                            .merge = merge_usage_of_tasks,
                                            .sift = sift_usage};
     const Orlop__TaskUsageRequest *r = (const void *) req;
@@ -401,7 +401,7 @@ void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufC
         bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
         return;
     }
-    route_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
+    fanout_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
@@ -446,7 +446,7 @@ static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *in
 }
 
 static void tell_volume(struct sched *s, const char *kind, const char *name) {
-    events_tell(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
+    events_emit(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
     sched__soon(s);
 }
 
@@ -454,20 +454,21 @@ static void created(struct sched *s, const ProtobufCMessage *req, const Protobuf
                     const char *node) {
     (void) one;
     const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
-    if (!stay_node(&s->state, name)) tell_volume(s, "volume.created", name);
+    if (!locality_node(&s->state, name)) tell_volume(s, "volume.created", name);
     note_home(s, name, node);
 }
 
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {
+    static const struct fanout_ops kind = {
         .answer = &orlop__volume_info__descriptor, .first = true, .done = created};
     const Orlop__VolumeCreateRequest *r = (const void *) req;
-    const char *home = stay_node(&s->state, r->name);
+    const char *home = locality_node(&s->state, r->name);
     struct err why = {0};
-    if (stay_check_volume(&s->state, r->name, &why) < 0) /* Docker's Compose makes what it misses */
+    if (locality_check_volume(&s->state, r->name, &why) <
+        0) /* Docker's Compose makes what it misses */
         bus_fail(stream, why.code, "%s", why.text);
     else
-        route_some(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
+        fanout_one(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
                    &kind);
 }
 
@@ -483,7 +484,7 @@ static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
     const Orlop__VolumeListRequest *r = (const void *) req;
     Orlop__VolumeListAnswer *m = (void *) one;
     for (size_t i = 0; r->without_values && i < m->n_volumes; i++)
-        blank_options(m->volumes[i]->options, m->volumes[i]->n_options);
+        redact_options(m->volumes[i]->options, m->volumes[i]->n_options);
     if (*r->of_app) keep_volumes_of(r->of_app, m);
     if (!*r->tenant) return;
     char own[TENANT_FULL_MAX];
@@ -502,7 +503,7 @@ static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
 }
 
 void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind all = {.answer = &orlop__volume_list_answer__descriptor,
+    static const struct fanout_ops all = {.answer = &orlop__volume_list_answer__descriptor,
                                           .merge = merge_volumes,
                                           .sift = sift_volumes},
                                    some = {.answer = &orlop__volume_list_answer__descriptor,
@@ -511,11 +512,12 @@ void api__volume_list(struct sched *s, struct bus_stream *stream, const Protobuf
                                            .narrow = narrow_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
     bool narrow = *r->tenant || r->without_values || *r->of_app;
-    route_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
+    fanout_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
 }
 
 static bool names_lost(const struct state *s, const Orlop__VolumeRef *r) {
-    return stay_is_lost(s, r->name) && (!*r->node || str_eq(r->node, stay_node(s, r->name)));
+    return locality_is_lost(s, r->name) &&
+           (!*r->node || str_eq(r->node, locality_node(s, r->name)));
 }
 
 struct giving_up {
@@ -542,9 +544,9 @@ static void on_given_up(void *ctx, int status, uint64_t idx) {
     if (!g->stream)
         mem_free(g);
     else if (status < 0)
-        bus_fail(g->stream, -EAGAIN, UNSURE_TEXT);
+        bus_fail(g->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
     else
-        bus_answer_pb(g->stream, &empty.base);
+        bus_respond_pb(g->stream, &empty.base);
 }
 
 /* Of a volume that is lost, the log has all that is left. */
@@ -571,21 +573,22 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
                     const char *node) {
     (void) one;
     const Orlop__VolumeRef *r = (const void *) req;
-    const char *home = stay_node(&s->state, r->name);
-    char copy[STAY_COPY_MAX];
+    const char *home = locality_node(&s->state, r->name);
+    char copy[LOCALITY_COPY_MAX];
     tell_volume(s, "volume.removed", r->name);
     if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
-    if (stay_node(&s->state, stay_copy(r->name, node, copy))) note_home(s, copy, "");
+    if (locality_node(&s->state, locality_copy_key(r->name, node, copy))) note_home(s, copy, "");
 }
 
 /* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
  * volume would count for its tenant for ever. */
 static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
     const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
-    const char *home = stay_node(&s->state, name);
-    char copy[STAY_COPY_MAX];
-    if (stay_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
-    return (home && str_eq(home, node)) || stay_node(&s->state, stay_copy(name, node, copy));
+    const char *home = locality_node(&s->state, name);
+    char copy[LOCALITY_COPY_MAX];
+    if (locality_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
+    return (home && str_eq(home, node)) ||
+           locality_node(&s->state, locality_copy_key(name, node, copy));
 }
 
 /* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
@@ -600,13 +603,13 @@ static const struct node *node_using(const struct state *s, const char *volume) 
 
 /* The node that has the volume, if it is down. The others would report that there is no such volume. */
 static const struct node *unreachable_home(const struct state *s, const Orlop__VolumeRef *r) {
-    const char *home = *r->node || stay_is_lost(s, r->name) ? NULL : stay_node(s, r->name);
+    const char *home = *r->node || locality_is_lost(s, r->name) ? NULL : locality_node(s, r->name);
     const struct node *n = home ? state_node(s, home) : NULL;
     return n && !n->up ? n : NULL;
 }
 
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__empty__descriptor,
+    static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
                                            .done = removed,
                                            .lacks = was_never_made,
                                            .nobody = give_up};
@@ -633,7 +636,7 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
                  "another node",
                  tenant_bare(r.name), busy->name);
     else if (*r.node)
-        route_some(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
+        fanout_one(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
     else
-        route_all(s, stream, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
+        fanout_all(s, stream, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
 }

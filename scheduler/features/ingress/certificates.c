@@ -72,7 +72,7 @@ static void take_result(struct certificate_order *o, Orlop__EntryCertificate *e)
     str_make_printable(got->refusal, "");
     e->refusal = got->refusal;
     if (*got->refusal) return;
-    int r = site_read(got->pem, strlen(got->pem), o->asked.host, &t, NULL, &err);
+    int r = route_cert_read(got->pem, strlen(got->pem), o->asked.host, &t, NULL, &err);
     /* One that is to be renewed at once would be ordered without end. */
     if (!r && (t.from_s < 0 || t.from_s > t.until_s ||
                t.until_s - (t.until_s - t.from_s) / 3 <= clock_unix_ms() / 1000))
@@ -100,7 +100,7 @@ static void finish_order(struct certificates *c, const char *fault) {
     else
         log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e.host);
     /* A refusal of what people have changed meanwhile would keep the next try waiting. */
-    if (e.pem.len || o->ver == routing_ver(&c->sched->state))
+    if (e.pem.len || o->ver == ingress_ver(&c->sched->state))
         c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CERTIFICATE, &e,
                                          certificate_proposed, c) == 0;
     end_order(c);
@@ -118,13 +118,13 @@ static void look_at_order(struct certificates *c) {
 }
 
 static void begin_order(struct certificates *c, const char *host) {
-    const Orlop__StoredRouting *m = routing_settings(&c->sched->state);
+    const Orlop__StoredRouting *m = ingress_settings(&c->sched->state);
     struct certificate_order *o = c->order = mem_zalloc(sizeof *o);
     struct err err = {0};
     if (!o) return;
     struct acme_order *q = &o->asked;
     o->control = -1;
-    o->ver = routing_ver(&c->sched->state);
+    o->ver = ingress_ver(&c->sched->state);
     o->deadline_ms = clock_mono_ms() + ACME_ORDER_MS;
     snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);
     snprintf(q->root, sizeof q->root, "%s", m->routing->acme_root);
@@ -136,12 +136,12 @@ static void begin_order(struct certificates *c, const char *host) {
 
 /* The server's question may come to any of them. One that has a fault, or is down, is not waited for. */
 static bool proxies_can_answer(const struct sched *s) {
-    const Orlop__Routing *r = routing_settings(&s->state)->routing;
+    const Orlop__Routing *r = ingress_settings(&s->state)->routing;
     bool any = false;
     for (size_t i = 0; i < r->n_nodes; i++) {
         const struct node *n = state_node(&s->state, r->nodes[i]);
         const struct agents_proxy *p = n && n->up ? agents_proxy_of(s->agents, n->name) : NULL;
-        bool knows = p && p->idx >= routing_ver(&s->state);
+        bool knows = p && p->idx >= ingress_ver(&s->state);
         if (p && !knows && !*p->fault && n->inventory->rules >= RULES_ROUTES) return false;
         any |= knows;
     }
@@ -155,7 +155,7 @@ static void on_certificates_look(uv_timer_t *t) {
     if (c->order) {
         look_at_order(c);
     } else if (s->ready && !c->proposing && proxies_can_answer(s)) {
-        const char *host = routing_next_due(&s->state, clock_unix_ms(), c->turn);
+        const char *host = ingress_next_due(&s->state, clock_unix_ms(), c->turn);
         if (host) begin_order(c, host);
     }
     uint64_t ms = c->order || c->proposing ? CERTIFICATES_BUSY_MS : CERTIFICATES_LOOK_MS;

@@ -16,7 +16,7 @@ struct certificates {
     uv_timer_t timer;
     struct certificate_order *order; /* NULL: none in progress */
     bool proposing;
-    char turn[TENANT_NAME_MAX]; /* of routing_next_due */
+    char turn[TENANT_NAME_MAX]; /* of ingress_next_due */
 };
 
 void certificates_start(struct certificates *c, struct sched *s);

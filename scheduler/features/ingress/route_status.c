@@ -32,13 +32,13 @@ static const char *proxy_trouble(struct describe *d, const char *node) {
     if (n->inventory->rules < RULES_ROUTES) return "its Orlop version is too old for routes";
     if (p && *p->fault) return p->fault;
     if (!p || !p->idx) return "it has not started yet";
-    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    const Orlop__Routing *r = ingress_settings(d->s)->routing;
     const char *closed = describe_closed_port(d, node, r->http_port);
     return closed ? closed : describe_closed_port(d, node, r->https_port);
 }
 
 static bool some_proxy_serves(const struct describe *d) {
-    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    const Orlop__Routing *r = ingress_settings(d->s)->routing;
     for (size_t i = 0; i < r->n_nodes; i++) {
         const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, r->nodes[i]) : NULL;
         const struct node *n = state_node(d->s, r->nodes[i]);
@@ -63,7 +63,7 @@ static char *given_trouble(struct describe *d, const struct service *svc, Orlop_
     struct err why = {0};
     int64_t now_s = clock_unix_ms() / 1000;
     const Orlop__Content *c = spec_secret(svc->app->spec, m->route->certificate);
-    if (!c || site_look(c->data.data, c->data.len, m->route->host, &t, &why) < 0)
+    if (!c || route_cert_inspect(c->data.data, c->data.len, m->route->host, &t, &why) < 0)
         return describe_printf(d, "its certificate cannot be read: %s", why.text);
     m->expires_unix_s = t.until_s;
     if (t.from_s > now_s)
@@ -77,7 +77,7 @@ static char *given_trouble(struct describe *d, const struct service *svc, Orlop_
 
 static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
     char at[ROUTE_MOMENT_MAX], next[ROUTE_MOMENT_MAX];
-    const Orlop__StoredCertificate *c = routing_certificate(d->s, m->route->host);
+    const Orlop__StoredCertificate *c = ingress_certificate(d->s, m->route->host);
     bool has = c && c->last->pem.len;
     if (has) m->expires_unix_s = c->last->until_unix_s;
     bool valid = m->expires_unix_s > clock_unix_ms() / 1000;
@@ -86,7 +86,7 @@ static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
              : describe_printf(d, "its certificate %s %s", valid ? "expires" : "has expired",
                                moment_text(m->expires_unix_s, at));
     if (!how) return NULL;
-    if (!*routing_settings(d->s)->routing->acme_server)
+    if (!*ingress_settings(d->s)->routing->acme_server)
         return describe_printf(d,
                                "%s, and no ACME server is configured; run `orlop route set --acme "
                                "letsencrypt`, or set the route's `certificate`",
@@ -96,7 +96,7 @@ static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
                                "%s, and the last ACME order failed: %s; next attempt at %s, or run "
                                "`orlop route retry`",
                                how, c->last->refusal,
-                               moment_text(routing_due_ms(d->s, m->route->host) / 1000, next));
+                               moment_text(ingress_due_ms(d->s, m->route->host) / 1000, next));
     return valid ? NULL : describe_printf(d, "%s: requesting one from the ACME server", how);
 }
 
@@ -115,10 +115,10 @@ static uint32_t count_serving(const struct service *svc) {
 /* NULL: all that get requests listen on PORT, or may still come to. */
 static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
     const struct serving v = serving_of(svc, NULL);
-    char text[TOLD_TEXT_MAX];
+    char text[TASK_REPORT_TEXT_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (told_silent_on(t, port, d->now_ms, text) && gets_requests(&v, t))
+        if (task_report_closed_port(t, port, d->now_ms, text) && gets_requests(&v, t))
             return describe_printf(d, "%s", text);
     }
     return NULL;
@@ -138,7 +138,7 @@ static char *route_trouble(struct describe *d, const struct service *svc, const 
     const char *tenant = svc->app->spec->app->tenant;
     if (!routes_is_allowed(d->s, tenant, r->host))
         return describe_printf(d, "tenant %s may no longer use that host name", tenant);
-    if (!routing_settings(d->s)->routing->n_nodes)
+    if (!ingress_settings(d->s)->routing->n_nodes)
         return describe_printf(d,
                                "no node serves routes: `orlop route set --node NAME` selects one");
     if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
@@ -146,7 +146,7 @@ static char *route_trouble(struct describe *d, const struct service *svc, const 
 }
 
 static char *url_of(struct describe *d, const Orlop__Route *r) {
-    const Orlop__Routing *how = routing_settings(d->s)->routing;
+    const Orlop__Routing *how = ingress_settings(d->s)->routing;
     uint32_t port = r->plain ? how->http_port : how->https_port;
     char own[16] = "";
     if (port != (r->plain ? ROUTE_HTTP_PORT : ROUTE_HTTPS_PORT))
@@ -176,7 +176,7 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
 /* --- `up` and `why` -------------------------------------------------------------------------- */
 
 static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_tenant) {
-    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    const Orlop__Routing *r = ingress_settings(d->s)->routing;
     for (size_t i = 0; i < r->n_nodes; i++) {
         const char *trouble = proxy_trouble(d, r->nodes[i]);
         if (!trouble) continue;
@@ -191,7 +191,7 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
     *ret = (struct route_lines){0};
     if (!now || (!now->def->n_routes && !*now->def->unread_labels)) return true;
     const Orlop__Service *def = now->def;
-    size_t proxies = routing_settings(d->s)->routing->n_nodes;
+    size_t proxies = ingress_settings(d->s)->routing->n_nodes;
     uint32_t serving = count_serving(svc);
     if (!(ret->v = arena_alloc(&d->arena, (def->n_routes + proxies + 1) * sizeof *ret->v)))
         return false;
@@ -224,7 +224,7 @@ int64_t describe_certificate_end(struct describe *d, const struct service *svc,
 bool describe_routes_lag(const struct describe *d, const struct service *svc) {
     const struct app *a = svc->app;
     bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
-    return any && routing_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
+    return any && ingress_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
 }
 
 bool describe_route_notes(struct describe *d, const struct service *svc,
@@ -261,7 +261,7 @@ static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
 }
 
 static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {
-    m->routing = routing_settings(d->s)->routing;
+    m->routing = ingress_settings(d->s)->routing;
     m->proxies = arena_alloc(&d->arena, (m->routing->n_nodes + 1) * sizeof *m->proxies);
     for (size_t i = 0; m->proxies && i < m->routing->n_nodes; i++) {
         Orlop__ProxyInfo *p = m->proxies[m->n_proxies++] = arena_alloc(&d->arena, sizeof *p);
@@ -281,7 +281,7 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     l.m.routes = arena_alloc(&l.d.arena, ROUTES_MAX * sizeof *l.m.routes);
     if (l.m.routes && !routes_each(&s->state, list_route, &l) &&
         (tenant_len(r->app) || list_proxies(&l.d, &l.m)))
-        bus_answer_pb(stream, &l.m.base);
+        bus_respond_pb(stream, &l.m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&l.d.arena);
@@ -289,10 +289,10 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
 
 void api__route_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__RouteSetRequest r = *(const Orlop__RouteSetRequest *) (const void *) req;
-    char jwk[SITE_JWK_MAX], thumbprint[SITE_THUMBPRINT_MAX] = "", *key = NULL;
+    char jwk[ROUTE_CERT_JWK_MAX], thumbprint[ROUTE_CERT_THUMBPRINT_MAX] = "", *key = NULL;
     struct err err = {0};
-    int e = routing_settings(&s->state)->account_key.len ? 0 : cert_new_key(&key, &err);
-    if (key) e = site_account(key, jwk, thumbprint, &err);
+    int e = ingress_settings(&s->state)->account_key.len ? 0 : cert_new_key(&key, &err);
+    if (key) e = route_cert_account(key, jwk, thumbprint, &err);
     r.account_key = (ProtobufCBinaryData){key ? strlen(key) : 0, (uint8_t *) key};
     r.thumbprint = thumbprint;
     if (e < 0)

@@ -7,8 +7,8 @@
 #include "scheduler/features/ingress/state/routes.h"
 
 Orlop__ViewProxy *view_proxy(const struct node *node, Orlop__ViewProxy *ret) {
-    const Orlop__StoredRouting *m = routing_settings(node->state);
-    if (!routing_is_proxy(node->state, node->name)) return NULL;
+    const Orlop__StoredRouting *m = ingress_settings(node->state);
+    if (!ingress_is_proxy(node->state, node->name)) return NULL;
     orlop__view_proxy__init(ret);
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
@@ -17,7 +17,7 @@ Orlop__ViewProxy *view_proxy(const struct node *node, Orlop__ViewProxy *ret) {
 }
 
 /* R as the tasks of BEFORE have it, if they are asked otherwise. */
-static Orlop__Route *route_before(const struct spec_service *before, const Orlop__Route *r) {
+static Orlop__Route *fanout_then(const struct spec_service *before, const Orlop__Route *r) {
     for (size_t i = 0; before && i < before->def->n_routes; i++) {
         Orlop__Route *old = before->def->routes[i];
         if (route_same_place(old, r))
@@ -48,7 +48,7 @@ static int list_olders(const struct service *svc, const struct spec_service *bef
 }
 
 static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteName *out) {
-    const Orlop__StoredCertificate *c = routing_certificate(svc->app->state, out->route->host);
+    const Orlop__StoredCertificate *c = ingress_certificate(svc->app->state, out->route->host);
     if (*out->route->certificate)
         return routes_given_pem(svc->app->spec, out->route, a, &out->pem, NULL) == -ENOMEM ? -ENOMEM
                                                                                            : 0;
@@ -63,7 +63,7 @@ static int add_route_name(const struct service *svc, const struct spec_service *
     orlop__view_route_name__init(m);
     out->routes[out->n_routes++] = m;
     m->route = r;
-    m->older = route_before(before, r);
+    m->older = fanout_then(before, r);
     int e = m->older ? list_olders(svc, before, out->network, a, m) : 0;
     return e ? e : add_pem(svc, a, m);
 }
@@ -72,17 +72,17 @@ int view_routes(const struct service *svc, const struct node *node, struct arena
                 Orlop__ViewService *out) {
     const struct state *s = node->state;
     const struct spec_service *now = svc->app->spec->has_routes ? routes_def(svc) : NULL;
-    if (!now || !now->def->n_routes || !routing_settings(s)->routing->n_nodes) return 0;
+    if (!now || !now->def->n_routes || !ingress_settings(s)->routing->n_nodes) return 0;
     const struct spec_service *before =
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (before && str_eq(before->hash, now->hash)) before = NULL;
-    bool proxy = routing_is_proxy(s, node->name);
+    bool proxy = ingress_is_proxy(s, node->name);
     out->route_ports = arena_alloc(a, 2 * now->def->n_routes * sizeof *out->route_ports);
     out->routes = arena_alloc(a, now->def->n_routes * sizeof *out->routes);
     int e = out->route_ports && out->routes ? 0 : -ENOMEM;
     for (size_t i = 0; !e && i < now->def->n_routes; i++) {
         Orlop__Route *r = now->def->routes[i];
-        const Orlop__Route *old = route_before(before, r);
+        const Orlop__Route *old = fanout_then(before, r);
         if (!routes_is_allowed(s, svc->app->spec->app->tenant, r->host)) continue;
         add_route_port(out, r->port);
         if (old) add_route_port(out, old->port);

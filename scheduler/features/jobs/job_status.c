@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-int64_t job_words_next(const struct service *job, char ret[static ZONE_TEXT_MAX]) {
+int64_t job_status_next(const struct service *job, char ret[static ZONE_TEXT_MAX]) {
     struct schedule when;
     *ret = '\0';
     if (!job->job.last_s || !jobs_schedule(job, &when)) return 0;
@@ -13,10 +13,10 @@ int64_t job_words_next(const struct service *job, char ret[static ZONE_TEXT_MAX]
     return at_s;
 }
 
-bool job_words_status(struct arena *a, const struct service *svc, Orlop__ServiceStatus *out) {
+bool job_status_fill(struct arena *a, const struct service *svc, Orlop__ServiceStatus *out) {
     char at[ZONE_TEXT_MAX], text[2 * ZONE_TEXT_MAX];
     if (!jobs_schedule(svc, NULL)) return true;
-    if (job_words_next(svc, at))
+    if (job_status_next(svc, at))
         snprintf(text, sizeof text, "next run at %s", at);
     else
         snprintf(text, sizeof text, "its schedule %s",

@@ -74,7 +74,7 @@ static Orlop__JobInfo *job_with(struct describe *d, const struct service *job,
     m->schedule = def->text;
     m->timezone = def->zone ? def->zone->name : utc;
     m->stopped = job->job.stopped;
-    m->next_unix_ms = job_words_next(job, at) * 1000;
+    m->next_unix_ms = job_status_next(job, at) * 1000;
     m->next = arena_strdup(&d->arena, at);
     m->skipped = job->job.skipped;
     if (job->job.text) m->skipped_why = job->job.text;
@@ -129,6 +129,6 @@ void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
         bus_fail(stream, -ENOENT, "app %.64s has no service %.64s with a schedule",
                  tenant_bare(r->app), r->service);
     else
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     arena_fini(&d.arena);
 }

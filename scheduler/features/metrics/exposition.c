@@ -40,7 +40,8 @@ int64_t *exposition_add(struct exposition_table *t, struct arena *a, const char 
     return row->values;
 }
 
-static void put_line(const struct exposed *c, const struct exposition_row *row, struct buf *out) {
+static void put_line(const struct exposition_column *c, const struct exposition_row *row,
+                     struct buf *out) {
     int64_t value = row->values[c->at];
     buf_puts(out, c->name);
     if (c->suffix) buf_puts(out, c->suffix);
@@ -57,15 +58,15 @@ static void put_line(const struct exposed *c, const struct exposition_row *row, 
         buf_printf(out, " %" PRId64 "\n", value);
 }
 
-static void put_head(const struct exposed *c, struct buf *out) {
+static void put_head(const struct exposition_column *c, struct buf *out) {
     while (!c->help) c--;
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", c->name, c->help, c->name, c->type);
 }
 
 /* False: OUT is full before its end. */
-static bool put_column(const struct exposition_table *t, struct exposition_place *at,
+static bool put_column(const struct exposition_table *t, struct exposition_cursor *at,
                        struct buf *out) {
-    const struct exposed *c = &t->columns[at->column];
+    const struct exposition_column *c = &t->columns[at->column];
     if (!at->row && c->help) at->headed = false;
     if (!at->row) at->row = t->first;
     for (; at->row; at->row = at->row->next) {
@@ -78,7 +79,7 @@ static bool put_column(const struct exposition_table *t, struct exposition_place
     return true;
 }
 
-bool exposition_write(const struct exposition_table *tables, size_t n, struct exposition_place *at,
+bool exposition_write(const struct exposition_table *tables, size_t n, struct exposition_cursor *at,
                       struct buf *out) {
     for (; at->table < n; at->table++, at->column = 0)
         for (; tables[at->table].columns[at->column].name; at->column++)

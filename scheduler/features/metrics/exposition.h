@@ -11,7 +11,7 @@
 enum { EXPOSITION_PIECE = 64 << 10 };
 
 /* A table column. Columns of the same metric are adjacent, and the first has HELP. */
-struct exposed {
+struct exposition_column {
     const char *name;
     const char *type, *help; /* NULL: continues the previous metric */
     size_t at;               /* in a row's values */
@@ -27,7 +27,7 @@ struct exposition_row {
 };
 
 struct exposition_table {
-    const struct exposed *columns; /* terminated by a NULL name */
+    const struct exposition_column *columns; /* terminated by a NULL name */
     size_t n_values;
     struct exposition_row *first, *last;
 };
@@ -35,14 +35,14 @@ struct exposition_table {
 /* Adds an empty row; NULL if A is exhausted. LABELS: name, value, ..., NULL. Empty labels are omitted. */
 int64_t *exposition_add(struct exposition_table *t, struct arena *a, const char *const *labels);
 
-struct exposition_place { /* zero: the beginning */
+struct exposition_cursor { /* zero: the beginning */
     size_t table, column;
     const struct exposition_row *row; /* the next; NULL: the column has not begun */
     bool headed;                      /* HELP and TYPE have been written */
 };
 
 /* Appends about EXPOSITION_PIECE bytes of whole lines. False: the output is complete. */
-bool exposition_write(const struct exposition_table *tables, size_t n, struct exposition_place *at,
+bool exposition_write(const struct exposition_table *tables, size_t n, struct exposition_cursor *at,
                       struct buf *out);
 
 #endif

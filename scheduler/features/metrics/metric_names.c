@@ -3,7 +3,7 @@
 
 #define ETH0 "interface=\"eth0\"" /* all of its links together */
 
-static const struct exposed of_cluster[] = {
+static const struct exposition_column of_cluster[] = {
     {"orlop_cluster_has_leader", "gauge", "Whether the cluster has a leader.", .at = M_HAS_LEADER},
     {"orlop_log_term", "gauge", "Current Raft term. It increases with each election.",
      .at = M_TERM},
@@ -11,17 +11,17 @@ static const struct exposed of_cluster[] = {
      .at = M_APPLIED},
     {0}};
 
-static const struct exposed of_build[] = {
+static const struct exposition_column of_build[] = {
     {"orlop_build_info", "gauge", "Version of the responding scheduler.", .at = 0}, {0}};
 
-static const struct exposed of_members[] = {
+static const struct exposition_column of_members[] = {
     {"orlop_scheduler_up", "gauge", "Whether the responding scheduler can reach this one.",
      .at = M_HEARD},
     {"orlop_scheduler_leader", "gauge", "Whether it is the leader.", .at = M_LEADS},
     {"orlop_scheduler_voter", "gauge", "Whether it is a Raft voter.", .at = M_VOTES},
     {0}};
 
-static const struct exposed of_scheduler[] = {
+static const struct exposition_column of_scheduler[] = {
     {"orlop_scheduler_cpu_seconds_total", "counter", "CPU time of the responding scheduler.",
      .at = M_CPU, .millionths = true},
     {"orlop_scheduler_resident_memory_bytes", "gauge", "Scheduler RSS.", .at = M_RESIDENT},
@@ -43,14 +43,14 @@ static const struct exposed of_scheduler[] = {
     {"orlop_plan_cpu_seconds", NULL, NULL, .at = M_PLANS, .suffix = "_count"},
     {0}};
 
-static const struct exposed of_webhooks[] = {
+static const struct exposition_column of_webhooks[] = {
     {"orlop_webhook_delivered_total", "counter", "Events accepted by the receiver.",
      .at = M_DELIVERED},
     {"orlop_webhook_dropped_total", "counter", "Events dropped undelivered.", .at = M_DROPPED},
     {"orlop_webhook_waiting", "gauge", "Events in the queue.", .at = M_WAITING},
     {0}};
 
-static const struct exposed of_nodes[] = {
+static const struct exposition_column of_nodes[] = {
     {"orlop_node_up", "gauge", "Whether the node is up.", .at = M_UP},
     {"orlop_node_schedulable", "gauge", "Whether it is neither cordoned nor draining.",
      .at = M_SCHEDULABLE},
@@ -61,7 +61,7 @@ static const struct exposed of_nodes[] = {
      .at = M_MEMORY_RESERVED},
     {0}};
 
-static const struct exposed of_services[] = {
+static const struct exposition_column of_services[] = {
     {"orlop_service_replicas_wanted", "gauge", "Desired number of replicas.", .at = M_WANTED},
     {"orlop_service_replicas_ready", "gauge", "Ready replicas of any revision.", .at = M_READY},
     {"orlop_service_update_failed", "gauge", "Whether the last update was paused or rolled back.",
@@ -74,24 +74,26 @@ static const struct exposed of_services[] = {
     {"orlop_service_tasks", NULL, NULL, .at = M_ENDED, .label = "state=\"ended\""},
     {0}};
 
-static const struct exposed of_severities[] = {
+static const struct exposition_column of_severities[] = {
     {"orlop_problems", "gauge", "Number of current problems.", .at = 0}, {0}};
 
-static const struct exposed of_problems[] = {{"orlop_problem_start_time_seconds", "gauge",
-                                              "Unix time at which the problem started.", .at = 0},
-                                             {0}};
+static const struct exposition_column of_problems[] = {{"orlop_problem_start_time_seconds", "gauge",
+                                                        "Unix time at which the problem started.",
+                                                        .at = 0},
+                                                       {0}};
 
-static const struct exposed of_routes[] = {{"orlop_route_certificate_end_time_seconds", "gauge",
-                                            "Unix time of certificate expiry.", .at = 0},
-                                           {0}};
+static const struct exposition_column of_routes[] = {{"orlop_route_certificate_end_time_seconds",
+                                                      "gauge", "Unix time of certificate expiry.",
+                                                      .at = 0},
+                                                     {0}};
 
-static const struct exposed of_tasks[] = {
+static const struct exposition_column of_tasks[] = {
     {"orlop_container_restarts_total", "counter", "Restarts of the container by its node.",
      .at = M_RESTARTS},
     {"orlop_container_healthy", "gauge", "Whether its health check succeeds.", .at = M_HEALTHY},
     {0}};
 
-static const struct exposed of_agents[] = {
+static const struct exposition_column of_agents[] = {
     {"orlop_node_scrape_success", "gauge", "Whether the node reported its metrics in time.",
      .at = M_ANSWERS},
     {"machine_cpu_cores", "gauge", "Logical CPUs.", .at = NODE_COUNTER_CORES},
@@ -114,7 +116,7 @@ static const struct exposed of_agents[] = {
      .at = NODE_COUNTER_AGENT_RESIDENT_BYTES},
     {0}};
 
-static const struct exposed of_containers[] = {
+static const struct exposition_column of_containers[] = {
     {"container_cpu_usage_seconds_total", "counter", "Total CPU time.", .at = COUNTER_CPU_USEC,
      .millionths = true, .label = "cpu=\"total\""},
     {"container_cpu_user_seconds_total", "counter", "User CPU time.", .at = COUNTER_CPU_USER_USEC,

@@ -22,7 +22,7 @@ enum { METRICS_CPU_PERIOD_US = 100000 }; /* quota / period is the limit, whateve
 
 struct scrape {
     struct exposition_table tables[METRICS__TABLES];
-    struct exposition_place place;
+    struct exposition_cursor place;
     Orlop__NodeCountersRequest request;
     char of[TENANT_FULL_MAX]; /* "<tenant>@"; "": everybody's */
 };
@@ -42,8 +42,8 @@ static void add_scheduler(struct gather *g, const char *name) {
     const struct sched_plans *plans = &g->sched->plans;
     int64_t *v = ADD_ROW(g, METRICS_OF_SCHEDULER, "scheduler", name);
     if (!v) return;
-    v[M_CPU] = own_cpu_usec();
-    v[M_RESIDENT] = own_resident_bytes();
+    v[M_CPU] = self_cpu_usec();
+    v[M_RESIDENT] = self_resident_bytes();
     v[M_PLANS] = (int64_t) plans->n;
     v[M_PLANS_CPU] = (int64_t) plans->cpu_us;
     for (size_t i = 0; i < SCHED_PLAN_BUCKETS; i++) v[M_WITHIN + i] = (int64_t) plans->within[i];
@@ -59,7 +59,7 @@ static const char *member_name(const struct state *s, uint64_t id) {
 static void add_schedulers(struct gather *g) {
     struct sched *s = g->sched;
     struct store_view view = {0};
-    if (s->store) store_look(s->store, &view);
+    if (s->store) store_get_view(s->store, &view);
     int64_t *v = ADD_ROW(g, METRICS_OF_CLUSTER, NULL);
     if (v) v[M_HAS_LEADER] = s->ready;
     if (v) v[M_TERM] = (int64_t) view.term;
@@ -82,7 +82,7 @@ static void add_webhooks(struct gather *g) {
         Orlop__WebhookInfo info = ORLOP__WEBHOOK_INFO__INIT;
         int64_t *v = ADD_ROW(g, METRICS_OF_WEBHOOKS, "webhook", name);
         if (!v) return;
-        couriers_tell(g->sched->couriers, name, &info);
+        notifier_stats(g->sched->couriers, name, &info);
         v[M_DELIVERED] = (int64_t) info.delivered;
         v[M_DROPPED] = (int64_t) info.dropped;
         v[M_WAITING] = info.waiting;
@@ -308,6 +308,6 @@ void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     orlop__node_counters_request__init(&x->request);
     x->request.tenant = arena_strdup(&g->arena, q->tenant);
     fill_scrape(g, q);
-    gather_ask(g, ORLOP__METHOD__NODE_COUNTERS, &x->request.base,
-               &orlop__node_counters__descriptor);
+    gather_send(g, ORLOP__METHOD__NODE_COUNTERS, &x->request.base,
+                &orlop__node_counters__descriptor);
 }

@@ -54,7 +54,7 @@ static bool concerns(const struct state *s, const char *node, const char *app) {
 static size_t most_with(const struct sched *s, const char *node, size_t before) {
     const struct node *n = state_node(&s->state, node);
     size_t most = before + SERIES_MAX / 8;
-    if (route_trusts(s, node)) return SERIES_MAX;
+    if (forward_is_trusted(s, node)) return SERIES_MAX;
     if (n)
         list_each (it, &n->tasks) most++;
     return most < SERIES_MAX ? most : SERIES_MAX;
@@ -73,7 +73,7 @@ static void history_answer(struct gather *g) {
     struct history_call *h = g->ctx;
     h->sums.answer.silent_nodes = h->silent;
     h->sums.answer.n_silent_nodes = h->n_silent;
-    bus_answer_pb(g->client, &h->sums.answer.base);
+    bus_respond_pb(g->client, &h->sums.answer.base);
 }
 
 static void history_fini(struct gather *g) {
@@ -117,6 +117,6 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
         g->arena.exhausted = true;
     if (*q.node) gather_add(g, q.node);
     for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
-    gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, &h->of_nodes.base,
-               &orlop__usage_history_answer__descriptor);
+    gather_send(g, ORLOP__METHOD__USAGE_HISTORY, &h->of_nodes.base,
+                &orlop__usage_history_answer__descriptor);
 }

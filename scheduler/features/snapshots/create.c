@@ -24,9 +24,9 @@ struct creation {
     struct snapshots *x;
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct bus_stream *stream; /* NULL: nobody waits */
-    struct taking *taking;     /* NULL: it is in the log, or over */
-    uint64_t lead;             /* another leader may have swept its trees */
+    struct bus_stream *stream;   /* NULL: nobody waits */
+    struct snap_capture *taking; /* NULL: it is in the log, or over */
+    uint64_t lead;               /* another leader may have swept its trees */
     int64_t began_ms;
     bool had_turn; /* a schedule's, for CREATE_TURN_MS */
     bool over;
@@ -54,10 +54,10 @@ static bool answer_with_row(struct sched *s, struct bus_stream *stream, const ch
     for (size_t i = 0; (m = snaps_next(&s->state, &i));)
         if (m->id == id && str_eq(m->app, app)) break;
     if (!m || !stream) return m != NULL;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     const Orlop__SnapInfo *info = snap_info(&a, &s->state, m, true);
     if (info)
-        bus_answer_pb(stream, &info->base);
+        bus_respond_pb(stream, &info->base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
@@ -65,7 +65,7 @@ static bool answer_with_row(struct sched *s, struct bus_stream *stream, const ch
 }
 
 static void free_creation(struct creation *c) {
-    choice_fini(&c->choice);
+    selection_fini(&c->choice);
     mem_free(c);
 }
 
@@ -76,7 +76,7 @@ static void end_creation(struct creation *c, const struct err *why) {
     bool there = answer_with_row(c->x->sched, c->stream, m->app, m->id);
     if (!there) tell_failure(c->x->sched, c->stream, m->app, *m->schedule != 0, why);
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
-        sweeps_release(c->x, node, m->app, !there);
+        snap_gc_release(c->x, node, m->app, !there);
     map_del(&c->x->creations, m->app);
     c->over = true;
     if (!c->stream) free_creation(c);
@@ -88,7 +88,7 @@ static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint
     int r = snaps_check(e->snap, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
         r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
-    return r < 0 ? r : snaps_room_check(s, e, ret_room, why);
+    return r < 0 ? r : snaps_quota_check(s, e, ret_room, why);
 }
 
 static void on_row_applied(void *ctx, int status, uint64_t idx) {
@@ -98,7 +98,7 @@ static void on_row_applied(void *ctx, int status, uint64_t idx) {
     if (status == -ENOSPC)
         err_say(&why, status, "the disk with the scheduler's log is full; no snapshot was saved");
     else if (status < 0 || check_entry(&c->x->sched->state, &c->entry, NULL, &why) == 0)
-        err_say(&why, -EAGAIN, UNSURE_TEXT);
+        err_say(&why, -EAGAIN, WRITE_OUTCOME_TEXT);
     end_creation(c, &why);
 }
 
@@ -120,7 +120,7 @@ static void on_taken(void *ctx, const struct err *err) {
 static void call_off(struct creation *c, int code, const char *text) {
     struct err why;
     if (!c->taking) return;
-    taking_cancel(steal_ptr(&c->taking));
+    snap_capture_cancel(steal_ptr(&c->taking));
     err_say(&why, code, "%s", text);
     end_creation(c, &why);
 }
@@ -146,7 +146,7 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;
         snprintf(text, sizeof text, "node %s timed out after %d hours; no snapshot was saved",
-                 taking_awaits(c->taking), CREATE_SCHEDULED_HOURS);
+                 snap_capture_awaits(c->taking), CREATE_SCHEDULED_HOURS);
         call_off(c, -ETIMEDOUT, text);
     }
 }
@@ -189,7 +189,7 @@ static bool find_place(struct creation *c, const char *app) {
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, &value);) {
         struct creation *old = value;
         if (!old->had_turn || !old->taking || !has_place(n, count_one(app, other))) continue;
-        const char *node = taking_awaits(old->taking);
+        const char *node = snap_capture_awaits(old->taking);
         if (!*node || map_get(&c->choice.nodes, node)) continue;
         snprintf(text, sizeof text,
                  "node %s timed out after %d minutes with other snapshots waiting; no snapshot was "
@@ -251,8 +251,8 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
     struct sched *s = c->x->sched;
     uint64_t room_bytes = 0;
     const char *node;
-    int r = (o->memory ? choice_make_with_memory : choice_make)(&c->choice, o->app, o->services,
-                                                                o->n_services, o->slot, why);
+    int r = (o->memory ? selection_make_with_memory : selection_make)(
+        &c->choice, o->app, o->services, o->n_services, o->slot, why);
     if (!r) r = check_turn(c, o, why);
     if (!r) r = fill_entry(c, o, why);
     if (!r) r = check_entry(&s->state, &c->entry, &room_bytes, why);
@@ -260,8 +260,8 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
         r = err_say(why, -ENODATA,
                     "nothing to snapshot: no available node has any of its containers or volumes");
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
-        r = sweeps_admit(c->x, node, o->app->name, why);
-    if (!r) r = taking_begin(s, &c->choice, room_bytes, on_taken, c, &c->taking, why);
+        r = snap_gc_admit(c->x, node, o->app->name, why);
+    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_taken, c, &c->taking, why);
     if (!r && map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
     return r;
 }
@@ -285,6 +285,6 @@ void create_snapshot(struct snapshots *x, const struct create_order *o) {
         return;
     }
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
-        sweeps_hold(x, node, o->app->name);
+        snap_gc_hold(x, node, o->app->name);
     if (o->stream) bus_stream_accept(o->stream, &ops, c);
 }

@@ -11,7 +11,7 @@ enum { CREATE_AT_ONCE = 64, CREATE_SCHEDULED_HOURS = 3, CREATE_TURN_MS = 600000 
 
 struct create_order {
     const struct app *app;
-    char *const *services; /* as for choice_make */
+    char *const *services; /* as for selection_make */
     size_t n_services;
     uint32_t slot;
     bool memory;

@@ -21,7 +21,7 @@ static char file_kind[] = SNAP_FILE_MAGIC;
  * the secrets themselves. */
 static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s,
                                           const Orlop__Snap *m) {
-    Orlop__SnapFileContent *c = lists_new(a, &orlop__snap_file_content__descriptor);
+    Orlop__SnapFileContent *c = pb_list_new(a, &orlop__snap_file_content__descriptor);
     const Orlop__SnapInfo *info = snap_info(a, s, m, true);
     if (!c || !info || !(c->snap = arena_copy(a, &m->base))) return NULL;
     c->kind = file_kind;
@@ -39,9 +39,10 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
         if (!omitted && !snap_is_memory(p->place)) c->snap->parts[c->snap->n_parts++] = p;
     }
     c->snap->n_left_out = 0;
-    if (info->memory) LISTS_ADD_WORD(a, c->snap, left_out, SNAP_FILE_NO_MEMORY);
-    if (partial) LISTS_ADD_WORD(a, c->snap, left_out, SNAP_FILE_PARTIAL);
-    for (size_t i = 0; i < m->n_left_out; i++) LISTS_ADD_WORD(a, c->snap, left_out, m->left_out[i]);
+    if (info->memory) PB_LIST_ADD_WORD(a, c->snap, left_out, SNAP_FILE_NO_MEMORY);
+    if (partial) PB_LIST_ADD_WORD(a, c->snap, left_out, SNAP_FILE_PARTIAL);
+    for (size_t i = 0; i < m->n_left_out; i++)
+        PB_LIST_ADD_WORD(a, c->snap, left_out, m->left_out[i]);
     return a->exhausted ? NULL : c;
 }
 
@@ -51,7 +52,7 @@ int snap_file_make(struct arena *a, const struct state *s, struct seal *seal, co
     size_t len;
     if (c && key) c->key = (ProtobufCBinaryData){SNAP_FILE_KEY_BYTES, key};
     auto_free uint8_t *sealed = c ? pb_pack(&c->base, &len) : NULL;
-    int r = sealed ? seal_close(seal, &sealed, &len, why) : err_set(why, -ENOMEM, "snapshot");
+    int r = sealed ? seal_encrypt(seal, &sealed, &len, why) : err_set(why, -ENOMEM, "snapshot");
     if (r < 0) return r;
     *ret = (Orlop__SnapFileHead) ORLOP__SNAP_FILE_HEAD__INIT;
     ret->content = key ? NULL : c;
@@ -69,7 +70,7 @@ static int unseal_head(struct arena *a, struct seal *seal, const Orlop__SnapFile
                        const Orlop__SnapFileContent **ret, struct err *why) {
     auto_free uint8_t *plain = NULL;
     size_t len = 0;
-    int r = seal_open(seal, head->sealed.data, head->sealed.len, &plain, &len, NULL);
+    int r = seal_decrypt(seal, head->sealed.data, head->sealed.len, &plain, &len, NULL);
     if (r == -ENOKEY)
         return err_say(why, -EPERM, "the file is from another cluster: %s",
                        head->content ? "an administrator who trusts it can use --foreign"
@@ -112,7 +113,7 @@ static void note_left_out(struct arrival_row *w, const char *text, const char *m
     char note[ERR_TEXT_MAX];
     snprintf(note, sizeof note, "%s%s", text, more);
     str_make_printable(note, "");
-    if (w->row->n_left_out < FILE_NOTES_MAX) LISTS_ADD_WORD(w->arena, w->row, left_out, note);
+    if (w->row->n_left_out < FILE_NOTES_MAX) PB_LIST_ADD_WORD(w->arena, w->row, left_out, note);
 }
 
 /* 0: it is left out. */
@@ -152,7 +153,7 @@ static int fit_parts(struct arrival_row *w, char **node, struct err *why) {
         if (!check_is_name(p->node, CHECK_NAME_MAX)) p->node = *node;
         p->nodes = node;
         p->n_nodes = 1;
-        LISTS_ADD(w->arena, w->row, parts, p);
+        PB_LIST_ADD(w->arena, w->row, parts, p);
     }
     return 0;
 }
@@ -164,7 +165,7 @@ static int fit_services(struct arrival_row *w, struct err *why) {
         if (!def)
             return err_say(why, -ENOENT, "the file has a service that app %s does not define",
                            tenant_bare(w->app->name));
-        LISTS_ADD_WORD(w->arena, w->row, services, def->def->name);
+        PB_LIST_ADD_WORD(w->arena, w->row, services, def->def->name);
     }
     for (size_t i = 0; i < from->n_left_out; i++) note_left_out(w, from->left_out[i], "");
     return 0;
@@ -188,7 +189,7 @@ static const struct node *node_of_app(const struct arrival_row *w) {
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
-        const char *home = volname_in(w->app->spec, name) ? stay_node(s, name) : NULL;
+        const char *home = volname_in(w->app->spec, name) ? locality_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
         if (n && n->up && may_see_all(w, n, &asked)) return n;
         is_placed |= n && n->up;
@@ -208,7 +209,7 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
     char full[TENANT_FULL_MAX];
     struct arrival_row w = {a,
                             state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full)),
-                            c, lists_new(a, &orlop__snap__descriptor)};
+                            c, pb_list_new(a, &orlop__snap__descriptor)};
     if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* it would get to read it */
         return err_say(why, -EPERM, "the file is encrypted, and does not belong to tenant %s",
                        q->tenant);

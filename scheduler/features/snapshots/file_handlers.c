@@ -27,11 +27,11 @@ void api__snapshot_head(struct sched *s, struct bus_stream *stream, const Protob
     struct err why = {0};
     struct arena a;
     if (!m) return;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     if (snap_file_make(&a, &s->state, s->seal, m, NULL, &head, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else
-        bus_answer_pb(stream, &head.base);
+        bus_respond_pb(stream, &head.base);
     arena_fini(&a);
 }
 
@@ -83,5 +83,5 @@ void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const Protob
     if (m && !snap_copy_is_target(r->to))
         bus_fail(stream, -EINVAL, "the destination must be a node or " SNAP_COPY_STORE "SECRET");
     else if (m)
-        copying_begin(s->snapshots, m, r->to, stream);
+        replication_begin(s->snapshots, m, r->to, stream);
 }

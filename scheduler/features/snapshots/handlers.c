@@ -49,7 +49,7 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
     char *service;
     struct create_order o = {
         .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
-    int e = o.id ? choice_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
+    int e = o.id ? selection_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
                  : err_say(&why, -EINVAL, "missing or invalid request ID");
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
@@ -66,16 +66,16 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
     struct err why = {0};
     struct arena a;
     const Orlop__Snap *m = *r->name ? find_snapshot(&s->state, r->app, r->name, &why) : NULL;
-    arena_init(&a, LISTS_BUDGET_BYTES);
-    if (m) LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    if (m) PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
     for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
         if (names_app(r->app, m->app))
-            LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
+            PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);
     else
-        bus_answer_pb(stream, &answer.base);
+        bus_respond_pb(stream, &answer.base);
     arena_fini(&a);
 }
 
@@ -96,7 +96,7 @@ static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
         const char *node = w->fills[i]->node;
         if (map_get(&asked, node)) continue;
         if (map_set(&asked, node, s) < 0) sched_die("out of memory");
-        r = sweeps_admit(s->snapshots, node, w->app, why);
+        r = snap_gc_admit(s->snapshots, node, w->app, why);
     }
     map_fini(&asked);
     return r;
@@ -109,7 +109,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     Orlop__Swap bare = ORLOP__SWAP__INIT;
     struct err why = {0};
     struct arena a;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     bare.app = r->app;
     begin.request = r->request;
     begin.swap = &bare;
@@ -132,7 +132,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
 
 static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *r,
                       Orlop__SwapBeginRequest *ret, struct err *why) {
-    if (!*r->snapshot) return clone_foresee(a, s, r, why);
+    if (!*r->snapshot) return clone_precheck(a, s, r, why);
     const Orlop__Snap *m = find_snapshot(s, r->app, r->snapshot, why);
     return m ? clone_plan(a, s, m, r, ret, why) : -ENOENT;
 }
@@ -146,7 +146,7 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     struct arena a;
     int e = 0;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     bare.app = app;
     begin.request = id;
     if (is_answered(&s->state, id))
@@ -162,7 +162,7 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
         begin.swap->id = new_swap_id();
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
     } else {
-        bus_answer_pb(stream, &nothing_done.base);
+        bus_respond_pb(stream, &nothing_done.base);
     }
     arena_fini(&a);
 }
@@ -193,8 +193,8 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
         answer.swap = &shown;
         answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
         answer.blocker = blocker_of_swap(&d, r->app);
-        rollback_tell_memories(&d.arena, &s->state, w, &answer);
+        rollback_report_resumes(&d.arena, &s->state, w, &answer);
     }
-    bus_answer_pb(stream, &answer.base);
+    bus_respond_pb(stream, &answer.base);
     arena_fini(&d.arena);
 }

@@ -32,10 +32,10 @@ bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, 
     const Orlop__Snap *m = snaps_find(&s->state, key);
     struct arena a;
     if (!m || m->id != id) return false;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     const Orlop__SnapInfo *info = snap_info(&a, &s->state, m, true);
     if (info)
-        bus_answer_pb(stream, &info->base);
+        bus_respond_pb(stream, &info->base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
@@ -55,12 +55,12 @@ static int check_import(const struct snap_import *m, struct err *why) {
     if (r == 0 && snaps_find(s, m->key))
         r = err_say(why, -EEXIST, "snapshot %s already exists; choose another name with --name",
                     m->entry.snap->name);
-    return r < 0 ? r : snaps_room_check(s, &m->entry, NULL, why);
+    return r < 0 ? r : snaps_quota_check(s, &m->entry, NULL, why);
 }
 
 /* WHY counts unless the row is there. Parts may have been left out: there can be litter in any case. */
 static void end_import(struct snap_import *m, const struct err *why) {
-    sweeps_release(m->x, m->node, m->key, true);
+    snap_gc_release(m->x, m->node, m->key, true);
     if (m->client && !import_answer(m->x->sched, m->client, m->key, m->entry.snap->id))
         bus_fail(m->client, why->code, "%s", why->text);
     free_import(m);
@@ -71,7 +71,7 @@ static void on_import_applied(void *ctx, int status, uint64_t idx) {
     struct err why = {0};
     (void) idx;
     m->proposing = false;
-    if (status < 0 || check_import(m, &why) == 0) err_say(&why, -EAGAIN, UNSURE_TEXT);
+    if (status < 0 || check_import(m, &why) == 0) err_say(&why, -EAGAIN, WRITE_OUTCOME_TEXT);
     end_import(m, &why);
 }
 
@@ -143,7 +143,7 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
     o.key = c->key;
     o.most_bytes = arena_alloc(&m->arena, (c->snap->n_parts + 1) * sizeof *o.most_bytes);
     for (size_t i = 0; i < c->snap->n_parts; i++) {
-        LISTS_ADD(&m->arena, &o, trees, c->snap->parts[i]->tree);
+        PB_LIST_ADD(&m->arena, &o, trees, c->snap->parts[i]->tree);
         if (o.most_bytes) o.most_bytes[o.n_most_bytes++] = c->snap->parts[i]->bytes;
         uint64_t listing = c->snap->parts[i]->listing_bytes;
         if (!listing) listing = UINT64_MAX; /* its node has not said it */
@@ -167,7 +167,7 @@ static int begin_import(struct snap_import *m, const Orlop__SnapImportRequest *q
     tenant_beside(row->app, row->name, m->key);
     if (getrandom(&row->id, sizeof row->id, 0) < 0) return err_set(why, -errno, "snapshot");
     r = check_import(m, why);
-    if (r == 0) r = sweeps_admit(m->x, m->node, row->app, why);
+    if (r == 0) r = snap_gc_admit(m->x, m->node, row->app, why);
     return r < 0 ? r : ask_for_pack(m, c, why);
 }
 
@@ -184,7 +184,7 @@ void import_snapshot(struct snapshots *x, struct bus_stream *stream,
     *m = (struct snap_import){.x = x,
                               .entry = ORLOP__ENTRY_SNAP_ADD__INIT,
                               .lead = x->sched->started_idx + x->sched->restores};
-    arena_init(&m->arena, LISTS_BUDGET_BYTES);
+    arena_init(&m->arena, PB_LIST_BUDGET_BYTES);
     buf_init(&m->waiting, BUS_WINDOW + BUS_FRAME_MAX);
     if (begin_import(m, q, foreign, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
@@ -192,6 +192,6 @@ void import_snapshot(struct snapshots *x, struct bus_stream *stream,
         return;
     }
     m->client = stream;
-    sweeps_hold(x, m->node, m->key);
+    snap_gc_hold(x, m->node, m->key);
     bus_stream_accept(stream, &ops, m);
 }

@@ -22,7 +22,7 @@ enum {
     MOVER_SHORT_MS = 1000, /* in such a round little is written */
 };
 
-struct mover {
+struct precopy {
     struct snapshots *x; /* NULL: it has ended, and goes with its stream */
     struct arena arena;
     Orlop__Swap *swap;        /* a copy of the row */
@@ -30,32 +30,32 @@ struct mover {
     struct bus_stream *image; /* NULL: none is on its way to the new node */
     size_t images_sent;
     struct choice choice;
-    struct taking *taking; /* NULL: none is under way */
+    struct snap_capture *taking; /* NULL: none is under way */
     bool has_trees, is_last;
     unsigned rounds, tries;
     int64_t began_ms, last_round_ms, not_before_ms;
     struct err said;
 };
 
-static void free_mover(struct mover *m) {
+static void free_mover(struct precopy *m) {
     if (m->x || m->image) return;
-    choice_fini(&m->choice);
+    selection_fini(&m->choice);
     map_fini(&m->held);
     arena_fini(&m->arena);
     mem_free(m);
 }
 
-static void wake_swapper(const struct mover *m) {
+static void wake_swapper(const struct precopy *m) {
     if (m->x && m->x->sched->ready) sched__soon(m->x->sched);
 }
 
 /* --- images ---------------------------------------------------------------------------------- */
 
-static void send_next_image(struct mover *m);
+static void send_next_image(struct precopy *m);
 
 /* Whatever it says: a node that lacks one tries again, and in more ways, when the container starts. */
 static void on_image_kept(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct mover *m = ctx;
+    struct precopy *m = ctx;
     (void) stream;
     m->image = NULL;
     if (m->x && err->code) log_warn("move.image", "app=%s err=\"%s\"", m->swap->app, err->text);
@@ -65,7 +65,7 @@ static void on_image_kept(void *ctx, struct bus_stream *stream, const struct err
 }
 
 /* They go ahead as the files do. A node takes one at a time. */
-static void send_next_image(struct mover *m) {
+static void send_next_image(struct precopy *m) {
     static const struct bus_stream_ops ops = {.closed = on_image_kept};
     const struct sched *s = m->x->sched;
     struct bus_conn *conn = agents_conn(s->agents, m->swap->fills[1]->node);
@@ -91,7 +91,8 @@ static void send_next_image(struct mover *m) {
 /* --- one capture ----------------------------------------------------------------------------- */
 
 /* The task whose files F is of, if all is still as it was planned; "" for a volume. NULL: it is not. */
-static const char *task_of_fill(const struct mover *m, const Orlop__SwapFill *f, struct err *why) {
+static const char *task_of_fill(const struct precopy *m, const Orlop__SwapFill *f,
+                                struct err *why) {
     const struct state *s = &m->x->sched->state;
     const Orlop__SnapPlace *p = f->place;
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
@@ -108,25 +109,25 @@ static const char *task_of_fill(const struct mover *m, const Orlop__SwapFill *f,
     return NULL;
 }
 
-static int choose_source(struct mover *m, const Orlop__SwapFill *f, struct err *why) {
+static int choose_source(struct precopy *m, const Orlop__SwapFill *f, struct err *why) {
     struct choice *c = &m->choice;
     const char *task = task_of_fill(m, f, why);
     if (!task) return -ESTALE;
     Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
-    if (!q) q = lists_new(&c->arena, &orlop__capture_request__descriptor);
-    Orlop__CapturePlace *p = lists_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
+    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
     if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("out of memory");
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
     p->place = f->place;
     p->task = arena_strdup(&c->arena, task);
-    LISTS_ADD(&c->arena, q, places, p);
+    PB_LIST_ADD(&c->arena, q, places, p);
     if (c->arena.exhausted) sched_die("out of memory");
     return 0;
 }
 
 /* A part has the very place that was asked for. Where there is no folder there is no part, and nothing arrives. */
-static void take_trees(struct mover *m) {
+static void take_trees(struct precopy *m) {
     static char none[] = "";
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
@@ -146,15 +147,15 @@ static void take_trees(struct mover *m) {
     m->has_trees = true;
 }
 
-static void note_failure(struct mover *m, const struct err *err) {
+static void note_failure(struct precopy *m, const struct err *err) {
     bool passes = err->code == -EAGAIN || err->code == -EBUSY || err->code == -ESHUTDOWN;
     m->said = *err;
-    m->tries = passes ? m->tries + 1 : MOVER_TRIES;
+    m->tries = passes ? m->tries + 1 : PRECOPY_TRIES;
     m->not_before_ms = clock_mono_ms() + MOVER_AGAIN_MS;
 }
 
 static void on_round_taken(void *ctx, const struct err *err) {
-    struct mover *m = ctx;
+    struct precopy *m = ctx;
     m->taking = NULL;
     if (err->code)
         note_failure(m, err);
@@ -163,46 +164,47 @@ static void on_round_taken(void *ctx, const struct err *err) {
     wake_swapper(m);
 }
 
-static void begin_round(struct mover *m) {
+static void begin_round(struct precopy *m) {
     struct err why = {0};
     int r = 0;
-    choice_fini(&m->choice);
+    selection_fini(&m->choice);
     m->choice = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
     m->choice.snap.app = m->swap->app;
-    arena_init(&m->choice.arena, LISTS_BUDGET_BYTES);
+    arena_init(&m->choice.arena, PB_LIST_BUDGET_BYTES);
     m->began_ms = clock_mono_ms();
     m->said = (struct err){0};
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
         r = choose_source(m, m->swap->fills[i], &why);
     if (!r)
-        r = taking_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_taken, m, &m->taking, &why);
+        r = snap_capture_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_taken, m, &m->taking,
+                               &why);
     if (r < 0) note_failure(m, &why);
 }
 
 /* --- for the swapper ------------------------------------------------------------------------- */
 
-struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w) {
+struct precopy *precopy_begin(struct snapshots *x, const Orlop__Swap *w) {
     if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING ||
         w->n_fills < 2)
         return NULL;
-    struct mover *m = mem_zalloc(sizeof *m);
+    struct precopy *m = mem_zalloc(sizeof *m);
     if (!m) sched_die("out of memory");
     m->x = x;
     m->last_round_ms = INT32_MAX;
     m->is_last = w->phase == ORLOP__SWAP__PHASE__STOPPING;
-    arena_init(&m->arena, LISTS_BUDGET_BYTES);
-    arena_init(&m->choice.arena, LISTS_BUDGET_BYTES);
+    arena_init(&m->arena, PB_LIST_BUDGET_BYTES);
+    arena_init(&m->choice.arena, PB_LIST_BUDGET_BYTES);
     if (!(m->swap = arena_copy(&m->arena, &w->base))) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         if (map_get(&m->held, w->fills[i]->node)) continue;
         if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("out of memory");
-        sweeps_hold(x, w->fills[i]->node, w->app);
+        snap_gc_hold(x, w->fills[i]->node, w->app);
     }
     if (!m->is_last) send_next_image(m);
     return m;
 }
 
-static int check_nodes_are_up(const struct mover *m, struct err *why) {
+static int check_nodes_are_up(const struct precopy *m, struct err *why) {
     const char *name;
     for (size_t i = 0; map_next(&m->held, &i, &name, NULL);) {
         const struct node *n = state_node(&m->x->sched->state, name);
@@ -212,39 +214,40 @@ static int check_nodes_are_up(const struct mover *m, struct err *why) {
     return 0;
 }
 
-const Orlop__Swap *mover_look(struct mover *m, const Orlop__Swap *w, struct err *waiting,
-                              struct err *failed) {
+const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct err *waiting,
+                                struct err *failed) {
     struct sched *s = m->x->sched;
     if (failed->code || check_nodes_are_up(m, failed) < 0) return NULL;
     if (m->has_trees && m->image)
         err_say(waiting, -EAGAIN, "waiting for node %s to fetch the images", w->fills[1]->node);
     if (m->has_trees) return m->swap;
     if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
-        swaps_may_go_on(&s->state, w, sched_now_ms(s), waiting) < 0)
+        swaps_may_advance(&s->state, w, sched_now_ms(s), waiting) < 0)
         return NULL;
-    if (!m->taking && m->tries < MOVER_TRIES && clock_mono_ms() >= m->not_before_ms) begin_round(m);
-    if (m->tries >= MOVER_TRIES) *failed = m->said;
+    if (!m->taking && m->tries < PRECOPY_TRIES && clock_mono_ms() >= m->not_before_ms)
+        begin_round(m);
+    if (m->tries >= PRECOPY_TRIES) *failed = m->said;
     err_say(waiting, -EAGAIN, "waiting for node %s to read the files%s%s", w->fills[0]->node,
             m->said.code ? ": " : "", m->said.text);
     return NULL;
 }
 
 /* What is written during a round is left for the next, and at last for the pause. */
-bool mover_again(struct mover *m) {
+bool precopy_again(struct precopy *m) {
     int64_t took_ms = clock_mono_ms() - m->began_ms;
-    m->is_last = m->is_last || ++m->rounds >= MOVER_ROUNDS_MAX || took_ms < MOVER_SHORT_MS ||
+    m->is_last = m->is_last || ++m->rounds >= PRECOPY_ROUNDS_MAX || took_ms < MOVER_SHORT_MS ||
                  took_ms > m->last_round_ms * 3 / 4;
     m->last_round_ms = took_ms;
     m->has_trees = m->is_last;
     return !m->is_last;
 }
 
-void mover_end(struct mover *m) {
+void precopy_end(struct precopy *m) {
     const char *node;
     if (!m) return;
-    if (m->taking) taking_cancel(steal_ptr(&m->taking));
+    if (m->taking) snap_capture_cancel(steal_ptr(&m->taking));
     for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
-        sweeps_release(m->x, node, m->swap->app, false);
+        snap_gc_release(m->x, node, m->swap->app, false);
     if (m->image) bus_cancel(m->image);
     m->x = NULL;
     free_mover(m);

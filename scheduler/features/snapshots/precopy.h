@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Iterative pre-copy for a move. In STAGING it captures the running services' files without freezing, for up to
- * MOVER_ROUNDS_MAX rounds while they get shorter. In STOPPING it captures once more after they exit. The swapper
+ * PRECOPY_ROUNDS_MAX rounds while they get shorter. In STOPPING it captures once more after they exit. The swapper
  * transfers and stages each difference. Garbage collection on the nodes is suspended until the next phase logs the
- * final trees. Transient failures get MOVER_TRIES attempts. Loop thread only. */
+ * final trees. Transient failures get PRECOPY_TRIES attempts. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_PRECOPY_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_PRECOPY_H
 
 #include "leader.h"
 
-enum { MOVER_ROUNDS_MAX = 5, MOVER_TRIES = 40 };
+enum { PRECOPY_ROUNDS_MAX = 5, PRECOPY_TRIES = 40 };
 
-struct mover;
+struct precopy;
 
 /* NULL if W's current phase needs no capture. */
-struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w);
-/* W with this round's trees, until mover_again. NULL: not yet, and WAITING or FAILED says why. */
-const Orlop__Swap *mover_look(struct mover *m, const Orlop__Swap *w, struct err *waiting,
-                              struct err *failed);
+struct precopy *precopy_begin(struct snapshots *x, const Orlop__Swap *w);
+/* W with this round's trees, until precopy_again. NULL: not yet, and WAITING or FAILED says why. */
+const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct err *waiting,
+                                struct err *failed);
 /* The nodes have staged this round. True: another one follows. */
-bool mover_again(struct mover *m);
-void mover_end(struct mover *m); /* NULL allowed */
+bool precopy_again(struct precopy *m);
+void precopy_end(struct precopy *m); /* NULL allowed */
 
 #endif

@@ -28,7 +28,7 @@ struct snap_copy {
     uint64_t id, lead;
     char node[TENANT_FULL_MAX]; /* whose sweeps wait; "": it is not under way */
     struct strv trees;          /* being copied; a partial snapshot has others, too */
-    struct bringing *bringing;
+    struct tree_transfer *bringing;
     struct bus_stream *ship, *client;
     bool asked; /* by a client, who hears of a failure */
     int64_t began_ms, not_before_ms, pause_ms;
@@ -46,7 +46,7 @@ static bool is_to_store(const char *to) {
 }
 
 static bool has_copy(const struct state *s, const Orlop__Snap *m, const char *to) {
-    return is_to_store(to) ? lists_has(m->copies, m->n_copies, to) : snap_is_on(s, m, to);
+    return is_to_store(to) ? pb_list_has(m->copies, m->n_copies, to) : snap_is_on(s, m, to);
 }
 
 /* NULL: it is gone. */
@@ -78,7 +78,7 @@ static void end_copy(struct snap_copy *c, const struct err *why) {
     struct sched *s = c->x->sched;
     const Orlop__Snap *m = row_of_copy(c);
     bool made = m && has_copy(&s->state, m, c->to);
-    if (*c->node) sweeps_release(c->x, c->node, c->key, !made || is_to_store(c->to));
+    if (*c->node) snap_gc_release(c->x, c->node, c->key, !made || is_to_store(c->to));
     *c->node = 0;
     strv_fini(&c->trees);
     if (c->client) {
@@ -131,7 +131,7 @@ static void on_shipped(void *ctx, struct bus_stream *stream, const struct err *e
 static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct arena *a,
                        Orlop__Bucket *ret, struct err *why) {
     const char *name = c->to + strlen(SNAP_COPY_STORE);
-    const struct stored_content *secret = contents_find(&c->x->sched->state, "", false, name);
+    const struct stored_content *secret = secret_store_find(&c->x->sched->state, "", false, name);
     char url[1024];
     if (!secret)
         return err_say(why, -ENOENT, "no such secret: %s; create it with `orlop secret create`",
@@ -165,7 +165,7 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
     for (size_t i = 0; i < m->n_parts; i++)
         if (!snap_is_memory(m->parts[i]->place) &&
             !(usable && snap_part_is_omitted(&s->state, m->parts[i])))
-            LISTS_ADD(a, &o, trees, m->parts[i]->tree);
+            PB_LIST_ADD(a, &o, trees, m->parts[i]->tree);
     struct bus_conn *conn = agents_conn(s->agents, c->node);
     if (conn && o.head.data && !a->exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
@@ -183,7 +183,7 @@ static void on_brought(void *ctx, const struct err *err) {
     struct arena a;
     int r = why.code;
     c->bringing = NULL;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     if (!m)
         r = err_say(&why, -ENOENT, "the snapshot was removed");
     else if (r == 0)
@@ -208,26 +208,26 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
             "no node that is up has all the files, and no scheduler's node is up to collect them");
     if (!n) return err_say(why, -ENOENT, "no such node: %s", c->to);
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", c->to);
-    auto_free struct bring_tree *trees = mem_array(m->n_parts + 1, sizeof *trees);
+    auto_free struct tree_transfer_item *trees = mem_array(m->n_parts + 1, sizeof *trees);
     if (!trees) return err_set(why, -ENOMEM, "snapshot");
     bool usable = !snap_is_lost(&s->state, m);
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
         if (usable && snap_part_is_omitted(&s->state, p)) continue;
-        trees[c->trees.n] = (struct bring_tree){p->tree, p->nodes, p->n_nodes, p->bytes};
+        trees[c->trees.n] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
         if (strv_add(&c->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
     }
     snprintf(c->node, sizeof c->node, "%s", n->name);
-    sweeps_hold(c->x, c->node, c->key);
-    const struct bring_order o = {m->app, c->node, trees, c->trees.n, on_brought, c};
-    return bring_begin(s, &o, &c->bringing, why);
+    snap_gc_hold(c->x, c->node, c->key);
+    const struct tree_transfer_request o = {m->app, c->node, trees, c->trees.n, on_brought, c};
+    return tree_transfer_begin(s, &o, &c->bringing, why);
 }
 
 /* One that is in the log ends by itself. */
 static void call_off_copy(struct snap_copy *c, int code, const char *text) {
     struct err why = {0};
     if (!c->bringing && !c->ship) return;
-    bring_cancel(steal_ptr(&c->bringing));
+    tree_transfer_cancel(steal_ptr(&c->bringing));
     if (c->ship) {
         bus_stream_accept(c->ship, &nobody_listens, NULL);
         bus_cancel(steal_ptr(&c->ship));
@@ -244,8 +244,8 @@ static void on_copier_gone(void *ctx, struct bus_stream *stream, const struct er
     call_off_copy(c, -ECANCELED, "cancelled by the client");
 }
 
-void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
-                   struct bus_stream *stream) {
+void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
+                       struct bus_stream *stream) {
     static const struct bus_stream_ops ops = {.closed = on_copier_gone};
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
     struct err why = {0};
@@ -283,14 +283,14 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
     for (size_t i = 0; !m->imported && i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *p = app->services[i]->snapshot;
         if (!p || !p->n_copies) continue;
-        if (m->n_services && !lists_has(m->services, m->n_services, app->services[i]->name))
+        if (m->n_services && !pb_list_has(m->services, m->n_services, app->services[i]->name))
             continue;
         for (size_t k = 0; k < p->n_copies && begun < room; k++) {
             if (has_copy(&x->sched->state, m, p->copies[k])) continue;
             const struct snap_copy *c = map_get(
                 &x->copies, copy_name(tenant_beside(m->app, m->name, key), p->copies[k], name));
             if (c && (*c->node || clock_mono_ms() < c->not_before_ms)) continue;
-            copying_begin(x, m, p->copies[k], NULL);
+            replication_begin(x, m, p->copies[k], NULL);
             begun++;
         }
     }
@@ -298,7 +298,7 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
 }
 
 static bool has_turn(const struct snap_copy *c, int64_t mono_ms) {
-    return mono_ms - c->began_ms < (c->pause_ms ? COPYING_LATER_TURN_MS : COPYING_TURN_MS);
+    return mono_ms - c->began_ms < (c->pause_ms ? REPLICATION_LATER_TURN_MS : REPLICATION_TURN_MS);
 }
 
 /* So many of APP are under way, with MORE. */
@@ -308,7 +308,7 @@ static size_t count_copies(struct map *apps, const char *app, size_t more) {
     return n;
 }
 
-void copying_tick(struct snapshots *x, int64_t mono_ms) {
+void replication_tick(struct snapshots *x, int64_t mono_ms) {
     const Orlop__Snap *m;
     struct map apps = {0};
     size_t busy = 0;
@@ -325,17 +325,17 @@ void copying_tick(struct snapshots *x, int64_t mono_ms) {
             count_copies(&apps, m->app, 1);
         }
     }
-    for (size_t i = 0; busy < COPYING_AT_ONCE && (m = snaps_next(&x->sched->state, &i));) {
+    for (size_t i = 0; busy < REPLICATION_AT_ONCE && (m = snaps_next(&x->sched->state, &i));) {
         size_t own = count_copies(&apps, m->app, 0);
-        if (own >= COPYING_AT_ONCE) continue;
-        size_t begun = copy_as_said(x, m, COPYING_AT_ONCE - (own > busy ? own : busy));
+        if (own >= REPLICATION_AT_ONCE) continue;
+        size_t begun = copy_as_said(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
         count_copies(&apps, m->app, begun);
         busy += begun;
     }
     map_fini(&apps);
 }
 
-void copying_end(struct snapshots *x) {
+void replication_end(struct snapshots *x) {
     void *value;
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;

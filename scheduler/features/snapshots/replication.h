@@ -2,7 +2,7 @@
 /* Copies a snapshot to another node or an object store, on request or for services with `copies`. The store's
  * credentials go to a node that has all trees, or else to a scheduler node. Each object has its own key, wrapped
  * with the cluster key, which stays on the schedulers. Loop thread only.
- * COPYING_AT_ONCE background copies run at a time. After its time slice a copy continues, but blocks only its own
+ * REPLICATION_AT_ONCE background copies run at a time. After its time slice a copy continues, but blocks only its own
  * app. A failure emits an event and is retried with back-off from a minute to an hour, in short slices so that one
  * node cannot starve the others. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_REPLICATION_H
@@ -10,13 +10,13 @@
 
 #include "leader.h"
 
-enum { COPYING_AT_ONCE = 2, COPYING_TURN_MS = 600000, COPYING_LATER_TURN_MS = 10000 };
+enum { REPLICATION_AT_ONCE = 2, REPLICATION_TURN_MS = 600000, REPLICATION_LATER_TURN_MS = 10000 };
 
 /* TO: see snap_copy_is_target. STREAM gets a SnapInfo, and may cancel. */
-void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
-                   struct bus_stream *stream);
-void copying_tick(struct snapshots *x,
-                  int64_t mono_ms);    /* on the leader, once node states are known */
-void copying_end(struct snapshots *x); /* on losing leadership */
+void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
+                       struct bus_stream *stream);
+void replication_tick(struct snapshots *x,
+                      int64_t mono_ms);    /* on the leader, once node states are known */
+void replication_end(struct snapshots *x); /* on losing leadership */
 
 #endif

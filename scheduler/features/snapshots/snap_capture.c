@@ -13,24 +13,24 @@
 enum { TAKING_NEWS_BYTES = 4 << 20 };
 
 struct taking_leg {
-    struct taking *taking;
+    struct snap_capture *taking;
     struct bus_stream *stream; /* NULL: closed */
     const char *node;
     const Orlop__CaptureRequest *request;
     Orlop__CaptureNews__Step step; /* that it has told of */
 };
 
-struct taking {
+struct snap_capture {
     struct sched *sched;
     struct choice *choice; /* NULL: it is over, and its streams close */
-    taking_done done;
+    snap_capture_done done;
     void *ctx;
     Orlop__CaptureNews__Step awaited;
     size_t n_legs, n_open, n_heard;
     struct taking_leg legs[];
 };
 
-void taking_cancel(struct taking *t) {
+void snap_capture_cancel(struct snap_capture *t) {
     t->choice = NULL;
     for (size_t i = 0; i < t->n_legs; i++)
         if (t->legs[i].stream && t->legs[i].step != ORLOP__CAPTURE_NEWS__STEP__SEALED)
@@ -38,24 +38,24 @@ void taking_cancel(struct taking *t) {
     if (!t->n_open) mem_free(t);
 }
 
-const char *taking_awaits(const struct taking *t) {
+const char *snap_capture_awaits(const struct snap_capture *t) {
     for (size_t i = 0; i < t->n_legs; i++)
         if (t->legs[i].step != t->awaited) return t->legs[i].node;
     return "";
 }
 
 /* From a callback of one of its streams, so T outlives this. */
-static void end_taking(struct taking *t, const struct err *err) {
-    taking_cancel(t);
+static void end_taking(struct snap_capture *t, const struct err *err) {
+    snap_capture_cancel(t);
     t->done(t->ctx, err);
 }
 
-static int order_all(struct taking *t, struct err *why) {
+static int order_all(struct snap_capture *t, struct err *why) {
     Orlop__CaptureOrder m = ORLOP__CAPTURE_ORDER__INIT;
     m.step = t->awaited == ORLOP__CAPTURE_NEWS__STEP__WARM    ? ORLOP__CAPTURE_ORDER__STEP__HOOKS
              : t->awaited == ORLOP__CAPTURE_NEWS__STEP__READY ? ORLOP__CAPTURE_ORDER__STEP__FREEZE
                                                               : ORLOP__CAPTURE_ORDER__STEP__GO_ON;
-    int r = choice_check(t->choice, &t->sched->state, why);
+    int r = selection_check(t->choice, &t->sched->state, why);
     if (m.step == ORLOP__CAPTURE_ORDER__STEP__GO_ON)
         t->choice->snap.moment_unix_ms = sched_now_ms(t->sched);
     for (size_t i = 0; !r && i < t->n_legs; i++)
@@ -71,15 +71,15 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     struct choice *c = leg->taking->choice;
     char name[TENANT_FULL_MAX];
     if (tree->elsewhere)
-        choice_note(c, "volume %s, which driver options store elsewhere",
-                    tenant_bare(place->volume));
+        selection_note(c, "volume %s, which driver options store elsewhere",
+                       tenant_bare(place->volume));
     if (!*tree->tree && snap_is_memory(place))
-        choice_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
+        selection_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
     if (!*tree->tree) return 0;
     if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
         return -EBADMSG;
     if (!*place->volume && tree->machine != place->machine) return -EBADMSG;
-    Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+    Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
     if (!p) return -ENOMEM;
     p->place = place;
     place->machine = tree->machine;
@@ -87,8 +87,8 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     p->bytes = tree->bytes;
     p->listing_bytes = tree->listing_bytes;
     p->node = arena_strdup(&c->arena, leg->node);
-    LISTS_ADD(&c->arena, p, nodes, p->node);
-    LISTS_ADD(&c->arena, &c->snap, parts, p);
+    PB_LIST_ADD(&c->arena, p, nodes, p->node);
+    PB_LIST_ADD(&c->arena, &c->snap, parts, p);
     c->snap.new_bytes += tree->new_bytes;
     return c->arena.exhausted ? -ENOMEM : 0;
 }
@@ -101,8 +101,8 @@ static int take_news(struct taking_leg *leg, const Orlop__CaptureNews *m) {
     int r = 0;
     for (size_t i = 0; !r && m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && i < m->n_trees; i++)
         r = take_tree(leg, leg->request->places[i]->place, m->trees[i]);
-    for (size_t i = 0; i < m->n_notes && i < CHOICE_NOTES_MAX; i++)
-        choice_note(c, "%s", m->notes[i]);
+    for (size_t i = 0; i < m->n_notes && i < SELECTION_NOTES_MAX; i++)
+        selection_note(c, "%s", m->notes[i]);
     if (m->still_us > c->snap.still_us) c->snap.still_us = m->still_us;
     leg->step = m->step;
     return r;
@@ -110,7 +110,7 @@ static int take_news(struct taking_leg *leg, const Orlop__CaptureNews *m) {
 
 static void on_leg_news(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct taking_leg *leg = ctx;
-    struct taking *t = leg->taking;
+    struct snap_capture *t = leg->taking;
     struct err err = {0};
     struct arena a;
     (void) stream;
@@ -126,7 +126,7 @@ static void on_leg_news(void *ctx, struct bus_stream *stream, const uint8_t *bod
 
 static void on_leg_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct taking_leg *leg = ctx;
-    struct taking *t = leg->taking;
+    struct snap_capture *t = leg->taking;
     struct err why = *err;
     (void) stream;
     leg->stream = NULL;
@@ -150,7 +150,8 @@ static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q)
     }
 }
 
-static int open_leg(struct taking *t, const char *node, Orlop__CaptureRequest *q, struct err *why) {
+static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
+                    struct err *why) {
     static const struct bus_stream_ops ops = {.data = on_leg_news, .closed = on_leg_closed};
     struct bus_conn *conn = agents_conn(t->sched->agents, node);
     struct taking_leg *leg = &t->legs[t->n_legs++];
@@ -164,18 +165,19 @@ static int open_leg(struct taking *t, const char *node, Orlop__CaptureRequest *q
     return 0;
 }
 
-int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_done done,
-                 void *ctx, struct taking **ret, struct err *why) {
-    struct taking *t = mem_zalloc(sizeof *t + map_len(&c->nodes) * sizeof *t->legs);
+int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
+                       snap_capture_done done, void *ctx, struct snap_capture **ret,
+                       struct err *why) {
+    struct snap_capture *t = mem_zalloc(sizeof *t + map_len(&c->nodes) * sizeof *t->legs);
     const char *node;
     void *value;
     int r = 0;
     if (!t) return err_set(why, -ENOMEM, "snapshot");
-    *t = (struct taking){.sched = s,
-                         .choice = c,
-                         .done = done,
-                         .ctx = ctx,
-                         .awaited = ORLOP__CAPTURE_NEWS__STEP__WARM};
+    *t = (struct snap_capture){.sched = s,
+                               .choice = c,
+                               .done = done,
+                               .ctx = ctx,
+                               .awaited = ORLOP__CAPTURE_NEWS__STEP__WARM};
     for (size_t i = 0; !r && map_next(&c->nodes, &i, &node, &value);) {
         Orlop__CaptureRequest *q = value;
         q->limited = room_bytes != UINT64_MAX;
@@ -184,7 +186,7 @@ int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_
         r = open_leg(t, node, q, why);
     }
     if (r < 0)
-        taking_cancel(t);
+        snap_capture_cancel(t);
     else
         *ret = t;
     return r;

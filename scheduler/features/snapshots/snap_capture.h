@@ -8,16 +8,18 @@
 #include "scheduler/core/sched.h"
 #include "scheduler/features/snapshots/state/selection.h"
 
-struct taking;
+struct snap_capture;
 
 /* ERR->code 0: the selection's `snap` now has its parts and timestamp. */
-typedef void (*taking_done)(void *ctx, const struct err *err);
+typedef void (*snap_capture_done)(void *ctx, const struct err *err);
 
-/* C must have nodes, and is borrowed until DONE or taking_cancel. ROOM_BYTES: the tenant's remaining quota, or
+/* C must have nodes, and is borrowed until DONE or snap_capture_cancel. ROOM_BYTES: the tenant's remaining quota, or
  * UINT64_MAX. */
-must_use int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_done done,
-                          void *ctx, struct taking **ret, struct err *why);
-const char *taking_awaits(const struct taking *t); /* a node that is still in the current step */
-void taking_cancel(struct taking *t);              /* only before DONE, which it suppresses */
+must_use int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
+                                snap_capture_done done, void *ctx, struct snap_capture **ret,
+                                struct err *why);
+const char *
+snap_capture_awaits(const struct snap_capture *t); /* a node that is still in the current step */
+void snap_capture_cancel(struct snap_capture *t);  /* only before DONE, which it suppresses */
 
 #endif

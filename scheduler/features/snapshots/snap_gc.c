@@ -70,26 +70,26 @@ static void free_node_sweep(struct node_sweep *w) {
     mem_free(w);
 }
 
-int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
+int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
     char tenant[TENANT_FULL_MAX];
     struct node_sweep *w = map_get(&x->sweeps, node);
     const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant_of_app(app, tenant));
     if (!w || !owner || !owner->disk_bytes) return 0;
     struct store_sweep *t = store_sweep_of(w, app);
     if (!w->due && !w->asked && !w->goes_on && !t->left_out) return 0;
-    if (t->begun == SWEEPS_BEGUN_MAX)
+    if (t->begun == SNAP_GC_BEGUN_MAX)
         return err_say(why, -EBUSY, "a node is still cleaning up after earlier snapshots; retry");
     t->begun++;
     return 0;
 }
 
-void sweeps_hold(struct snapshots *x, const char *node, const char *app) {
+void snap_gc_hold(struct snapshots *x, const char *node, const char *app) {
     struct node_sweep *w = sweep_of(x, node);
     w->holds++;
     store_sweep_of(w, app)->holds++;
 }
 
-void sweeps_release(struct snapshots *x, const char *node, const char *app, bool litter) {
+void snap_gc_release(struct snapshots *x, const char *node, const char *app, bool litter) {
     struct node_sweep *w = sweep_of(x, node);
     struct store_sweep *t = store_sweep_of(w, app);
     w->holds--;
@@ -113,12 +113,12 @@ static int add_root(struct roots *o, const char *app, char *tree) {
     key[tenant_len(app) ? tenant_len(app) - 1 : 0] = 0;
     Orlop__NodeSweepRequest__Of *of = map_get(&o->tenants, key);
     if (!of) {
-        of = lists_new(&o->arena, &orlop__node_sweep_request__of__descriptor);
+        of = pb_list_new(&o->arena, &orlop__node_sweep_request__of__descriptor);
         if (!of || map_set(&o->tenants, key, of) < 0) return -ENOMEM;
         of->tenant = arena_strdup(&o->arena, key);
-        LISTS_ADD(&o->arena, &o->request, stores, of);
+        PB_LIST_ADD(&o->arena, &o->request, stores, of);
     }
-    LISTS_ADD(&o->arena, of, trees, tree);
+    PB_LIST_ADD(&o->arena, of, trees, tree);
     return 0;
 }
 
@@ -127,7 +127,7 @@ static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *
     if (!snaps_swap_is_over(w)) o->request.swaps[o->request.n_swaps++] = w->id;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        if (*f->tree && (str_eq(f->node, node) || lists_has(f->from, f->n_from, node)))
+        if (*f->tree && (str_eq(f->node, node) || pb_list_has(f->from, f->n_from, node)))
             r = add_root(o, w->app, f->tree);
     }
     return r;
@@ -175,7 +175,7 @@ static void on_sweep_answer(void *ctx, struct bus_stream *stream, const uint8_t 
         arena_unpack(&a, &orlop__node_sweep_answer__descriptor, body, len);
     for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
         struct store_sweep *t = value;
-        if (t->asked && !lists_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
+        if (t->asked && !pb_list_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
     }
     arena_fini(&a);
 }
@@ -195,7 +195,7 @@ static void leave_out_held(struct roots *o, struct node_sweep *w) {
         t->left_out = t->holds > 0;
         t->asked = !t->left_out;
         t->had_turn &= w->goes_on;
-        if (t->left_out) LISTS_ADD_WORD(&o->arena, &o->request, busy, tenant);
+        if (t->left_out) PB_LIST_ADD_WORD(&o->arena, &o->request, busy, tenant);
     }
 }
 
@@ -216,7 +216,7 @@ static int choose_stores(struct roots *o, struct node_sweep *w) {
             q->stores[q->n_stores++] = q->stores[i];
             bytes += more;
         } else {
-            LISTS_ADD_WORD(&o->arena, q, busy, q->stores[i]->tenant);
+            PB_LIST_ADD_WORD(&o->arena, q, busy, q->stores[i]->tenant);
         }
     }
     return o->arena.exhausted ? -ENOMEM : 0;
@@ -226,7 +226,7 @@ static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_c
     static const struct bus_stream_ops ops = {.data = on_sweep_answer, .closed = on_swept};
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
     struct bus_stream *stream;
-    arena_init(&o.arena, LISTS_BUDGET_BYTES);
+    arena_init(&o.arena, PB_LIST_BUDGET_BYTES);
     if (!w->goes_on) w->due = false;
     leave_out_held(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
@@ -252,7 +252,7 @@ static void mark_due(struct snapshots *x) {
     for (size_t i = 0; map_next(&s->nodes, &i, &name, NULL);) sweep_of(x, name)->due = true;
 }
 
-void sweeps_tick(struct snapshots *x) {
+void snap_gc_tick(struct snapshots *x) {
     size_t begun = 0;
     void *value;
     mark_due(x);
@@ -263,12 +263,12 @@ void sweeps_tick(struct snapshots *x) {
         if (w->asked || (w->holds && !is_due)) continue;
         if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));
-        else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SWEEPS_A_SECOND)
+        else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SNAP_GC_A_SECOND)
             ask_to_sweep(x, w, conn);
     }
 }
 
-void sweeps_fini(struct snapshots *x) {
+void snap_gc_fini(struct snapshots *x) {
     void *w;
     for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &w);) free_node_sweep(w);
     map_fini(&x->sweeps);

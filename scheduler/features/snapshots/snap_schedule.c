@@ -41,7 +41,7 @@ static const Orlop__Snap *last_of_series(const struct state *s, const char *app,
 static int64_t covered_until_s(const struct app *a, const Orlop__Snap *last, int64_t now_s) {
     if (!last) return a->updated_ms / 1000;
     int64_t last_s = last->moment_unix_ms / 1000;
-    return last_s > now_s + DUE_CORRECTION_S ? 0 : last_s;
+    return last_s > now_s + CRON_CORRECTION_S ? 0 : last_s;
 }
 
 static void take_series(struct snapshots *x, const struct app *a,
@@ -77,23 +77,23 @@ static void look_at_series(struct snapshots *x, const struct app *a,
     e->next_s = schedule_next(&when, now_s);
     if (moment_s != e->moment_s) e->tries = 0;
     e->moment_s = moment_s;
-    if (!moment_s || e->tries++ >= TIMETABLE_TRIES) return;
-    if (e->next_s > now_s + TIMETABLE_AGAIN_S) e->next_s = now_s + TIMETABLE_AGAIN_S;
+    if (!moment_s || e->tries++ >= SNAP_SCHEDULE_TRIES) return;
+    if (e->next_s > now_s + SNAP_SCHEDULE_AGAIN_S) e->next_s = now_s + SNAP_SCHEDULE_AGAIN_S;
     take_series(x, a, policy, e, key);
 }
 
 /* Nobody has asked, so a tenant's wait as its requests do. */
 static void look_if_due(struct snapshots *x, const struct app *a,
                         const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
-    struct times_work work;
+    struct cpu_budget_work work;
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == a->spec->revision;
     if (rests || map_get(&x->creations, a->name) ||
-        times_wait_ms(x->sched, a->name, TIMES_REQUESTS))
+        cpu_budget_wait_ms(x->sched, a->name, CPU_BUDGET_REQUESTS))
         return;
-    times_begin(&work, a->name);
+    cpu_budget_begin(&work, a->name);
     look_at_series(x, a, policy, e, key);
-    times_end(x->sched, &work, TIMES_REQUESTS);
+    cpu_budget_end(x->sched, &work, CPU_BUDGET_REQUESTS);
 }
 
 static void look_at_schedules(struct snapshots *x, const struct app *a) {
@@ -110,7 +110,7 @@ static void look_at_schedules(struct snapshots *x, const struct app *a) {
     }
 }
 
-void timetable_tick(struct snapshots *x) {
+void snap_schedule_tick(struct snapshots *x) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(&x->sched->state.apps, &i, NULL, &value);) {
@@ -126,7 +126,7 @@ void timetable_tick(struct snapshots *x) {
     }
 }
 
-void timetable_fini(struct snapshots *x) {
+void snap_schedule_fini(struct snapshots *x) {
     void *e;
     for (size_t i = 0; map_next(&x->tried, &i, NULL, &e);) mem_free(e);
     map_fini(&x->tried);

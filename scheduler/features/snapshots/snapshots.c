@@ -12,8 +12,8 @@
 static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
     if (!x->sched->ready) creations_end(x);
-    if (!x->sched->ready) copying_end(x);
-    swapper_look(x);
+    if (!x->sched->ready) replication_end(x);
+    swapper_poll(x);
 }
 
 void snapshots_start(struct snapshots *x, struct sched *s) {
@@ -25,18 +25,18 @@ void snapshots_start(struct snapshots *x, struct sched *s) {
 void snapshots_tick(struct snapshots *x, bool knows_nodes) {
     on_snapshots_turn(&x->waiter);
     creations_tick(x, clock_mono_ms());
-    if (x->sched->ready) sweeps_tick(x);
-    if (knows_nodes) timetable_tick(x);
-    if (knows_nodes) copying_tick(x, clock_mono_ms());
+    if (x->sched->ready) snap_gc_tick(x);
+    if (knows_nodes) snap_schedule_tick(x);
+    if (knows_nodes) replication_tick(x, clock_mono_ms());
 }
 
 void snapshots_fini(struct snapshots *x) {
     sched_drop_waiter(&x->waiter);
-    swapper_look(x);
+    swapper_poll(x);
     map_fini(&x->swaps);
     map_fini(&x->creations);
-    copying_end(x);
+    replication_end(x);
     map_fini(&x->copies);
-    sweeps_fini(x);
-    timetable_fini(x);
+    snap_gc_fini(x);
+    snap_schedule_fini(x);
 }

@@ -27,14 +27,14 @@ struct swap_phase {
     size_t users;          /* streams and proposals */
     int64_t not_before_ms; /* of the next proposal */
     struct map nodes;      /* struct swap_node */
-    struct mover *mover;   /* NULL: the row has the trees */
+    struct precopy *mover; /* NULL: the row has the trees */
     struct err failed, waiting;
 };
 
 struct swap_node {
     struct swap_phase *phase;
-    struct bus_stream *stream; /* NULL: it is not being asked */
-    struct bringing *bringing; /* NULL: no trees are on their way to it */
+    struct bus_stream *stream;      /* NULL: it is not being asked */
+    struct tree_transfer *bringing; /* NULL: no trees are on their way to it */
     bool has_trees, done;
     int64_t not_before_ms;
     struct err said;
@@ -52,10 +52,10 @@ static void leave_phase(struct swap_phase *p) {
     void *value;
     for (size_t i = 0; map_next(&p->nodes, &i, NULL, &value);) {
         struct swap_node *n = value;
-        bring_cancel(steal_ptr(&n->bringing));
+        tree_transfer_cancel(steal_ptr(&n->bringing));
         if (n->stream) bus_cancel(n->stream);
     }
-    mover_end(steal_ptr(&p->mover));
+    precopy_end(steal_ptr(&p->mover));
     p->left = true;
     free_phase(p);
 }
@@ -64,7 +64,7 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
     struct swap_phase *p = mem_zalloc(sizeof *p);
     if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("out of memory");
     *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
-    p->mover = mover_begin(x, w);
+    p->mover = precopy_begin(x, w);
     for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         if (map_get(&p->nodes, w->fills[i]->node)) continue;
         struct swap_node *n = mem_zalloc(sizeof *n);
@@ -128,15 +128,15 @@ static void on_trees_brought(void *ctx, const struct err *err) {
 /* True: NODE has the trees of its fills. */
 static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
     if (n->has_trees || n->bringing) return n->has_trees;
-    auto_free struct bring_tree *trees = mem_array(w->n_fills + 1, sizeof *trees);
-    struct bring_order o = {w->app, node, trees, 0, on_trees_brought, n};
+    auto_free struct tree_transfer_item *trees = mem_array(w->n_fills + 1, sizeof *trees);
+    struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_brought, n};
     if (!trees) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (str_eq(f->node, node))
-            trees[o.n_trees++] = (struct bring_tree){f->tree, f->from, f->n_from, f->bytes};
+            trees[o.n_trees++] = (struct tree_transfer_item){f->tree, f->from, f->n_from, f->bytes};
     }
-    n->has_trees = bring_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
+    n->has_trees = tree_transfer_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
     return n->has_trees;
 }
 
@@ -197,11 +197,12 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
     void *n;
     if (p->proposing) return;
     p->waiting = (struct err){0};
-    const Orlop__Swap *with_trees = p->mover ? mover_look(p->mover, w, &p->waiting, &p->failed) : w;
+    const Orlop__Swap *with_trees =
+        p->mover ? precopy_poll(p->mover, w, &p->waiting, &p->failed) : w;
     if (with_trees) w = with_trees;
     for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);)
         look_at_node(p, n, w, node);
-    if (p->mover && !p->failed.code && !p->waiting.code && mover_again(p->mover)) {
+    if (p->mover && !p->failed.code && !p->waiting.code && precopy_again(p->mover)) {
         for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
             *(struct swap_node *) n = (struct swap_node){.phase = p};
         sched__soon(s);
@@ -209,13 +210,13 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
     }
     if (p->failed.code ||
         (!p->waiting.code && (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
-                              swaps_may_go_on(&s->state, w, sched_now_ms(s), &p->waiting) == 0)))
+                              swaps_may_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0)))
         propose_step(p, w);
 }
 
-void swapper_look(struct snapshots *x) {
+void swapper_poll(struct snapshots *x) {
     struct sched *s = x->sched;
-    struct times_work work;
+    struct cpu_budget_work work;
     const Orlop__Swap *w;
     const char *app;
     void *value;
@@ -230,14 +231,14 @@ void swapper_look(struct snapshots *x) {
         struct swap_phase *p = map_get(&x->swaps, w->app);
         if (snaps_swap_is_over(w)) continue;
         if (!p) p = enter_swap_phase(x, w);
-        p->put_off = times_wait_ms(s, w->app, TIMES_SWAPS) > 0;
+        p->put_off = cpu_budget_wait_ms(s, w->app, CPU_BUDGET_SWAPS) > 0;
     }
     for (size_t i = 0; s->ready && map_next(&x->swaps, &i, &app, &value);) {
         struct swap_phase *p = value;
         if (p->put_off) continue;
-        times_begin(&work, app);
+        cpu_budget_begin(&work, app);
         look_at_swap(p, snaps_swap(&s->state, app));
-        times_end(s, &work, TIMES_SWAPS);
+        cpu_budget_end(s, &work, CPU_BUDGET_SWAPS);
     }
 }
 

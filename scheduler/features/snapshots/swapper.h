@@ -8,7 +8,7 @@
 #include "leader.h"
 
 /* Call after entries are applied and once a second, also on followers. */
-void swapper_look(struct snapshots *x);
+void swapper_poll(struct snapshots *x);
 /* What the swap of APP waits for; "": nothing, or it has none. */
 const char *swapper_waiting(const struct snapshots *x, const char *app);
 

@@ -18,13 +18,13 @@
 
 enum { BRING_TICKET_BYTES = 16, BRING_ANSWER_BYTES = 4096 };
 
-struct bringing {
+struct tree_transfer {
     struct sched *sched;
     struct arena arena;
-    struct bring_order o;     /* `done` NULL: it is over */
-    struct bring_tree *trees; /* those that it has are "" */
-    struct map tried;         /* sources */
-    struct err failure;       /* the last one */
+    struct tree_transfer_request o;   /* `done` NULL: it is over */
+    struct tree_transfer_item *trees; /* those that it has are "" */
+    struct map tried;                 /* sources */
+    struct err failure;               /* the last one */
     size_t streams;
 
     /* Of this turn: */
@@ -35,19 +35,19 @@ struct bringing {
     bool relayed;
 };
 
-static void free_bringing(struct bringing *b) {
+static void free_bringing(struct tree_transfer *b) {
     if (b->o.done || b->streams) return;
     map_fini(&b->tried);
     arena_fini(&b->arena);
     mem_free(b);
 }
 
-static void drop_streams(struct bringing *b) {
+static void drop_streams(struct tree_transfer *b) {
     if (b->giving) bus_cancel(steal_ptr(&b->giving));
     if (b->taking) bus_cancel(steal_ptr(&b->taking));
 }
 
-static int order_node(struct bringing *b, const char *node, Orlop__PackOrder *order,
+static int order_node(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
                       const struct bus_stream_ops *ops, struct bus_stream **ret) {
     struct bus_conn *c = agents_conn(b->sched->agents, node);
     if (!c || bus_request_pb(c, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b, ret) < 0) {
@@ -61,7 +61,7 @@ static int order_node(struct bringing *b, const char *node, Orlop__PackOrder *or
 static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err);
 static const struct bus_stream_ops bring_ops = {.closed = on_bring_closed};
 
-static int begin_relay(struct bringing *b, const char *why) {
+static int begin_relay(struct tree_transfer *b, const char *why) {
     Orlop__PackOrder send = b->order, receive = b->order;
     log_info("snapshot.bring", "node=%s from=%s err=\"%s\" next=\"relay through the scheduler\"",
              b->o.node, b->source, why);
@@ -73,12 +73,13 @@ static int begin_relay(struct bringing *b, const char *why) {
     if (r == 0) r = order_node(b, b->o.node, &receive, &bring_ops, &b->taking);
     if (r < 0) return r;
     bus_relay(b->giving, b->taking);
-    bus_overhear(b->giving, &bring_ops, b);
-    bus_overhear(b->taking, &bring_ops, b);
+    bus_observe(b->giving, &bring_ops, b);
+    bus_observe(b->taking, &bring_ops, b);
     return 0;
 }
 
-static bool source_address(const struct bringing *b, uint32_t port, char ret[static HOST_MAX]) {
+static bool source_address(const struct tree_transfer *b, uint32_t port,
+                           char ret[static HOST_MAX]) {
     const struct node *n = state_node(&b->sched->state, b->source);
     struct host_ip ip = {0};
     char text[HOST_IP_MAX];
@@ -91,10 +92,10 @@ static bool source_address(const struct bringing *b, uint32_t port, char ret[sta
     return host_is_known(&ip);
 }
 
-static void go_on_bringing(struct bringing *b);
+static void go_on_bringing(struct tree_transfer *b);
 
 static void on_offered(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct bringing *b = ctx;
+    struct tree_transfer *b = ctx;
     Orlop__PackOrder fetch = b->order;
     char address[HOST_MAX];
     struct arena a;
@@ -111,16 +112,16 @@ static void on_offered(void *ctx, struct bus_stream *s, const uint8_t *body, siz
     if (r < 0) go_on_bringing(b);
 }
 
-static bool is_of_turn(const struct bringing *b, const struct bring_tree *t) {
-    return *t->tree && lists_has(t->from, t->n_from, b->source);
+static bool is_of_turn(const struct tree_transfer *b, const struct tree_transfer_item *t) {
+    return *t->tree && pb_list_has(t->from, t->n_from, b->source);
 }
 
-static int begin_turn(struct bringing *b) {
+static int begin_turn(struct tree_transfer *b) {
     static const struct bus_stream_ops ops = {.data = on_offered, .closed = on_bring_closed};
     b->relayed = false;
     b->order.n_trees = 0;
     for (size_t i = 0; i < b->o.n_trees; i++) {
-        const struct bring_tree *t = &b->trees[i];
+        const struct tree_transfer_item *t = &b->trees[i];
         size_t k = 0;
         if (!is_of_turn(b, t)) continue;
         while (k < b->order.n_trees && !str_eq(b->order.trees[k], t->tree)) k++;
@@ -137,8 +138,8 @@ static int begin_turn(struct bringing *b) {
 }
 
 /* 1: nothing is left. */
-static int next_turn(struct bringing *b) {
-    const struct bring_tree *t = b->trees;
+static int next_turn(struct tree_transfer *b) {
+    const struct tree_transfer_item *t = b->trees;
     while (t < b->trees + b->o.n_trees && !*t->tree) t++;
     if (t == b->trees + b->o.n_trees) return 1;
     for (size_t i = 0; i < t->n_from; i++) {
@@ -153,7 +154,7 @@ static int next_turn(struct bringing *b) {
                                                      &b->failure);
 }
 
-static void go_on_bringing(struct bringing *b) {
+static void go_on_bringing(struct tree_transfer *b) {
     drop_streams(b);
     int r = next_turn(b);
     if (r == 0) return;
@@ -162,7 +163,7 @@ static void go_on_bringing(struct bringing *b) {
     done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
 }
 
-static void end_turn(struct bringing *b, bool by_receiver, const struct err *err) {
+static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err *err) {
     int code = err->code || by_receiver ? err->code : -EPROTO;
     if (!b->relayed && code == (by_receiver ? -EHOSTUNREACH : -EOPNOTSUPP)) {
         if (begin_relay(b, err->text) == 0) return;
@@ -176,7 +177,7 @@ static void end_turn(struct bringing *b, bool by_receiver, const struct err *err
 }
 
 static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct bringing *b = ctx;
+    struct tree_transfer *b = ctx;
     if (s == b->taking) {
         b->taking = NULL;
         end_turn(b, true, err);
@@ -188,7 +189,7 @@ static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *e
     free_bringing(b);
 }
 
-static int copy_order(struct bringing *b, const struct bring_order *o) {
+static int copy_order(struct tree_transfer *b, const struct tree_transfer_request *o) {
     struct arena *a = &b->arena;
     b->o = *o;
     b->order = (Orlop__PackOrder) ORLOP__PACK_ORDER__INIT;
@@ -201,31 +202,31 @@ static int copy_order(struct bringing *b, const struct bring_order *o) {
     b->order.most_bytes = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.most_bytes);
     b->o.trees = b->trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->trees);
     for (size_t i = 0; b->trees && i < o->n_trees; i++) {
-        const struct bring_tree *t = &o->trees[i];
-        b->trees[i] = (struct bring_tree){
-            lists_has(t->from, t->n_from, o->node) ? "" : arena_strdup(a, t->tree),
+        const struct tree_transfer_item *t = &o->trees[i];
+        b->trees[i] = (struct tree_transfer_item){
+            pb_list_has(t->from, t->n_from, o->node) ? "" : arena_strdup(a, t->tree),
             arena_copy_words(a, t->from, t->n_from), t->n_from, t->bytes};
     }
     return a->exhausted ? err_set(&b->failure, -ENOMEM, "snapshot") : 0;
 }
 
-int bring_begin(struct sched *s, const struct bring_order *o, struct bringing **ret,
-                struct err *why) {
-    struct bringing *b = mem_zalloc(sizeof *b);
+int tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
+                        struct tree_transfer **ret, struct err *why) {
+    struct tree_transfer *b = mem_zalloc(sizeof *b);
     if (!b) return err_set(why, -ENOMEM, "snapshot");
     b->sched = s;
-    arena_init(&b->arena, LISTS_BUDGET_BYTES);
+    arena_init(&b->arena, PB_LIST_BUDGET_BYTES);
     int r = copy_order(b, o);
     if (r == 0) r = next_turn(b);
     if (r < 0) err_say(why, r, "%s", b->failure.text);
     if (r == 0)
         *ret = b;
     else
-        bring_cancel(b);
+        tree_transfer_cancel(b);
     return r;
 }
 
-void bring_cancel(struct bringing *b) {
+void tree_transfer_cancel(struct tree_transfer *b) {
     if (!b) return;
     drop_streams(b);
     b->o.done = NULL;

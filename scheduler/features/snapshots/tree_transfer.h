@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Transfers snapshot file trees to a node, directly over the image port or through the leader, trying each source in
- * turn. Nothing is logged, so the caller must suspend the node's garbage collection (sweeps_hold) or reference the
+ * turn. Nothing is logged, so the caller must suspend the node's garbage collection (snap_gc_hold) or reference the
  * trees in the state. DONE runs asynchronously, on the loop thread. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_TREE_TRANSFER_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_TREE_TRANSFER_H
 
 #include "scheduler/core/sched.h"
 
-struct bringing;
+struct tree_transfer;
 
-struct bring_tree {
+struct tree_transfer_item {
     const char *tree;  /* "": nothing */
     char *const *from; /* nodes that have it */
     size_t n_from;
     uint64_t bytes; /* recorded size; a larger tree is rejected */
 };
 
-struct bring_order {
+struct tree_transfer_request {
     const char *app; /* "<tenant>@<app>" */
     const char *node;
-    const struct bring_tree *trees;
+    const struct tree_transfer_item *trees;
     size_t n_trees;
     /* ERR->code 0: the trees are durable on the node. -EAGAIN, -EBUSY, -ECONNRESET and -ESHUTDOWN are transient. */
     void (*done)(void *ctx, const struct err *err);
@@ -27,8 +27,9 @@ struct bring_order {
 };
 
 /* Copies O. Returns 1 if the node already has all trees, or 0 if DONE will be called. */
-must_use int bring_begin(struct sched *s, const struct bring_order *o, struct bringing **ret,
-                         struct err *why);
-void bring_cancel(struct bringing *b); /* only before DONE, which it suppresses; NULL allowed */
+must_use int tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
+                                 struct tree_transfer **ret, struct err *why);
+void tree_transfer_cancel(
+    struct tree_transfer *b); /* only before DONE, which it suppresses; NULL allowed */
 
 #endif

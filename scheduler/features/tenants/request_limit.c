@@ -15,7 +15,7 @@ struct asker {
     int64_t told_ms;
 };
 
-uint32_t requests_limit(const Orlop__Tenant *t) {
+uint32_t request_limit_of(const Orlop__Tenant *t) {
     return t->requests ? t->requests : DEFAULT_TENANT_REQUESTS;
 }
 
@@ -37,7 +37,7 @@ static struct asker *find(struct sched *s, const char *tenant) {
 static void tell(struct sched *s, struct asker *a, const char *tenant, uint32_t limit) {
     char text[EVENTS_TEXT_MAX];
     int64_t now = clock_mono_ms();
-    if (a->told_ms && now - a->told_ms < REQUESTS_TELL_MS) return;
+    if (a->told_ms && now - a->told_ms < REQUEST_LIMIT_EVENT_MS) return;
     a->told_ms = now;
     snprintf(text, sizeof text, "requests: more than %u a second", limit);
     struct change c = {
@@ -47,48 +47,49 @@ static void tell(struct sched *s, struct asker *a, const char *tenant, uint32_t 
 
 /* Never more than can be saved up. */
 static uint32_t cost_of(const struct scope *q, bool changes, uint32_t limit) {
-    uint64_t cost = (changes ? REQUESTS_OF_A_CHANGE : 1) + q->len / REQUESTS_BYTES;
+    uint64_t cost = (changes ? REQUEST_LIMIT_WRITE_COST : 1) + q->len / REQUEST_LIMIT_BYTES;
     uint64_t most = (uint64_t) limit * SHARES_SAVED_S;
     return (uint32_t) (cost < most ? cost : most);
 }
 
-int requests_admit(struct sched *s, const struct scope *q, bool changes, struct err *why) {
+int request_limit_admit(struct sched *s, const struct scope *q, bool changes, struct err *why) {
     const Orlop__Tenant *t = q->own ? tenants_find(&s->state, q->tenant) : NULL;
     if (!t) return 0;
     struct asker *a = find(s, q->tenant);
-    uint32_t limit = requests_limit(t), cost = cost_of(q, changes, limit);
+    uint32_t limit = request_limit_of(t), cost = cost_of(q, changes, limit);
     int64_t now = clock_mono_ns();
     if (!a) return err_say(why, -EAGAIN, "out of memory");
-    if (!shares_ask(&a->share, limit, cost, now)) {
+    if (!shares_take_tokens(&a->share, limit, cost, now)) {
         tell(s, a, t->name, limit);
         return err_say(why, -EAGAIN,
                        "tenant %s exceeded its rate limit of %u requests a second (a write counts "
                        "as %d, each %d KiB as one more); retry",
-                       t->name, limit, REQUESTS_OF_A_CHANGE, REQUESTS_BYTES >> 10);
+                       t->name, limit, REQUEST_LIMIT_WRITE_COST, REQUEST_LIMIT_BYTES >> 10);
     }
     (void) shares_count(&a->share, cost, now);
     return 0;
 }
 
-int requests_begin(struct sched *s, const struct scope *q, struct times_work *w, struct err *why) {
+int request_limit_begin(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
+                        struct err *why) {
     char of[TENANT_FULL_MAX];
     tenant_full(q->own ? q->tenant : "", "", of);
-    int64_t wait_ms = times_wait_ms(s, of, TIMES_REQUESTS);
+    int64_t wait_ms = cpu_budget_wait_ms(s, of, CPU_BUDGET_REQUESTS);
     if (wait_ms)
         return err_say(
             why, -EAGAIN,
             "requests of tenant %s exceeded their share of scheduler CPU time; retry in %ld s",
             q->tenant, (long) ((wait_ms + 999) / 1000));
-    times_begin(w, of);
+    cpu_budget_begin(w, of);
     return 0;
 }
 
-uint32_t requests_asked(struct sched *s, const char *tenant) {
+uint32_t request_limit_used(struct sched *s, const char *tenant) {
     struct asker *a = map_get(&s->tenants_requests, tenant);
     return a ? shares_count(&a->share, 0, clock_mono_ns()) : 0;
 }
 
-void requests_fini(struct sched *s) {
+void request_limit_fini(struct sched *s) {
     void *value;
     for (size_t i = 0; map_next(&s->tenants_requests, &i, NULL, &value);) mem_free(value);
     map_fini(&s->tenants_requests);

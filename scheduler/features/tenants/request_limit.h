@@ -8,18 +8,19 @@
 #include "scheduler/core/cpu_budget.h"
 
 enum {
-    REQUESTS_OF_A_CHANGE = 10,
-    REQUESTS_BYTES = 64 << 10 /* count for one more */,
-    REQUESTS_TELL_MS = 60000
+    REQUEST_LIMIT_WRITE_COST = 10,
+    REQUEST_LIMIT_BYTES = 64 << 10 /* count for one more */,
+    REQUEST_LIMIT_EVENT_MS = 60000
 };
 
 /* -EAGAIN: the rate limit is exceeded. Also emits an event, at most once a minute. */
-must_use int requests_admit(struct sched *s, const struct scope *q, bool changes, struct err *why);
-/* Call just before the handler, and times_end after it. -EAGAIN: the tenant's CPU budget is used up. */
-must_use int requests_begin(struct sched *s, const struct scope *q, struct times_work *w,
-                            struct err *why);
-uint32_t requests_limit(const Orlop__Tenant *t);              /* per second */
-uint32_t requests_asked(struct sched *s, const char *tenant); /* in the last whole second */
-void requests_fini(struct sched *s);
+must_use int request_limit_admit(struct sched *s, const struct scope *q, bool changes,
+                                 struct err *why);
+/* Call just before the handler, and cpu_budget_end after it. -EAGAIN: the tenant's CPU budget is used up. */
+must_use int request_limit_begin(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
+                                 struct err *why);
+uint32_t request_limit_of(const Orlop__Tenant *t);                /* per second */
+uint32_t request_limit_used(struct sched *s, const char *tenant); /* in the last whole second */
+void request_limit_fini(struct sched *s);
 
 #endif

@@ -37,7 +37,7 @@ static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant)
     m->tasks = (uint32_t) u.tasks;
     m->volumes = (uint32_t) u.volumes;
     m->ports = (uint32_t) u.ports;
-    m->requests = requests_asked(s, tenant);
+    m->requests = request_limit_used(s, tenant);
     return m;
 }
 
@@ -46,7 +46,7 @@ static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
     Orlop__Tenant *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
     *m = *t;
-    m->requests = requests_limit(t);
+    m->requests = request_limit_of(t);
     if (!m->connections) m->connections = DEFAULT_TENANT_CONNECTIONS;
     return m;
 }
@@ -118,7 +118,7 @@ void api__tenant_list(struct sched *s, struct bus_stream *stream, const Protobuf
         ok = m.tenants[m.n_tenants++] != NULL;
     }
     if (ok)
-        bus_answer_pb(stream, &m.base);
+        bus_respond_pb(stream, &m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);

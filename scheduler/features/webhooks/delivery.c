@@ -10,10 +10,10 @@
 
 enum { COURIER_BUDGET = 1 << 20, COURIER_SILENT_MS = 2 * WEBHOOK_ANSWER_MS };
 
-struct courier {
+struct delivery_queue {
     struct arena arena;
     Orlop__StoredWebhook *to;
-    struct list queue; /* struct letter; the first is being tried */
+    struct list queue; /* struct webhook_payload; the first is being tried */
     uint32_t waiting, of_tenants;
     unsigned tries; /* of the first */
     bool posted;    /* its result is awaited */
@@ -29,21 +29,21 @@ struct courier {
 
 static void on_due(uv_timer_t *t);
 
-static void wake_in(struct courier *c, int64_t ms) {
+static void wake_in(struct delivery_queue *c, int64_t ms) {
     ensure(uv_timer_start(&c->timer, on_due, (uint64_t) ms, 0) == 0);
 }
 
-static void forget_letter(struct courier *c, struct list *link) {
-    c->of_tenants -= list_entry(link, struct letter, link)->of_tenant;
+static void forget_letter(struct delivery_queue *c, struct list *link) {
+    c->of_tenants -= list_entry(link, struct webhook_payload, link)->of_tenant;
     list_del(link);
-    mem_free(list_entry(link, struct letter, link));
+    mem_free(list_entry(link, struct webhook_payload, link));
     c->waiting--;
 }
 
-static void note_result(struct courier *c, const struct webhook_result *r, bool given_up) {
+static void note_result(struct delivery_queue *c, const struct webhook_result *r, bool given_up) {
     const char *end = given_up ? "; dropped" : "";
     c->last_ms = clock_unix_ms();
-    c->last_ok = letter_is_taken(r);
+    c->last_ok = payload_is_accepted(r);
     if (r->status)
         snprintf(c->last, sizeof c->last, "HTTP %d%s", r->status, end);
     else
@@ -53,12 +53,12 @@ static void note_result(struct courier *c, const struct webhook_result *r, bool 
                  c->last);
 }
 
-static void conclude(struct courier *c, const struct webhook_result *r) {
-    bool taken = letter_is_taken(r);
-    int64_t pause_ms = taken ? -1 : letter_pause_ms(++c->tries, r);
+static void conclude(struct delivery_queue *c, const struct webhook_result *r) {
+    bool taken = payload_is_accepted(r);
+    int64_t pause_ms = taken ? -1 : payload_pause_ms(++c->tries, r);
     c->posted = false;
     note_result(c, r, !taken && pause_ms < 0);
-    if (!taken || clock_mono_ms() - c->sender_since_ms > COURIER_SENDER_MS)
+    if (!taken || clock_mono_ms() - c->sender_since_ms > DELIVERY_SENDER_MS)
         sender_end(steal_ptr(&c->sender));
     if (pause_ms >= 0) {
         wake_in(c, pause_ms);
@@ -68,22 +68,22 @@ static void conclude(struct courier *c, const struct webhook_result *r) {
     c->dropped += !taken;
     c->tries = 0;
     forget_letter(c, c->queue.next);
-    wake_in(c, c->waiting ? 0 : COURIER_IDLE_MS);
+    wake_in(c, c->waiting ? 0 : DELIVERY_IDLE_MS);
 }
 
 static void on_heard(void *ctx, const struct webhook_result *r) {
     static const struct webhook_result ended = {.err.text = "orlop-fetch exited without a result"};
-    struct courier *c = ctx;
+    struct delivery_queue *c = ctx;
     if (c->posted)
         conclude(c, r ? r : &ended);
     else
         sender_end(steal_ptr(&c->sender));
 }
 
-static int post_first(struct courier *c, struct err *err) {
+static int post_first(struct delivery_queue *c, struct err *err) {
     struct webhook_post post;
-    if (!letter_post(list_entry(c->queue.next, struct letter, link), c->to, clock_unix_ms() / 1000,
-                     &post))
+    if (!payload_post(list_entry(c->queue.next, struct webhook_payload, link), c->to,
+                      clock_unix_ms() / 1000, &post))
         return err_set(err, -ENOMEM, "sign");
     if (!c->sender) c->sender_since_ms = clock_mono_ms();
     int r = c->sender ? 0 : sender_start(c->timer.loop, on_heard, c, &c->sender, err);
@@ -91,7 +91,7 @@ static int post_first(struct courier *c, struct err *err) {
 }
 
 static void on_due(uv_timer_t *t) {
-    struct courier *c = t->data;
+    struct delivery_queue *c = t->data;
     struct webhook_result failed = {.err.text = "orlop-fetch timed out"};
     if (!c->waiting) {
         sender_end(steal_ptr(&c->sender));
@@ -104,23 +104,23 @@ static void on_due(uv_timer_t *t) {
 }
 
 /* Tenants can make events at will, and must not hide by them that a node is down. */
-static struct list *which_goes(const struct courier *c) {
+static struct list *which_goes(const struct delivery_queue *c) {
     struct list *oldest = c->queue.next->next;
     for (struct list *it = oldest; c->of_tenants && it != &c->queue; it = it->next)
-        if (list_entry(it, struct letter, link)->of_tenant) return it;
+        if (list_entry(it, struct webhook_payload, link)->of_tenant) return it;
     return oldest;
 }
 
-void courier_add(struct courier *c, struct letter *l) {
-    c->dropped += !l || c->waiting == COURIER_QUEUE_MAX;
+void delivery_add(struct delivery_queue *c, struct webhook_payload *l) {
+    c->dropped += !l || c->waiting == DELIVERY_QUEUE_MAX;
     if (!l) return;
     list_add_tail(&c->queue, &l->link);
     c->of_tenants += l->of_tenant;
     if (!c->waiting++) wake_in(c, 0);
-    if (c->waiting > COURIER_QUEUE_MAX) forget_letter(c, which_goes(c));
+    if (c->waiting > DELIVERY_QUEUE_MAX) forget_letter(c, which_goes(c));
 }
 
-void courier_tell(const struct courier *c, Orlop__WebhookInfo *ret) {
+void delivery_stats(const struct delivery_queue *c, Orlop__WebhookInfo *ret) {
     ret->delivered = c->delivered;
     ret->dropped = c->dropped;
     ret->waiting = c->waiting;
@@ -129,18 +129,18 @@ void courier_tell(const struct courier *c, Orlop__WebhookInfo *ret) {
     ret->last_result = (char *) (uintptr_t) c->last;
 }
 
-const Orlop__StoredWebhook *courier_webhook(const struct courier *c) {
+const Orlop__StoredWebhook *delivery_webhook(const struct delivery_queue *c) {
     return c->to;
 }
 
-static void free_courier(struct courier *c) {
+static void free_courier(struct delivery_queue *c) {
     if (c->to && c->to->secret.len) explicit_bzero(c->to->secret.data, c->to->secret.len);
     arena_fini(&c->arena);
     mem_free(c);
 }
 
-struct courier *courier_new(uv_loop_t *loop, const Orlop__StoredWebhook *to) {
-    struct courier *c = mem_zalloc(sizeof *c);
+struct delivery_queue *delivery_new(uv_loop_t *loop, const Orlop__StoredWebhook *to) {
+    struct delivery_queue *c = mem_zalloc(sizeof *c);
     if (!c) return NULL;
     arena_init(&c->arena, COURIER_BUDGET);
     if (!(c->to = arena_copy(&c->arena, &to->base))) {
@@ -157,7 +157,7 @@ static void on_courier_closed(uv_handle_t *h) {
     free_courier(h->data);
 }
 
-void courier_close(struct courier *c) {
+void delivery_close(struct delivery_queue *c) {
     if (c->waiting) log_warn("webhook.lost", "name=%s events=%u", c->to->name, c->waiting);
     list_each_safe (it, &c->queue) forget_letter(c, it);
     sender_end(c->sender);

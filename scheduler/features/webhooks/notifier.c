@@ -10,32 +10,32 @@
 #include "scheduler/core/events.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 
-static void close_all(struct couriers *c) {
+static void close_all(struct notifier *c) {
     void *one;
-    for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) courier_close(one);
+    for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) delivery_close(one);
     map_fini(&c->all);
 }
 
 /* One that was removed and added again is another. */
-static void follow_state(struct couriers *c) {
+static void follow_state(struct notifier *c) {
     const struct state *s = &c->sched->state;
     const char *name;
     void *one;
     for (size_t i = 0; map_next(&c->all, &i, &name, &one);) {
-        const Orlop__StoredWebhook *now = webhooks_find(s, name), *had = courier_webhook(one);
+        const Orlop__StoredWebhook *now = webhooks_find(s, name), *had = delivery_webhook(one);
         if (!now || now->created_idx != had->created_idx ||
             now->created_unix_ms != had->created_unix_ms)
-            courier_close(map_del(&c->all, name));
+            delivery_close(map_del(&c->all, name));
     }
     for (size_t i = 0; map_next(&s->webhooks, &i, &name, NULL);) {
         if (map_get(&c->all, name)) continue;
-        one = courier_new(c->sched->loop, webhooks_find(s, name));
+        one = delivery_new(c->sched->loop, webhooks_find(s, name));
         if (!one || map_set(&c->all, name, one) < 0) sched_die("out of memory");
     }
 }
 
 /* The events of before are those of the log as it was read again, or as a follower saw it. */
-static void begin_to_lead(struct couriers *c) {
+static void begin_to_lead(struct notifier *c) {
     const struct sched *s = c->sched;
     Orlop__Event e;
     close_all(c);
@@ -45,20 +45,20 @@ static void begin_to_lead(struct couriers *c) {
 }
 
 /* GAP: E stands for events that nobody has seen, so it is for all. */
-static void hand_out(struct couriers *c, const Orlop__Event *e, uint64_t number, bool gap) {
+static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
     char id[64];
     void *one;
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_%" PRIu64, c->chance, number);
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
-        const Orlop__StoredWebhook *to = courier_webhook(one);
+        const Orlop__StoredWebhook *to = delivery_webhook(one);
         bool is_older = e->idx && e->idx < to->created_idx;
         if (gap || (!is_older && webhooks_wants(to, e->kind, e->app)))
-            courier_add(one, letter_new(e, id));
+            delivery_add(one, payload_new(e, id));
     }
 }
 
 /* One turn of the loop has made more events than are kept. */
-static void hand_out_gap(struct couriers *c, uint64_t found, int64_t time_ms) {
+static void hand_out_gap(struct notifier *c, uint64_t found, int64_t time_ms) {
     char text[64];
     Orlop__Event e = ORLOP__EVENT__INIT;
     snprintf(text, sizeof text, "%" PRIu64 " events were missed", found - c->next);
@@ -69,7 +69,7 @@ static void hand_out_gap(struct couriers *c, uint64_t found, int64_t time_ms) {
 }
 
 static void couriers_turn(struct sched_waiter *w) {
-    struct couriers *c = container_of(w, struct couriers, waiter);
+    struct notifier *c = container_of(w, struct notifier, waiter);
     const struct sched *s = c->sched;
     Orlop__Event e;
     if (!s->ready) {
@@ -86,18 +86,18 @@ static void couriers_turn(struct sched_waiter *w) {
     c->next = events_next(s->events);
 }
 
-void couriers_start(struct couriers *c, struct sched *s) {
-    *c = (struct couriers){.sched = s, .waiter.turn = couriers_turn};
+void notifier_start(struct notifier *c, struct sched *s) {
+    *c = (struct notifier){.sched = s, .waiter.turn = couriers_turn};
     s->couriers = c;
     sched_add_waiter(s, &c->waiter);
 }
 
-void couriers_close(struct couriers *c) {
+void notifier_close(struct notifier *c) {
     sched_drop_waiter(&c->waiter);
     close_all(c);
 }
 
-void couriers_tell(const struct couriers *c, const char *name, Orlop__WebhookInfo *ret) {
-    const struct courier *one = c ? map_get(&c->all, name) : NULL;
-    if (one) courier_tell(one, ret);
+void notifier_stats(const struct notifier *c, const char *name, Orlop__WebhookInfo *ret) {
+    const struct delivery_queue *one = c ? map_get(&c->all, name) : NULL;
+    if (one) delivery_stats(one, ret);
 }

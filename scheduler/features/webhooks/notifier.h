@@ -7,19 +7,19 @@
 
 #include "scheduler/core/sched.h"
 
-struct couriers {
+struct notifier {
     struct sched *sched;
     struct sched_waiter waiter;
-    struct map all;       /* name -> struct courier */
+    struct map all;       /* name -> struct delivery_queue */
     uint64_t started_idx; /* identifies the current leadership */
     uint64_t next;        /* number of the next event */
     uint64_t chance;      /* random part of message IDs, per leadership */
 };
 
-void couriers_start(struct couriers *c, struct sched *s);
-void couriers_close(struct couriers *c);
+void notifier_start(struct notifier *c, struct sched *s);
+void notifier_close(struct notifier *c);
 
-/* Like courier_tell; does nothing if NAME has no queue or C is NULL. */
-void couriers_tell(const struct couriers *c, const char *name, Orlop__WebhookInfo *ret);
+/* Like delivery_stats; does nothing if NAME has no queue or C is NULL. */
+void notifier_stats(const struct notifier *c, const char *name, Orlop__WebhookInfo *ret);
 
 #endif

@@ -52,11 +52,11 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
     buf_puts(b, "}}");
 }
 
-struct letter *letter_new(const Orlop__Event *e, const char *id) {
+struct webhook_payload *payload_new(const Orlop__Event *e, const char *id) {
     struct buf b;
     buf_init(&b, WEBHOOK_BODY_MAX - 1);
     put_body(&b, e);
-    struct letter *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
+    struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
     if (l) l->of_tenant = tenant_len(e->app) > 0;
     if (l) memcpy(l->body, b.data, b.len);
@@ -64,8 +64,8 @@ struct letter *letter_new(const Orlop__Event *e, const char *id) {
     return l;
 }
 
-bool letter_post(const struct letter *l, const Orlop__StoredWebhook *to, int64_t now_s,
-                 struct webhook_post *ret) {
+bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to, int64_t now_s,
+                  struct webhook_post *ret) {
     unsigned char mac[EVP_MAX_MD_SIZE], text[EVP_MAX_MD_SIZE / 3 * 4 + 5];
     unsigned n;
     auto_free char *content = mem_printf("%s.%" PRId64 ".%s", l->id, now_s, l->body);
@@ -82,10 +82,10 @@ bool letter_post(const struct letter *l, const Orlop__StoredWebhook *to, int64_t
     return true;
 }
 
-int64_t letter_pause_ms(unsigned tries, const struct webhook_result *r) {
+int64_t payload_pause_ms(unsigned tries, const struct webhook_result *r) {
     enum { GONE = 410 };
-    static const int64_t pauses_s[LETTER_TRIES - 1] = {1, 5, 15, 60, 300, 900, 1800};
-    if (r->status == GONE || !tries || tries >= LETTER_TRIES) return -1;
+    static const int64_t pauses_s[PAYLOAD_TRIES - 1] = {1, 5, 15, 60, 300, 900, 1800};
+    if (r->status == GONE || !tries || tries >= PAYLOAD_TRIES) return -1;
     int64_t s = r->retry_after_s > pauses_s[tries - 1] ? r->retry_after_s : pauses_s[tries - 1];
-    return s < LETTER_PAUSE_MAX_MS / 1000 ? s * 1000 : LETTER_PAUSE_MAX_MS;
+    return s < PAYLOAD_PAUSE_MAX_MS / 1000 ? s * 1000 : PAYLOAD_PAUSE_MAX_MS;
 }

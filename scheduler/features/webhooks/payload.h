@@ -7,9 +7,9 @@
 #include "proto/base/list.h"
 #include "proto/ipc/webhook_protocol.h"
 
-enum { LETTER_TRIES = 8, LETTER_PAUSE_MAX_MS = 30 * 60 * 1000 };
+enum { PAYLOAD_TRIES = 8, PAYLOAD_PAUSE_MAX_MS = 30 * 60 * 1000 };
 
-struct letter {
+struct webhook_payload {
     struct list link;
     char id[64]; /* the same in each attempt */
     bool of_tenant;
@@ -17,16 +17,16 @@ struct letter {
 };
 
 /* E has its app's full name. NULL: out of memory. mem_free. */
-struct letter *letter_new(const Orlop__Event *e, const char *id);
+struct webhook_payload *payload_new(const Orlop__Event *e, const char *id);
 
 /* Builds the signed request for an attempt at NOW_S. False: out of memory. */
-must_use bool letter_post(const struct letter *l, const Orlop__StoredWebhook *to, int64_t now_s,
-                          struct webhook_post *ret);
+must_use bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,
+                           int64_t now_s, struct webhook_post *ret);
 
-static inline bool letter_is_taken(const struct webhook_result *r) {
+static inline bool payload_is_accepted(const struct webhook_result *r) {
     return r->status >= 200 && r->status < 300;
 }
 /* The back-off after failure number TRIES, with result R; -1: do not retry. */
-int64_t letter_pause_ms(unsigned tries, const struct webhook_result *r);
+int64_t payload_pause_ms(unsigned tries, const struct webhook_result *r);
 
 #endif

@@ -18,7 +18,7 @@ struct sender {
     int control;
     uv_poll_t poll;
     uv_timer_t reap;
-    sender_heard heard;
+    sender_result_cb heard;
     void *ctx;
 };
 
@@ -56,7 +56,7 @@ static void on_control(uv_poll_t *poll, int status, int events) {
     s->heard(s->ctx, whole ? &r : NULL);
 }
 
-int sender_start(uv_loop_t *loop, sender_heard heard, void *ctx, struct sender **ret,
+int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct sender **ret,
                  struct err *err) {
     static char program[] = "orlop-fetch", job[] = "webhook";
     char path[PROGRAM_PATH_MAX];

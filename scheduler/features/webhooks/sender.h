@@ -11,9 +11,9 @@
 struct sender;
 
 /* R is NULL if the process exited or sent a malformed result. */
-typedef void (*sender_heard)(void *ctx, const struct webhook_result *r);
+typedef void (*sender_result_cb)(void *ctx, const struct webhook_result *r);
 
-must_use int sender_start(uv_loop_t *loop, sender_heard heard, void *ctx, struct sender **ret,
+must_use int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct sender **ret,
                           struct err *err);
 /* One at a time. */
 must_use int sender_post(struct sender *s, const struct webhook_post *post, struct err *err);

@@ -55,7 +55,7 @@ void api__webhook_list(struct sched *s, struct bus_stream *stream, const Protobu
         info->n_kinds = w->n_kinds;
         info->app = w->app;
         info->created_unix_ms = w->created_unix_ms;
-        couriers_tell(s->couriers, w->name, info);
+        notifier_stats(s->couriers, w->name, info);
     }
-    bus_answer_pb(stream, &m.base);
+    bus_respond_pb(stream, &m.base);
 }

@@ -350,7 +350,7 @@ static uint64_t read_installing(int dirfd) {
     return str_to_u64(text, UINT64_MAX, &idx) < 0 ? 0 : idx;
 }
 
-int carry_over(int dirfd, bool may_be_empty, struct strv *said, struct err *err) {
+int convert_old_log(int dirfd, bool may_be_empty, struct strv *said, struct err *err) {
     struct verify v = {
         .dirfd = dirfd, .said = said, .err = err, .installing = read_installing(dirfd)};
     struct term term;
@@ -377,7 +377,7 @@ static bool is_old(const char *name) {
     return parse(name, "", 2, v) || parse(name, "open-", 1, v) || parse(name, "snapshot-", 3, v);
 }
 
-void carry_clean(int dirfd) {
+void convert_clean(int dirfd) {
     DIR *d = fd_entries(dirfd);
     for (struct dirent *e; d && (e = readdir(d));)
         if (is_old(e->d_name))

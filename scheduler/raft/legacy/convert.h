@@ -14,8 +14,8 @@
 
 /* MAY_BE_EMPTY: the member has received no entry yet. SAID collects warnings, also on failure. -EBADMSG: damaged;
  * the directory is unchanged. */
-must_use int carry_over(int dirfd, bool may_be_empty, struct strv *said, struct err *err);
+must_use int convert_old_log(int dirfd, bool may_be_empty, struct strv *said, struct err *err);
 /* Deletes the old files once the new log exists. */
-void carry_clean(int dirfd);
+void convert_clean(int dirfd);
 
 #endif

@@ -166,37 +166,38 @@ void uv_close(uv_handle_t *h, uv_close_cb cb) {
 
 /* --- the log's thread ------------------------------------------------------------------------ */
 
-struct lane {
-    lane_cb run, after;
+struct work_thread {
+    work_thread_cb run, after;
     void *ctx;
 };
 
-int lane_new(uv_loop_t *loop, lane_cb run, lane_cb after, void *ctx, struct lane **ret) {
+int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, void *ctx,
+                    struct work_thread **ret) {
     (void) loop;
     *ret = mem_zalloc(sizeof **ret);
-    **ret = (struct lane){run, after, ctx};
+    **ret = (struct work_thread){run, after, ctx};
     return 0;
 }
 
 static void lane_done(void *arg) {
-    struct lane *l = arg;
+    struct work_thread *l = arg;
     l->after(l->ctx);
     loop_turn();
 }
 
 static void lane_run(void *arg) {
-    struct lane *l = arg;
+    struct work_thread *l = arg;
     l->run(l->ctx);
     sim_after_us(SIM_SCHED, sim_delay_us(20, 5 * MS), lane_done, l);
 }
 
-void lane_go(struct lane *l) {
+void work_thread_run(struct work_thread *l) {
     int64_t us = sim_chance(10) ? sim_below(SECOND) : sim_delay_us(100, this_loop->job_us);
     sim_after_us(SIM_SCHED, us + this_loop->slow_us, lane_run, l);
     this_loop->slow_us = 0;
 }
 
-void lane_close(struct lane *l) {
+void work_thread_close(struct work_thread *l) {
     mem_free(l);
 }
 

@@ -121,7 +121,7 @@ static bool is_wanted(uint64_t id) {
 /* 0: all are what they are wanted to be. */
 static enum store_change next_change(uint64_t *ret_id) {
     struct store_view v;
-    store_look(here->store, &v);
+    store_get_view(here->store, &v);
     for (size_t i = 0; i < v.n; i++)
         if (v.members[i].id != v.self && !is_wanted(*ret_id = v.members[i].id)) return STORE_REMOVE;
     enum store_change what = 0;
@@ -145,7 +145,7 @@ static enum store_change next_change(uint64_t *ret_id) {
 bool member_is_arranged(void) {
     uint64_t id;
     struct store_view v;
-    store_look(here->store, &v);
+    store_get_view(here->store, &v);
     return !v.changing && !next_change(&id);
 }
 
@@ -157,7 +157,7 @@ static void on_changed(void *ctx, int status) {
 
 static bool is_heard(uint64_t id) {
     struct store_view v;
-    store_look(here->store, &v);
+    store_get_view(here->store, &v);
     for (size_t i = 0; i < v.n; i++)
         if (v.members[i].id == id) return v.members[i].heard;
     return false;

@@ -9,22 +9,22 @@
 
 #include "agent/snapshot/stream_pipe.h"
 
-enum { STALL_MS = CONDUIT_STALL_S * 1000, ROUNDS = 1000 };
+enum { STALL_MS = STREAM_PIPE_STALL_S * 1000, ROUNDS = 1000 };
 
 /* Of ROUNDS, with BYTES after each wait. */
 static int rounds_borne(int64_t patience_ms, int64_t wait_ms, size_t bytes) {
     int n = 0;
     for (; n < ROUNDS && wait_ms < patience_ms; n++)
-        patience_ms = conduit_patience_ms(patience_ms, wait_ms, bytes);
+        patience_ms = stream_pipe_timeout_ms(patience_ms, wait_ms, bytes);
     return n;
 }
 
 static void test_a_trickle_ends_and_a_slow_line_does_not(void **state) {
     (void) state;
     assert_int_equal(rounds_borne(STALL_MS, STALL_MS - 1000, 1), 1);
-    assert_int_equal(rounds_borne(STALL_MS, 10000, 10 * CONDUIT_LEAST_BYTES_A_SECOND), ROUNDS);
+    assert_int_equal(rounds_borne(STALL_MS, 10000, 10 * STREAM_PIPE_LEAST_BYTES_A_SECOND), ROUNDS);
     /* Speed at first buys no time. */
-    assert_int_equal(conduit_patience_ms(STALL_MS, 0, 1 << 30), STALL_MS);
+    assert_int_equal(stream_pipe_timeout_ms(STALL_MS, 0, 1 << 30), STALL_MS);
 }
 
 int main(void) {

@@ -14,7 +14,7 @@
 static struct {
     struct core core;
     uv_loop_t loop;
-    struct aconns *conns;
+    struct conntrack_queue *conns;
     long now_ms;
     struct buf happened;
 } w;
@@ -27,7 +27,7 @@ static int note_walk(const char *kind, size_t n) {
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
 int __wrap_clock_gettime(clockid_t clock, struct timespec *ret);
-void __wrap_akernel_do(struct akernel *k, struct akernel_job *j);
+void __wrap_net_thread_queue(struct net_thread *k, struct net_thread_job *j);
 int __wrap_net_connections(struct net *net, struct net_connections *v, size_t n, struct err *err);
 int __wrap_net_forget(struct net *net, struct net_connections *v, size_t n, struct err *err);
 void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
@@ -38,7 +38,7 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *ret) {
     return 0;
 }
 
-void __wrap_akernel_do(struct akernel *k, struct akernel_job *j) {
+void __wrap_net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
     (void) k;
     j->run(j, NULL);
     j->after(j);
@@ -70,9 +70,9 @@ static void ask(const char *app, enum net_forget forget) {
     task.addresses = &addresses;
     task.n_addresses = 1;
     if (forget == NET_FORGET_NOTHING)
-        aconns_drain_check(w.conns, &task);
+        conntrack_queue_drain_check(w.conns, &task);
     else
-        aconns_forget(w.conns, &task, forget);
+        conntrack_queue_flush(w.conns, &task, forget);
 }
 
 static void expect(const char *happens) {
@@ -86,7 +86,7 @@ static void test_tenants_drains_wait_and_nothing_waits_for_them(void **state) {
     assert_int_equal(uv_loop_init(&w.loop), 0);
     w.core.loop = &w.loop;
     buf_init(&w.happened, 1024);
-    assert_int_equal(aconns_new(&w.core, NULL, &w.conns), 0);
+    assert_int_equal(conntrack_queue_new(&w.core, NULL, &w.conns), 0);
 
     ask("a@x", NET_FORGET_NOTHING);
     ask("dead", NET_FORGET_ALL);
@@ -106,7 +106,7 @@ static void test_tenants_drains_wait_and_nothing_waits_for_them(void **state) {
     ask("a@x", NET_FORGET_NOTHING); /* again, while it waits for the walk */
     expect("count 2; a@x drained; b@x drained; ");
 
-    aconns_close(w.conns);
+    conntrack_queue_close(w.conns);
     assert_int_equal(uv_run(&w.loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&w.loop), 0);
     buf_fini(&w.happened);

@@ -341,7 +341,7 @@ static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
     agent.core.rec = w.rec;               /* borrowed */
     rec_task(&w.rec, "1.1.0")->st = NULL; /* as from TASK_DELETING on */
     actions_delete_files(&agent, "1.1.0");
-    size_t taken = share_count(&agent.core.threads[CORE_REMOVALS].taken, "acme@shop").tenant;
+    size_t taken = fair_share_count(&agent.core.threads[CORE_REMOVALS].taken, "acme@shop").tenant;
     streams_run_until(is_idle);
     assert_int_equal(taken, 1);
 }

@@ -101,11 +101,11 @@ static void test_outside_is_all_but_its_own(void **state) {
          cut[] = "10 9 0:43 /\n", odd[] = "11 10 254:0 / /a]:b rw - ext4 /dev/vda rw\n", all[128];
     struct strv got = {0};
     struct err err;
-    assert_int_equal(texts_outside(its, host, &got, &err), 0);
+    assert_int_equal(criu_parse_mounts(its, host, &got, &err), 0);
     str_join(got.v, got.n, all, sizeof all);
     assert_string_equal(all, "/with blank /run/secrets/key /host/proc /image");
-    assert_int_equal(texts_outside(cut, host, &got, &err), -EBADMSG);
-    assert_int_equal(texts_outside(odd, host, &got, &err), -EINVAL);
+    assert_int_equal(criu_parse_mounts(cut, host, &got, &err), -EBADMSG);
+    assert_int_equal(criu_parse_mounts(odd, host, &got, &err), -EINVAL);
     strv_fini(&got);
 }
 
@@ -116,11 +116,11 @@ static void test_cause_is_the_first_error_that_counts(void **state) {
                  "  1: Error (criu/files-reg.c:1): Can't open \033[2J\n"
                  "Error (criu/cr-dump.c:2): Dumping FAILED.\n",
          loader[] = "criu: error while loading shared libraries\nmore\n", none[] = "", cause[64];
-    texts_cause(log, cause, sizeof cause);
+    criu_parse_error(log, cause, sizeof cause);
     assert_string_equal(cause, "Can't open ?[2J");
-    texts_cause(loader, cause, sizeof cause);
+    criu_parse_error(loader, cause, sizeof cause);
     assert_string_equal(cause, "criu: error while loading shared libraries");
-    texts_cause(none, cause, sizeof cause);
+    criu_parse_error(none, cause, sizeof cause);
     assert_string_equal(cause, "");
 }
 

@@ -29,7 +29,7 @@ static const struct snapstore store = {.path = "store"};
 static unsigned cut_in; /* renames; 0: never */
 static Orlop__SnapPlace place;
 static Orlop__SwapFill what;
-static struct fill fill;
+static struct restore_dir fill;
 
 int __real_renameat(int from_dir, const char *from, int to_dir, const char *to);
 int __wrap_renameat(int from_dir, const char *from, int to_dir, const char *to);
@@ -113,7 +113,8 @@ static void begin(Orlop__SnapPlace__Kind kind, bool machine) {
     place.machine = machine;
     what.place = &place;
     what.tree = tree;
-    fill = (struct fill){.what = &what, .app = "shop", .dir = "swaps/1/v", .present = present};
+    fill =
+        (struct restore_dir){.what = &what, .app = "shop", .dir = "swaps/1/v", .present = present};
 }
 
 /* True: the swap was cut short, before its rename number CUT. */
@@ -121,9 +122,9 @@ static bool swap_cut(bool was_there, unsigned cut) {
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
     if (was_there) put("volumes/v/_data", "f", "old");
     if (was_there) put("volumes/v", "app", "owner");
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
     cut_in = cut;
-    int r = fill_swap(&fill, NULL);
+    int r = restore_dir_swap(&fill, NULL);
     cut_in = 0;
     return r < 0;
 }
@@ -136,16 +137,18 @@ static void test_a_swap_that_is_cut_short_goes_on_or_back(void **state) {
         unsigned cut = 1;
         for (bool more = true; more; cut++) {
             more = swap_cut(was_there, cut);
-            for (int again = 0; again < 2; again++) assert_int_equal(fill_swap(&fill, NULL), 0);
+            for (int again = 0; again < 2; again++)
+                assert_int_equal(restore_dir_swap(&fill, NULL), 0);
             assert_string_equal(text_of("volumes/v/_data/f"), "new");
             assert_string_equal(text_of("volumes/v/app"), was_there ? "owner" : "shop");
             assert_string_equal(text_of("swaps/1/v/old/_data/f"), was_there ? "old" : "none");
             for (unsigned back = 1; back <= 3; back++) {
                 (void) swap_cut(was_there, cut);
                 cut_in = back;
-                (void) !fill_back(&fill, NULL);
+                (void) !restore_dir_undo(&fill, NULL);
                 cut_in = 0;
-                for (int again = 0; again < 2; again++) assert_int_equal(fill_back(&fill, NULL), 0);
+                for (int again = 0; again < 2; again++)
+                    assert_int_equal(restore_dir_undo(&fill, NULL), 0);
                 assert_string_equal(text_of("volumes/v/_data/f"), was_there ? "old" : "none");
             }
         }
@@ -173,8 +176,8 @@ static void test_what_is_not_staged_replaces_nothing(void **state) {
     for (Orlop__SnapPlace__Kind kind = 1; kind <= ORLOP__SNAP_PLACE__KIND__ROOT; kind++) {
         begin(kind, false);
         put("volumes/v/_data", "f", "old");
-        assert_int_equal(fill_swap(&fill, NULL), -ENODATA);
-        assert_int_equal(fill_back(&fill, NULL), 0);
+        assert_int_equal(restore_dir_swap(&fill, NULL), -ENODATA);
+        assert_int_equal(restore_dir_undo(&fill, NULL), 0);
         assert_string_equal(text_of("volumes/v/_data/f"), "old");
     }
 }
@@ -184,11 +187,11 @@ static void test_staged_again_it_is_the_newer_tree(void **state) {
     put("source", "f", "first");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
     put("source", "f", "second");
     capture_source();
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
-    assert_int_equal(fill_swap(&fill, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_swap(&fill, NULL), 0);
     assert_string_equal(text_of("volumes/v/_data/f"), "second");
 }
 
@@ -198,8 +201,8 @@ static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
     put("source", "made", "options");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, true);
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
-    assert_int_equal(fill_swap(&fill, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_swap(&fill, NULL), 0);
     assert_string_equal(text_of("volumes/v/disk"), "new");
     assert_string_equal(text_of("volumes/v/made"), "none");
 
@@ -210,13 +213,13 @@ static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
     capture_source();
     for (Orlop__SnapPlace__Kind kind = 1; kind <= ORLOP__SNAP_PLACE__KIND__ROOT; kind++) {
         begin(kind, true);
-        assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+        assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
     }
     assert_int_equal(unlink("source/disk"), 0);
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, false);
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
-    assert_int_equal(fill_swap(&fill, NULL), -ENODATA);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
+    assert_int_equal(restore_dir_swap(&fill, NULL), -ENODATA);
 }
 
 static void test_a_tenants_tree_is_held_to_its_size(void **state) {
@@ -227,10 +230,10 @@ static void test_a_tenants_tree_is_held_to_its_size(void **state) {
     fill.app = "acme@shop";
     what.limit_bytes = 7;
     has_obeyed = false;
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EDQUOT);
     assert_true(has_obeyed);
     put("volumes/v", "disk", "of before");
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
 
     assert_int_equal(fd_remove_tree(AT_FDCWD, "source"), 0);
     put("source/0123", "disk", "1234567");
@@ -240,9 +243,9 @@ static void test_a_tenants_tree_is_held_to_its_size(void **state) {
     fill.app = "acme@shop";
     what.limit_bytes = 7;
     put("volumes/v/0123", "disk", "of before");
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EDQUOT);
     put("volumes/v/4567", "disk", "of before");
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
 }
 
 static void put_bytes(const char *folder, const char *name, size_t n) {
@@ -259,7 +262,7 @@ static int stage_anonymous(uint64_t limit_bytes, uint64_t disk_bytes) {
     fill.paths = &paths;
     fill.disk_bytes = disk_bytes;
     what.limit_bytes = limit_bytes;
-    return fill_stage(&fill, &store, NULL);
+    return restore_dir_stage(&fill, &store, NULL);
 }
 
 /* The micro-VM has replaced a container, and each clone would get that one's files. */
@@ -278,7 +281,7 @@ static int stage_of_tenant(Orlop__SnapPlace__Kind kind, bool machine, uint64_t l
     begin(kind, machine);
     fill.app = "acme@shop";
     what.limit_bytes = limit_bytes;
-    return fill_stage(&fill, &store, NULL);
+    return restore_dir_stage(&fill, &store, NULL);
 }
 
 /* An update may make its `size` small before the root is taken. */
@@ -312,11 +315,11 @@ static void test_too_many_files_of_a_micro_vm_are_never_made(void **state) {
         begin(kinds[i], true);
         fill.app = "acme@shop";
         what.limit_bytes = 8 << 20;
-        assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+        assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EDQUOT);
         assert_int_equal(access("swaps/1/v/part", F_OK), -1);
     }
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true); /* it has no limit */
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
     assert_int_equal(access("swaps/1/v/part", F_OK), -1);
 }
 
@@ -332,9 +335,9 @@ static void test_a_tenant_brings_no_disk_that_seems_older_than_its_quota(void **
     assert_int_equal(stage_of_tenant(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, true, bytes), -EDQUOT);
     put("volumes/v/a", "disk", "");
     assert_int_equal(truncate("volumes/v/a/disk", (off_t) bytes + 1), 0);
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EDQUOT);
     assert_int_equal(truncate("volumes/v/a/disk", (off_t) bytes), 0);
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
 
     assert_int_equal(rename("source/a/disk", "source/disk"), 0);
     assert_int_equal(stage_of_tenant(ORLOP__SNAP_PLACE__KIND__ROOT, true, bytes), -EDQUOT);
@@ -359,7 +362,7 @@ static void test_a_small_quota_is_no_full_disk(void **state) {
     put_bytes("source", "f", 4 << 20);
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
-    assert_int_equal(fill_stage(&fill, &reserved, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &reserved, NULL), 0);
 }
 
 static void test_folders_do_not_take_the_reserve(void **state) {
@@ -372,7 +375,7 @@ static void test_folders_do_not_take_the_reserve(void **state) {
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
     full_once_there = "swaps/1/v/part/0";
-    int r = fill_stage(&fill, &reserved, NULL);
+    int r = restore_dir_stage(&fill, &reserved, NULL);
     full_once_there = NULL;
     assert_int_equal(r, -ENOSPC);
 }
@@ -381,7 +384,7 @@ static const char *staged_id(Orlop__SnapPlace__Kind kind, bool of_clone) {
     capture_source();
     begin(kind, false);
     fill.of_clone = of_clone;
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
     return text_of("swaps/1/v/new/etc/machine-id");
 }
 
@@ -440,7 +443,7 @@ static void test_a_machines_memory_has_nothing_for_criu(void **state) {
     for (size_t i = 0; i < array_len(names); i++) put("source", names[i], "");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
 
     const Orlop__Service service = ORLOP__SERVICE__INIT;
     auto_fd int staged = open("swaps/1/v/new", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -449,15 +452,15 @@ static void test_a_machines_memory_has_nothing_for_criu(void **state) {
     assert_int_equal(criu_note_rights(&service, source, NULL), 0);
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, false);
-    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
 
     assert_int_equal(fd_remove_tree(AT_FDCWD, "source"), 0);
     put("source/state", "uncounted", "");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
-    assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
 }
 
 static void test_a_guest_does_not_speak_as_criu(void **state) {
@@ -502,14 +505,14 @@ static void test_memory_is_for_one_attempt(void **state) {
         assert_true(gets_memory(&in));
         assert_true(gets_memory(&in)); /* it is prepared again */
         assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_UNKNOWN);
-        if (after != 1) prepare_memory_tell(&paths, id, after ? "it is too old" : NULL);
+        if (after != 1) prepare_memory_record(&paths, id, after ? "it is too old" : NULL);
         if (after == 0)
             assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_RESUMED);
         t.attempt = in.attempt += after == 0;
         t.boot = in.boot += after == 1;
         assert_false(gets_memory(&in));
         assert_int_equal(access(memory, F_OK), -1);
-        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_ANEW);
+        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_COLD);
         assert_non_null(strstr(
             why_not, (const char *[]){"has exited since", "already used", "too old"}[after]));
     }

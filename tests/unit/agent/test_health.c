@@ -94,7 +94,7 @@ int tail_fd(const struct tail *tail) {
     return -1;
 }
 
-const char *tail_say(struct tail *tail, int32_t wait_status) {
+const char *tail_summary(struct tail *tail, int32_t wait_status) {
     (void) tail;
     (void) wait_status;
     return "it said so";

@@ -24,8 +24,8 @@ static Orlop__UsageHistoryRequest request(Orlop__UsageHistoryRequest__By by, con
     return q;
 }
 
-static void add(struct hour *h, const char *app, uint32_t slot, int64_t memory) {
-    hour_add(h, app, "web", slot, &(struct hour_point){{400, memory, SERIES_GAP, 0}});
+static void add(struct usage_ring *h, const char *app, uint32_t slot, int64_t memory) {
+    usage_ring_add(h, app, "web", slot, &(struct usage_ring_point){{400, memory, SERIES_GAP, 0}});
 }
 
 static void expect_lines(const struct series *s, enum series_kind kind, const char *expected) {
@@ -43,12 +43,12 @@ static void expect_lines(const struct series *s, enum series_kind kind, const ch
 }
 
 /* A node tells one step more than is asked for. */
-static void expect_told(const struct hour *h, Orlop__UsageHistoryRequest q, enum series_kind kind,
-                        const char *expected) {
+static void expect_told(const struct usage_ring *h, Orlop__UsageHistoryRequest q,
+                        enum series_kind kind, const char *expected) {
     struct arena a;
     struct series s;
     arena_init(&a, SERIES_BYTES);
-    hour_tell(h, &q, &a, &s);
+    usage_ring_query(h, &q, &a, &s);
     assert_int_equal(s.answer.first_unix_ms + (int64_t) (s.points - 1) * STEP_MS,
                      h->step * STEP_MS);
     expect_lines(&s, kind, expected);
@@ -57,16 +57,16 @@ static void expect_told(const struct hour *h, Orlop__UsageHistoryRequest q, enum
 }
 
 static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
-    struct hour h = {.step_ms = STEP_MS};
+    struct usage_ring h = {.step_ms = STEP_MS};
     (void) state;
-    hour_begin_step(&h, FIRST);
+    usage_ring_begin_step(&h, FIRST);
     add(&h, "shop", 1, 10);
     add(&h, "shop", 2, 20);
     add(&h, "shop", 2, 5); /* the one that replaces it */
-    hour_begin_step(&h, FIRST + 2);
+    usage_ring_begin_step(&h, FIRST + 2);
     add(&h, "shop", 1, 0);
     add(&h, "acme@shop", 1, 7);
-    hour_add(&h, "", "", 0, &(struct hour_point){{1048576, 99, 1, 2}});
+    usage_ring_add(&h, "", "", 0, &(struct usage_ring_point){{1048576, 99, 1, 2}});
     expect_told(&h, request(BY(CONTAINERS), "", 3), SERIES_MEMORY,
                 "shop/web/1/: -1 10 -1 0;shop/web/2/: -1 25 -1 -1;");
     expect_told(&h, request(BY(SUM), "shop", 3), SERIES_MEMORY, "//0/: -1 35 -1 0;");
@@ -75,57 +75,57 @@ static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
     expect_told(&h, request(BY(APPS), "acme@", 1), SERIES_MEMORY, "shop//0/: -1 7;");
     expect_told(&h, request(BY(APPS), "globex@shop", 1), SERIES_MEMORY, "");
     expect_told(&h, request(BY(NODES), "", 1), SERIES_CPU, "//0/: -1 1049;");
-    hour_fini(&h);
+    usage_ring_fini(&h);
 }
 
 static void test_numbers_are_kept_closely(void **state) {
     Orlop__UsageHistoryRequest q = request(BY(SUM), "", 1);
-    struct hour h = {.step_ms = STEP_MS};
+    struct usage_ring h = {.step_ms = STEP_MS};
     (void) state;
     for (int64_t n = 1; n < INT64_C(1) << 50; n += n / 7 + 1) {
         struct arena a;
         struct series s;
-        hour_begin_step(&h, FIRST);
+        usage_ring_begin_step(&h, FIRST);
         add(&h, "shop", 1, n);
         arena_init(&a, SERIES_BYTES);
-        hour_tell(&h, &q, &a, &s);
+        usage_ring_query(&h, &q, &a, &s);
         int64_t most = INT64_C(2046) << 31, near = n < most ? n : most;
         assert_in_range(s.answer.series[0]->memory_bytes[1], near - near / 2046,
                         near + near / 2046);
         series_fini(&s);
         arena_fini(&a);
     }
-    hour_fini(&h);
+    usage_ring_fini(&h);
 }
 
 static void test_the_ring_goes_round_and_clocks_jump(void **state) {
-    struct hour h = {.step_ms = STEP_MS};
+    struct usage_ring h = {.step_ms = STEP_MS};
     (void) state;
     for (int i = 0; i <= 1000; i++) {
-        hour_begin_step(&h, FIRST + i);
+        usage_ring_begin_step(&h, FIRST + i);
         add(&h, "shop", 1, i);
     }
-    hour_begin_step(&h, FIRST + 1003);
+    usage_ring_begin_step(&h, FIRST + 1003);
     add(&h, "shop", 1, 1);
     expect_told(&h, request(BY(SUM), "", 4), SERIES_MEMORY, "//0/: 999 1000 -1 -1 1;");
-    hour_begin_step(&h, FIRST + 765); /* what was before 763 has been written over */
+    usage_ring_begin_step(&h, FIRST + 765); /* what was before 763 has been written over */
     add(&h, "shop", 1, 2);
     expect_told(&h, request(BY(SUM), "", 4), SERIES_MEMORY, "//0/: -1 -1 763 764 2;");
-    hour_begin_step(&h, FIRST + 765 + HOUR_POINTS);
+    usage_ring_begin_step(&h, FIRST + 765 + USAGE_RING_POINTS);
     assert_int_equal(map_len(&h.rows), 0);
-    hour_fini(&h);
+    usage_ring_fini(&h);
 }
 
 static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **state) {
-    struct hour h = {.step_ms = STEP_MS};
+    struct usage_ring h = {.step_ms = STEP_MS};
     (void) state;
-    hour_begin_step(&h, FIRST);
+    usage_ring_begin_step(&h, FIRST);
     add(&h, "shop", 1, 1);
-    for (uint32_t i = 1; i <= HOUR_ROWS; i++) add(&h, "acme@jobs", i, 1);
-    assert_int_equal(map_len(&h.rows), HOUR_ROWS);
-    hour_begin_step(&h, FIRST + 2);
+    for (uint32_t i = 1; i <= USAGE_RING_ROWS; i++) add(&h, "acme@jobs", i, 1);
+    assert_int_equal(map_len(&h.rows), USAGE_RING_ROWS);
+    usage_ring_begin_step(&h, FIRST + 2);
     add(&h, "acme@new", 1, 2);
-    assert_int_equal(map_len(&h.rows), HOUR_ROWS);
+    assert_int_equal(map_len(&h.rows), USAGE_RING_ROWS);
     expect_told(&h, request(BY(SUM), "acme@new", 1), SERIES_MEMORY, "//0/: -1 2;");
     expect_told(&h, request(BY(SUM), "shop", 2), SERIES_MEMORY, "//0/: 1 -1 -1;");
 
@@ -133,12 +133,12 @@ static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **state)
     struct arena a;
     struct series s;
     arena_init(&a, SERIES_BYTES);
-    hour_tell(&h, &q, &a, &s);
+    usage_ring_query(&h, &q, &a, &s);
     assert_int_equal(s.answer.n_series, SERIES_MAX);
     assert_true(s.answer.cut);
     series_fini(&s);
     arena_fini(&a);
-    hour_fini(&h);
+    usage_ring_fini(&h);
 }
 
 static void test_nodes_add_up_by_the_clock_whatever_they_say(void **state) {

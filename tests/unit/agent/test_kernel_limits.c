@@ -74,14 +74,14 @@ static void test_limits_are_given_back(void **state) {
     kernel_limits_raise(dir, record);                   /* of the next agent */
     has(dir, "fs/inotify/max_user_instances", "1048576");
     put(dir, "fs/aio-max-nr", "2000000000\n"); /* somebody else's */
-    kernel_limits_give_back(dir, record);
+    kernel_limits_restore(dir, record);
     has(dir, "net/ipv4/neigh/default/gc_thresh3", "1024");
     has(dir, "fs/inotify/max_user_instances", "128");
     has(dir, "fs/aio-max-nr", "2000000000");
     has(dir, "fs/pipe-user-pages-soft", "0");
     assert_int_equal(access(record, F_OK), -1);
     put(dir, "fs/inotify/max_user_instances", "1048576\n");
-    kernel_limits_give_back(dir, record); /* once */
+    kernel_limits_restore(dir, record); /* once */
     has(dir, "fs/inotify/max_user_instances", "1048576");
     assert_int_equal(fd_remove_tree(AT_FDCWD, path), 0);
 }

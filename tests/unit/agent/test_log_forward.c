@@ -108,7 +108,7 @@ static void put(unsigned stream, const char *text) {
     for (size_t done = 0; done < len;) {
         size_t n = len - done < 65536 ? len - done : 65536;
         assert_int_equal(write(t.pipe[1], text + done, n), n);
-        assert_int_equal(sink_move(&t.sink, t.pipe[0], stream, 65536, t.now += 1000000), n);
+        assert_int_equal(log_writer_move(&t.sink, t.pipe[0], stream, 65536, t.now += 1000000), n);
         done += n;
     }
 }
@@ -132,7 +132,7 @@ static void expect_line(const char *text) {
 
 static void open_forwards(void) {
     assert_int_equal(log_forwards_new(&t.loop, t.state, &ops, NULL, &t.forwards), 0);
-    log_forward_look(t.forwards, &t.member, &t.task, "shop-web-1");
+    log_forward_update(t.forwards, &t.member, &t.task, "shop-web-1");
 }
 
 static int set_up(void **state) {
@@ -158,7 +158,7 @@ static int set_up(void **state) {
     uv_timer_start(&t.look, server_look, LOOK_MS, LOOK_MS);
     char dir[128];
     snprintf(dir, sizeof dir, "%s/tasks/" TASK "/log", t.state);
-    return sink_open(&t.sink, dir, SINK_BYTES_MIN, 1000, NULL);
+    return log_writer_open(&t.sink, dir, SINK_BYTES_MIN, 1000, NULL);
 }
 
 static int tear_down(void **state) {
@@ -168,7 +168,7 @@ static int tear_down(void **state) {
     uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     server_stop();
-    sink_close(&t.sink);
+    log_writer_close(&t.sink);
     close(t.pipe[0]);
     close(t.pipe[1]);
     buf_fini(&t.got);
@@ -246,7 +246,7 @@ static void test_a_server_that_dies_gets_again_what_it_had_not_read(void **state
 }
 
 static bool nothing_more(void) {
-    return log_forward_last(t.member) == false;
+    return log_forward_flush(t.member) == false;
 }
 
 static void test_a_slow_server_gets_long_lines_in_pieces(void **state) {
@@ -259,7 +259,7 @@ static void test_a_slow_server_gets_long_lines_in_pieces(void **state) {
     for (int i = 0; i < 200; i++) uv_run(&t.loop, UV_RUN_ONCE);
     t.reads = true;
     t.live = false;
-    log_forward_look(t.forwards, &t.member, &t.task, "shop-web-1");
+    log_forward_update(t.forwards, &t.member, &t.task, "shop-web-1");
     run_until(nothing_more);
     expect_numbers(41, false);
     size_t zeros = 0, heads = 0;
@@ -290,10 +290,10 @@ static void test_the_next_agent_goes_on(void **state) {
 
 static void test_what_was_rotated_away_is_said(void **state) {
     (void) state;
-    sink_close(&t.sink);
+    log_writer_close(&t.sink);
     char dir[128];
     snprintf(dir, sizeof dir, "%s/tasks/" TASK "/log", t.state);
-    assert_int_equal(sink_open(&t.sink, dir, SINK_BYTES_MIN, 2, NULL), 0);
+    assert_int_equal(log_writer_open(&t.sink, dir, SINK_BYTES_MIN, 2, NULL), 0);
     put_numbers(0, 1000, 100);
     open_forwards();
     run_until(in_trouble);
@@ -317,14 +317,14 @@ static void test_the_last_lines_are_waited_for(void **state) {
     put(LOG_STDOUT, "no newline at the end");
     run_until(in_trouble);
     t.live = false;
-    assert_true(log_forward_last(t.member));
+    assert_true(log_forward_flush(t.member));
     server_start(SOCK_DGRAM);
     run_until(is_last_sent);
     assert_non_null(strstr(buf_str(&t.got), "no newline at the end"));
     expect_numbers(10, false);
-    assert_false(log_forward_last(t.member));
-    log_forward_look(t.forwards, &t.member, &t.task,
-                     "shop-web-1"); /* it is known that all is sent */
+    assert_false(log_forward_flush(t.member));
+    log_forward_update(t.forwards, &t.member, &t.task,
+                       "shop-web-1"); /* it is known that all is sent */
     run_until(nothing_more);
     expect_numbers(10, false);
 }
@@ -336,7 +336,7 @@ static void test_but_not_for_ever(void **state) {
     run_until(in_trouble);
     t.live = false;
     uint64_t before = uv_now(&t.loop);
-    assert_true(log_forward_last(t.member));
+    assert_true(log_forward_flush(t.member));
     run_until(is_last_sent);
     assert_true(uv_now(&t.loop) - before >= FORWARD_LAST_MS);
 }

@@ -94,7 +94,7 @@ static struct sink writer_of(const char *task) {
     char dir[160];
     struct sink s;
     snprintf(dir, sizeof dir, "%s/tasks/%s/log", streams.dir, task);
-    assert_int_equal(sink_open(&s, dir, 0, 0, NULL), 0);
+    assert_int_equal(log_writer_open(&s, dir, 0, 0, NULL), 0);
     return s;
 }
 
@@ -102,7 +102,7 @@ static void put(struct sink *s, unsigned stream, const char *text, int64_t time)
     int p[2];
     assert_int_equal(pipe2(p, O_CLOEXEC), 0);
     assert_int_equal(write(p[1], text, strlen(text)), strlen(text));
-    assert_int_equal(sink_move(s, p[0], stream, 65536, time), strlen(text));
+    assert_int_equal(log_writer_move(s, p[0], stream, 65536, time), strlen(text));
     close(p[0]);
     close(p[1]);
 }
@@ -134,8 +134,8 @@ static void test_logs_of_two_tasks_merge_by_time(void **state) {
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, 0);
     assert_string_equal(streams.out, "1.1.1: one\n1.1.2! two\n1.1.1: three\n1.1.1: four");
-    sink_close(&a);
-    sink_close(&b);
+    log_writer_close(&a);
+    log_writer_close(&b);
 }
 
 /* Their readers rest after each line, and again when the request's turn is over. */
@@ -150,7 +150,7 @@ static void test_logs_of_more_tasks_than_are_awake(void **state) {
         tasks[i] = names[i];
         struct sink s = writer_of(tasks[i]);
         put(&s, LOG_STDOUT, text, 1 + i);
-        sink_close(&s);
+        log_writer_close(&s);
     }
     ask_logs(tasks, TASKS, false, -1);
     streams_run_until(streams_closed);
@@ -166,7 +166,7 @@ static void test_logs_tail_and_a_task_without_a_log(void **state) {
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, 0);
     assert_string_equal(streams.out, "1.1.1: last\n");
-    sink_close(&a);
+    log_writer_close(&a);
 }
 
 static void test_logs_tail_is_of_a_container_not_of_each_task(void **state) {
@@ -182,7 +182,7 @@ static void test_logs_tail_is_of_a_container_not_of_each_task(void **state) {
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, 0);
     assert_string_equal(streams.out, "1.2.1: d\n1.10.1: e\n1.1.2: other\n");
-    for (size_t i = 0; i < array_len(tasks); i++) sink_close(&logs[i]);
+    for (size_t i = 0; i < array_len(tasks); i++) log_writer_close(&logs[i]);
 }
 
 static void test_logs_follow_until_the_task_ends(void **state) {
@@ -203,7 +203,7 @@ static void test_logs_follow_until_the_task_ends(void **state) {
     streams_run_until(streams_closed);
     assert_string_equal(streams.out, "1.1.1: second\n1.1.1: end");
     assert_int_equal(streams.err.code, 0);
-    sink_close(&a);
+    log_writer_close(&a);
 }
 
 static bool have_output_turn_by_turn(void) {
@@ -230,8 +230,8 @@ static void test_logs_that_are_left_out_do_not_hold_up_the_loop(void **state) {
     streams_run_until(have_output_turn_by_turn);
     assert_string_equal(streams.out, "1.1.1: late\n");
     assert_true(t.turns_read >= TURNS - 1);
-    sink_close(&a);
-    sink_close(&b);
+    log_writer_close(&a);
+    log_writer_close(&b);
 }
 
 /* The other task's line says that the request has looked for both logs. */
@@ -249,8 +249,8 @@ static void test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears(void **
     logs_task_changed(t.logs, "1.1.2");
     streams_run_until(streams_closed);
     assert_string_equal(streams.out, "1.1.1: other\n1.1.2: short\n");
-    sink_close(&a);
-    sink_close(&b);
+    log_writer_close(&a);
+    log_writer_close(&b);
 }
 
 static void test_logs_of_an_unknown_task_are_refused(void **state) {
@@ -279,7 +279,7 @@ static void test_logs_slow_reader_gets_all_in_the_end(void **state) {
     streams_run_until(streams_closed);
     assert_int_equal(streams.out_len, 4000 * 1007);
     assert_true(t.max_lines <= LOGS_BATCH_LINES);
-    sink_close(&a);
+    log_writer_close(&a);
 }
 
 /* Else each reader that does not read would keep a file that no quota counts. */
@@ -295,7 +295,7 @@ static void test_logs_of_a_tenant_keep_little_of_what_is_removed(void **state) {
     ask_logs((const char *[]){"2.1.1"}, 1, false, -1);
     streams_run_until(streams_held_a_window);
     assert_int_equal(ftruncate(a.data, LOGS_REMOVED_BYTES), 0); /* the index makes it more */
-    sink_close(&a);
+    log_writer_close(&a);
     snprintf(dir, sizeof dir, "%s/tasks/2.1.1", streams.dir);
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
     streams_run_until(streams_closed);
@@ -343,7 +343,7 @@ static void follow_many(const char *text) {
         put(&a, LOG_STDOUT, "a line\n", 1);
         put(&a, LOG_STDOUT, text, 2);
         put(&a, LOG_STDERR, text, 3);
-        sink_close(&a);
+        log_writer_close(&a);
     }
     r.tasks = list;
     r.n_tasks = THEIR_TASKS;
@@ -397,7 +397,7 @@ static void wait_for_logs(const char *task, size_t requests, size_t tasks, bool 
 static void expect_room(const char *task, size_t refused) {
     struct sink a = writer_of(task);
     put(&a, LOG_STDOUT, "a line\n", 1);
-    sink_close(&a);
+    log_writer_close(&a);
     ask_logs(&task, 1, false, -1);
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, 0);
@@ -439,7 +439,7 @@ static void begin_long_lines(const char *task) {
     struct sink a = writer_of(task);
     put(&a, LOG_STDOUT, text, 1);
     put(&a, LOG_STDERR, text, 2);
-    sink_close(&a);
+    log_writer_close(&a);
 }
 
 /* Somebody follows four logs with long unfinished lines; a tenant follows more of such than there is room for. */
@@ -451,7 +451,7 @@ static void follow_beside_a_tenant(size_t requests, size_t tasks) {
     t.state = LOGS_TASK_LIVE;
     struct sink a = writer_of("1.1.1");
     put(&a, LOG_STDOUT, "a line\n", 1);
-    sink_close(&a);
+    log_writer_close(&a);
     begin_long_lines("1.1.1");
     begin_long_lines(name);
     ask_logs((const char *[]){"1.1.1", "1.1.1", "1.1.1", "1.1.1"}, 4, true, -1);
@@ -493,7 +493,7 @@ static void test_logs_cancelled_or_closed_leave_nothing(void **state) {
     streams_run_until(streams_closed);
     streams.closed = false;
     ask_logs((const char *[]){"1.1.1", "1.1.2"}, 2, true, -1); /* ended by logs_close */
-    sink_close(&a);
+    log_writer_close(&a);
 }
 
 int main(void) {

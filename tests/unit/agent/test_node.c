@@ -414,7 +414,7 @@ static void fill_lists(Orlop__Service *s) {
     for (size_t i = 0; i < array_len(u); i++) {
         struct rlimit now;
         int resource = (int) (i % LIMIT_ULIMITS);
-        const char *name = words_of_rlimit((uint32_t) resource);
+        const char *name = os_rlimit_name((uint32_t) resource);
         assert_int_equal(prlimit(0, resource, NULL, &now), 0);
         orlop__ulimit__init(u[i] = &ulimits[i]);
         u[i]->name = filled(name, strlen(name));

@@ -62,12 +62,12 @@ static void test_a_tenant_takes_no_starts_of_others_by_a_name(void **state) {
     char id[16], app[32];
     unsigned n = 0;
     const uint64_t both =
-        (uint64_t) TENANT_PLACES * (TENANT_PLACES - 1); /* in a table of either size */
+        (uint64_t) TENANT_INDEXES * (TENANT_INDEXES - 1); /* in a table of either size */
     do snprintf(app, sizeof app, "t%u@", n++);
     while (str_hash(app, strlen(app)) % both != str_hash("acme@", 5) % both);
     size_t at = strlen(app);
     do snprintf(app + at, sizeof app - at, "a%u", n++);
-    while (str_hash(app, strlen(app)) % REC_CROWDS != str_hash("shop", 4) % REC_CROWDS);
+    while (str_hash(app, strlen(app)) % REC_APP_BUCKETS != str_hash("shop", 4) % REC_APP_BUCKETS);
     world_list(&w, NULL, 0);
     for (unsigned i = 0; i < REC_STARTS + 2; i++) {
         const char *of = i < REC_STARTS ? app : i == REC_STARTS ? "shop" : "acme@a";
@@ -382,12 +382,12 @@ static void test_a_prepare_that_is_put_off_holds_up_no_stop(void **state) {
     world_want(&w, &(struct world_task){.id = "1.1.0", .service = "web"});
     world_forget(&w);
     world_simple(&w, REC_EV_RESUME, NULL); /* its job is under way */
-    world_simple(&w, REC_EV_PUT_OFF, "1.1.0");
+    world_simple(&w, REC_EV_DEFERRED, "1.1.0");
     world_tick(&w, REC_RETRY_MS);
     world_expect(&w, "");
     world_simple(&w, REC_EV_RESUME, NULL);
     world_expect(&w, "1.1.0 ! prepare\n");
-    world_simple(&w, REC_EV_PUT_OFF, "1.1.0");
+    world_simple(&w, REC_EV_DEFERRED, "1.1.0");
     world_simple(&w, REC_EV_HALT, NULL);
     world_simple(&w, REC_EV_CLEANED, "1.1.0");
     assert_true(rec_halted(&w.rec));

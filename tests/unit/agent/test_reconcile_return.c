@@ -196,7 +196,7 @@ static void test_reboot_tenants_tasks_with_much_to_look_at_take_turns(void **sta
     world_list(&w, NULL, 0);
     assert_int_equal(preparing_of(others[0]) + preparing_of(others[1]), 2);
     size_t n = preparing_of("acme@shop");
-    assert_in_range(n, 1, REC_LOOKS_AHEAD_MS * REC_LOOKS_PER_MS / COST + 1);
+    assert_in_range(n, 1, REC_CHECKS_BURST_MS * REC_CHECKS_PER_MS / COST + 1);
     while (n < MANY) {
         world_forget(&w);
         world_tick(&w, rec_next_ms(&w.rec) - w.now_ms);
@@ -220,7 +220,7 @@ static size_t prepared_at_once(struct world_task t, size_t many) {
     return preparing_of(t.app);
 }
 
-enum { AT_ONCE = REC_LOOKS_AHEAD_MS * REC_LOOKS_PER_MS };
+enum { AT_ONCE = REC_CHECKS_BURST_MS * REC_CHECKS_PER_MS };
 
 /* For each of these, all tasks are searched before it is prepared. */
 static void test_reboot_tenants_tasks_with_borrowed_volumes_take_turns(void **state) {

@@ -40,26 +40,26 @@ static void view_init(struct view *v) {
 }
 
 /* Returns the fault. */
-static struct err expect_steps(struct view *v, const char *const has[static STEPS_QUESTIONS],
+static struct err expect_steps(struct view *v, const char *const has[static ROUTE_DIFF_QUERIES],
                                const char *want) {
-    char *answers[STEPS_QUESTIONS];
+    char *answers[ROUTE_DIFF_QUERIES];
     struct route_table t;
-    struct steps s;
-    for (size_t i = 0; i < STEPS_QUESTIONS; i++) answers[i] = mem_strdup(has[i] ? has[i] : "");
+    struct route_diff s;
+    for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) answers[i] = mem_strdup(has[i] ? has[i] : "");
     assert_int_equal(table_make(&t, &(Orlop__ViewService *){&v->service}, 1, ""), 0);
     t.lost = &v->lost;
     t.n_lost = v->lost != NULL;
-    assert_int_equal(steps_plan(&t, answers, &s), 0);
+    assert_int_equal(route_diff_plan(&t, answers, &s), 0);
     for (size_t i = 0; i < s.commands.len; i++)
         if (!s.commands.data[i]) s.commands.data[i] = ';';
     assert_string_equal(buf_str(&s.commands), want);
     struct err fault = s.fault;
-    steps_fini(&s);
+    route_diff_fini(&s);
     table_fini(&t);
-    for (size_t i = 0; i < STEPS_QUESTIONS; i++) mem_free(answers[i]);
+    for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) mem_free(answers[i]);
     return fault;
 }
-#define HAS(...) ((const char *const[STEPS_QUESTIONS]){__VA_ARGS__})
+#define HAS(...) ((const char *const[ROUTE_DIFF_QUERIES]){__VA_ARGS__})
 
 static void test_servers_come_before_the_map_and_ready_comes_last(void **state) {
     struct view v;
@@ -157,7 +157,7 @@ static void test_routes_that_are_gone_make_room(void **state) {
     view_init(&v);
     buf_init(&servers, 1 << 20);
     buf_init(&want, 1 << 20);
-    for (int i = 0; i < STEPS_BACKENDS; i++) {
+    for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++) {
         buf_printf(&servers, SERVER("b%d", "s", "1"), i);
         buf_printf(&want, "shutdown sessions server b%d/s;del server b%d/s;", i, i);
     }
@@ -167,7 +167,7 @@ static void test_routes_that_are_gone_make_room(void **state) {
 }
 
 static void test_servers_that_keep_connections_are_tried_in_turns(void **state) {
-    enum { TURNS = 4, GONE = (TURNS - 1) * STEPS_DELETIONS + 1 };
+    enum { TURNS = 4, GONE = (TURNS - 1) * ROUTE_DIFF_DELETIONS + 1 };
     struct map tried = {0};
     struct route_table t;
     struct buf servers;
@@ -178,13 +178,13 @@ static void test_servers_that_keep_connections_are_tried_in_turns(void **state) 
     for (t.turn = 7; t.turn < 7 + TURNS; t.turn++) {
         auto_free char *has = mem_strdup(buf_str(&servers));
         char map[] = READY, none[] = "";
-        struct steps s;
+        struct route_diff s;
         size_t n = 0;
-        assert_int_equal(steps_plan(&t, (char *[]){map, has, none, none}, &s), 0);
+        assert_int_equal(route_diff_plan(&t, (char *[]){map, has, none, none}, &s), 0);
         for (size_t at = 0; at < s.commands.len; at += strlen(s.commands.data + at) + 1, n++)
             assert_int_equal(map_set(&tried, s.commands.data + at, &t), 0);
-        assert_in_range(n, 1, STEPS_DELETIONS); /* after none there would be no next turn */
-        steps_fini(&s);
+        assert_in_range(n, 1, ROUTE_DIFF_DELETIONS); /* after none there would be no next turn */
+        route_diff_fini(&s);
     }
     assert_int_equal(map_len(&tried), GONE);
     map_fini(&tried);

@@ -61,7 +61,7 @@ uint64_t aview_applied_idx(const struct aview *v) {
     return astore_info(w.core.store)->idx;
 }
 
-size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_TOLD]) {
+size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
     (void) v;
     (void) ret;
     return 0;
@@ -77,17 +77,17 @@ void aview_changed(struct aview *v) {
     (void) v;
 }
 
-void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret) {
+void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     (void) f;
     orlop__firewall__init(ret);
 }
 
-int __wrap_reach_look(struct reaches *ret, struct err *err);
-int __wrap_reach_look(struct reaches *ret, struct err *err) {
+int __wrap_host_subnets_scan(struct host_subnets *ret, struct err *err);
+int __wrap_host_subnets_scan(struct host_subnets *ret, struct err *err) {
     (void) err;
     if (atomic_exchange(&w.slow, false)) uv_sem_wait(&w.kernel);
-    *ret = (struct reaches){0};
-    if (w.moved) reach_add(ret, 0x0a010000, 16, "eth0");
+    *ret = (struct host_subnets){0};
+    if (w.moved) host_subnets_add(ret, 0x0a010000, 16, "eth0");
     return 0;
 }
 
@@ -98,14 +98,14 @@ static void perform(void *ctx, const struct rec_action *action) {
 
 static void settled(void *ctx) {
     (void) ctx;
-    asession_look(w.session);
+    asession_poll(w.session);
 }
 
 static const struct core_ops core_ops = {.perform = perform, .settled = settled};
 
 static void on_members(void *ctx, const Orlop__Members *m) {
     (void) ctx;
-    schedulers_heard(w.schedulers, m);
+    schedulers_set_members(w.schedulers, m);
 }
 
 static void on_answered(void *ctx, int64_t sent_ms, bool lease) {
@@ -453,7 +453,7 @@ static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
     assert_int_equal(uv_sem_init(&w.kernel, 0), 0);
     w.slow = w.moved = true;
-    asession_reaches(w.session);
+    asession_rescan(w.session);
     welcome(&w.s[1], 1, 10);
     UNTIL(w.s[1].beats);
     assert_int_equal(w.s[1].hellos, 1);

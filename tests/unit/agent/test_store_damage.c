@@ -247,7 +247,7 @@ static void test_room_ahead_ends_where_a_start_stops_reading(void **state) {
     uint64_t torn;
     assert_int_equal(storelog_open(&l, at, "own", count_record, &(int){0}, &torn, NULL), 0);
     l.end = l.size = STORELOG_FILE_MAX - (64 << 10);
-    assert_int_equal(storelog_make_ahead(&l, 128 << 10), 0);
+    assert_int_equal(storelog_preallocate(&l, 128 << 10), 0);
     assert_int_equal(lseek(l.fd, 0, SEEK_END), STORELOG_FILE_MAX);
     storelog_close(&l);
     assert_int_equal(unlinkat(at, "own", 0), 0);

@@ -14,7 +14,7 @@
 
 enum {
     PATIENCE_MS = 120000,
-    /* so that a failure ends */ HUNG_MAX = 2 * THREADS_OTHERS_WAITING_MAX
+    /* so that a failure ends */ HUNG_MAX = 2 * WORKQ_OTHERS_WAITING_MAX
 };
 
 static struct {
@@ -98,7 +98,7 @@ static void test_no_kind_of_work_waits_for_another(void **state) {
     (void) state;
     queue_hung(CORE_REMOVALS, "", 4);
     queue_hung(CORE_TASKS, "", 9);
-    queue_quick(CORE_LOOKS, "");
+    queue_quick(CORE_QUERIES, "");
     assert_quick();
 }
 
@@ -122,26 +122,26 @@ static void test_a_tenants_questions_do_not_pile_up(void **state) {
     assert_true(usage_has_room(&w.core, "acme@blog", false));
     assert_true(usage_has_room(&w.core, "other@shop", true));
     queue_quick(CORE_WALKS, "other@shop");
-    queue_quick(CORE_LOOKS, "acme@shop");
+    queue_quick(CORE_QUERIES, "acme@shop");
     assert_quick();
 }
 
 /* A viewer's, who is of no tenant. */
 static void test_walks_do_not_pile_up(void **state) {
     (void) state;
-    queue_hung(CORE_WALKS, "", THREADS_WALKS + THREADS_WAITING_MAX);
+    queue_hung(CORE_WALKS, "", WORKQ_WALKS + WORKQ_WAITING_MAX);
     assert_false(usage_has_room(&w.core, "shop", true));
     assert_true(usage_has_room(&w.core, "shop", false));
-    queue_quick(CORE_LOOKS, "");
+    queue_quick(CORE_QUERIES, "");
     assert_quick();
 }
 
 static void test_looks_do_not_pile_up(void **state) {
     (void) state;
-    queue_hung(CORE_LOOKS, "", THREADS_LOOKS + THREADS_OTHERS_WAITING_MAX);
+    queue_hung(CORE_QUERIES, "", WORKQ_QUERIES + WORKQ_OTHERS_WAITING_MAX);
     bool has_room = usage_has_room(&w.core, "shop", false);
-    int admitted = threads_admit(&w.core.threads[CORE_LOOKS], "", NULL);
-    queue_quick(CORE_LOOKS, "acme@shop");
+    int admitted = workq_admit(&w.core.threads[CORE_QUERIES], "", NULL);
+    queue_quick(CORE_QUERIES, "acme@shop");
     assert_quick();
     assert_false(has_room);
     assert_true(admitted < 0);
@@ -150,7 +150,7 @@ static void test_looks_do_not_pile_up(void **state) {
 #define T(t) cmocka_unit_test_setup_teardown(t, begin, end)
 
 int main(void) {
-    threads_make();
+    workq_make();
     const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
                                        T(test_a_tenant_leaves_room),
                                        T(test_a_tenants_questions_do_not_pile_up),

@@ -145,8 +145,8 @@ static void flood(uint32_t method, const ProtobufCMessage *tenants,
     c->loop = &streams.loop;
     snprintf(c->paths.state, sizeof c->paths.state, "%s", streams.dir);
     core_init_threads(c);
-    core_queue(c, CORE_LOOKS, "acme@shop", &work, hang, hung);
-    for (size_t i = 0; i < THREADS_WAITING_MAX + 3; i++)
+    core_queue(c, CORE_QUERIES, "acme@shop", &work, hang, hung);
+    for (size_t i = 0; i < WORKQ_WAITING_MAX + 3; i++)
         assert_int_equal(bus_request_pb(streams.conn, method, tenants, &waits, NULL, &s), 0);
     assert_int_equal(bus_request_pb(streams.conn, method, others, &served, NULL, &s), 0);
     streams_run_until(streams_closed);

@@ -48,7 +48,7 @@ static const struct net_config cfg = {.task_pool = 0x0a500000,
 static char dir[64];
 static struct core core;
 static struct net *net;
-static struct akernel *kernel;
+static struct net_thread *kernel;
 static struct nft_ctx *nft;
 static uint64_t idx = 10;
 
@@ -233,13 +233,13 @@ static void test_a_service_that_is_left_out_says_so(void **state) {
 
 static uv_sem_t hangs;
 
-static void hang(struct akernel_job *j, struct net *n) {
+static void hang(struct net_thread_job *j, struct net *n) {
     (void) j;
     (void) n;
     uv_sem_wait(&hangs);
 }
 
-static void answered(struct akernel_job *j) {
+static void answered(struct net_thread_job *j) {
     (void) j;
 }
 
@@ -250,7 +250,7 @@ static void on_turn(uv_timer_t *t) {
 /* What the loop has to do goes on; what comes meanwhile is applied at once, with the newest of it. */
 static void test_the_loop_does_not_wait_for_the_kernel(void **state) {
     (void) state;
-    struct akernel_job job = {.run = hang, .after = answered};
+    struct net_thread_job job = {.run = hang, .after = answered};
     struct set s;
     uv_timer_t timer;
     struct err err = {0};
@@ -260,7 +260,7 @@ static void test_the_loop_does_not_wait_for_the_kernel(void **state) {
     uv_timer_init(core.loop, &timer);
     timer.data = &turns;
     uv_timer_start(&timer, on_turn, 1, 1);
-    akernel_do(kernel, &job);
+    net_thread_queue(kernel, &job);
     for (uint32_t n = 1; n < 4; n++) {
         begin(&s, false);
         make_web(&s, n);
@@ -396,7 +396,7 @@ static void test_a_port_too_many_is_refused(void **state) {
         make_task(&s);
         publish(&s, 10000, "", LIMIT_PORTS + more);
         take(&s);
-        assert_int_equal(ports_ask(ports, &s.task, why), /* there is no proxy */
+        assert_int_equal(ports_task_status(ports, &s.task, why), /* there is no proxy */
                          more ? PORTS_REFUSED : PORTS_UNKNOWN);
     }
     assert_string_equal(
@@ -484,16 +484,16 @@ static void test_a_port_is_forwarded_while_no_program_has_it(void **state) {
     auto_fd int own = bind_udp(9000);
     fd_close(&proxy.fd);
     while (is_forwarded()) turn();
-    assert_int_equal(ports_ask(ports, &s.task, why), PORTS_REFUSED);
+    assert_int_equal(ports_task_status(ports, &s.task, why), PORTS_REFUSED);
     assert_true(str_starts(why, "port 9000/udp is taken by test_agent_view"));
     fd_close(&own); /* nobody listens: a connection of a program's own leaves by it */
     while (!is_forwarded()) turn();
-    assert_int_equal(ports_ask(ports, &s.task, why), PORTS_REFUSED);
+    assert_int_equal(ports_task_status(ports, &s.task, why), PORTS_REFUSED);
     proxy.error = 0;
-    while (ports_ask(ports, &s.task, why) != PORTS_HELD) turn();
+    while (ports_task_status(ports, &s.task, why) != PORTS_HELD) turn();
     proxy.error = EADDRNOTAVAIL; /* an address that comes later */
     fd_close(&proxy.fd);
-    while (ports_ask(ports, &s.task, why) != PORTS_REFUSED) turn();
+    while (ports_task_status(ports, &s.task, why) != PORTS_REFUSED) turn();
     assert_true(is_forwarded());
     proxy_end();
 }
@@ -517,25 +517,25 @@ static void test_a_program_that_restarts_loses_no_port_to_a_tenant(void **state)
     take(&s);
     proxy_begin();
     proxy.error = EADDRINUSE;
-    while (ports_ask(ports, &s.task, why) != PORTS_REFUSED) turn();
+    while (ports_task_status(ports, &s.task, why) != PORTS_REFUSED) turn();
     assert_string_equal(why, "port 9001/udp is taken"); /* by whom is not for tenants */
     fd_close(&own);
     proxy.error = 0;
     while (!strstr(why, "9001/udp was recently used by a host process")) {
         turn();
-        assert_int_equal(ports_ask(ports, &s.task, why), PORTS_REFUSED);
+        assert_int_equal(ports_task_status(ports, &s.task, why), PORTS_REFUSED);
     }
     assert_int_equal(proxy.asks, 0);
     assert_false(ports_forwards(ports, s.web.ports[0]));
     paths_state(&core.paths, "ports", path);
-    assert_int_equal(fd_read_file(AT_FDCWD, path, KEPT_PORTS_TEXT_MAX, &kept, NULL), 0);
+    assert_int_equal(fd_read_file(AT_FDCWD, path, RESERVED_PORTS_TEXT_MAX, &kept, NULL), 0);
     assert_non_null(strstr(kept, "17 9001 00000000\n")); /* for after a reboot */
     begin(&s, false);
     make_web(&s, 1);
     make_task(&s);
     publish(&s, 9001, "", 1);
     take(&s); /* an app that is no tenant's waits for nothing */
-    while (ports_ask(ports, &s.task, why) != PORTS_HELD) turn();
+    while (ports_task_status(ports, &s.task, why) != PORTS_HELD) turn();
     assert_true(ports_forwards(ports, s.web.ports[0]));
     proxy_end();
 }
@@ -550,7 +550,7 @@ static void want_as_tenant(struct set *s, uint32_t number) {
     assert_int_equal(astore_flush(core.store, NULL), 0);
     apply();
     char why[ERR_TEXT_MAX];
-    while (ports_ask(ports, &s->task, why) == PORTS_UNKNOWN || core.jobs) turn();
+    while (ports_task_status(ports, &s->task, why) == PORTS_UNKNOWN || core.jobs) turn();
 }
 
 static void test_a_port_is_kept_that_nobody_wanted_before_the_restart(void **state) {
@@ -566,9 +566,9 @@ static void test_a_port_is_kept_that_nobody_wanted_before_the_restart(void **sta
     fd_close(&programs);
     fd_close(&proxys);
     want_as_tenant(&s, 9004);
-    enum ports_answer of_program = ports_ask(ports, &s.task, why);
+    enum ports_answer of_program = ports_task_status(ports, &s.task, why);
     want_as_tenant(&s, 9003);
-    enum ports_answer its_own = ports_ask(ports, &s.task, why);
+    enum ports_answer its_own = ports_task_status(ports, &s.task, why);
     proxy_end();
     assert_int_equal(of_program, PORTS_REFUSED);
     assert_non_null(strstr(why, "9004/udp was recently used by a host process"));
@@ -590,8 +590,8 @@ static void looked(uv_work_t *w, int status) {
 /* No port is answered for meanwhile. */
 static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
     (void) state;
-    static uv_work_t looks[THREADS_LOOKS + 1];
-    const struct threads *threads = &core.threads[CORE_LOOKS];
+    static uv_work_t looks[WORKQ_QUERIES + 1];
+    const struct workq *threads = &core.threads[CORE_QUERIES];
     struct set s;
     assert_int_equal(uv_sem_init(&may_end, 0), 0);
     begin(&s, false);
@@ -600,14 +600,14 @@ static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
     publish(&s, 9002, "", 1);
     take(&s);
     for (size_t i = 0; i < array_len(looks); i++)
-        core_queue(&core, CORE_LOOKS, "", &looks[i], look_long, looked);
+        core_queue(&core, CORE_QUERIES, "", &looks[i], look_long, looked);
     proxy_begin();
     proxy.error = EADDRINUSE;
-    while (threads_waiting(threads, "") < 2) turn();
+    while (workq_waiting(threads, "") < 2) turn();
     uv_sem_post(&may_end);
-    while (threads_waiting(threads, "") == 2) turn();
+    while (workq_waiting(threads, "") == 2) turn();
     bool is_behind = !list_empty(&threads->waiting) &&
-                     list_entry(threads->waiting.next, struct threads_job, node)->run != look_long;
+                     list_entry(threads->waiting.next, struct workq_job, node)->run != look_long;
     for (size_t i = 1; i < array_len(looks); i++) uv_sem_post(&may_end);
     proxy.error = 0;
     while (core.jobs) turn();
@@ -618,34 +618,34 @@ static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
 
 static void test_a_port_is_kept_until_it_was_free_for_long(void **state) {
     (void) state;
-    enum { TCP = IPPROTO_TCP, AFTER = 1000 + KEPT_PORTS_MS };
+    enum { TCP = IPPROTO_TCP, AFTER = 1000 + RESERVED_PORTS_MS };
     static const char any[] = "00000000", loopback[] = "0100007F";
-    static char text[KEPT_PORTS_TEXT_MAX];
-    static struct kept_ports k, later;
-    kept_ports_note(&k, TCP, 5432, any, 1000);
-    kept_ports_note(&k, TCP, 6379, loopback, 1000);
-    assert_true(kept_ports_has(&k, TCP, 5432, "", AFTER - 1));
-    assert_true(kept_ports_has(&k, TCP, 5432, "127.0.0.3", AFTER - 1));
-    assert_true(kept_ports_has(&k, TCP, 6379, "", AFTER - 1));
-    assert_false(kept_ports_has(&k, TCP, 6379, "127.0.0.3", AFTER - 1));
-    assert_false(kept_ports_has(&k, TCP, 5432, "::", AFTER - 1)); /* both can listen */
-    assert_false(kept_ports_has(&k, IPPROTO_UDP, 5432, "", AFTER - 1));
-    assert_false(kept_ports_has(&k, TCP, 5432, "", AFTER));
-    kept_ports_write(&k, text);
-    kept_ports_read(&later, text, 5); /* after a reboot */
-    assert_true(kept_ports_has(&later, TCP, 5432, "", 5));
-    assert_true(kept_ports_has(&later, TCP, 6379, "127.0.0.1", 5));
-    kept_ports_read(&later, (char[]){"6 80\n\nsix 80 00000000\n6 80 -\n"}, 5);
+    static char text[RESERVED_PORTS_TEXT_MAX];
+    static struct reserved_ports k, later;
+    reserved_ports_note(&k, TCP, 5432, any, 1000);
+    reserved_ports_note(&k, TCP, 6379, loopback, 1000);
+    assert_true(reserved_ports_has(&k, TCP, 5432, "", AFTER - 1));
+    assert_true(reserved_ports_has(&k, TCP, 5432, "127.0.0.3", AFTER - 1));
+    assert_true(reserved_ports_has(&k, TCP, 6379, "", AFTER - 1));
+    assert_false(reserved_ports_has(&k, TCP, 6379, "127.0.0.3", AFTER - 1));
+    assert_false(reserved_ports_has(&k, TCP, 5432, "::", AFTER - 1)); /* both can listen */
+    assert_false(reserved_ports_has(&k, IPPROTO_UDP, 5432, "", AFTER - 1));
+    assert_false(reserved_ports_has(&k, TCP, 5432, "", AFTER));
+    reserved_ports_write(&k, text);
+    reserved_ports_read(&later, text, 5); /* after a reboot */
+    assert_true(reserved_ports_has(&later, TCP, 5432, "", 5));
+    assert_true(reserved_ports_has(&later, TCP, 6379, "127.0.0.1", 5));
+    reserved_ports_read(&later, (char[]){"6 80\n\nsix 80 00000000\n6 80 -\n"}, 5);
     assert_int_equal(later.n, 2);
-    kept_ports_taken(&k, TCP, 5432, "", AFTER - 1);
+    reserved_ports_taken(&k, TCP, 5432, "", AFTER - 1);
     assert_int_equal(k.n, 2);
-    kept_ports_taken(&k, TCP, 5432, "", AFTER);
+    reserved_ports_taken(&k, TCP, 5432, "", AFTER);
     assert_int_equal(k.n, 1);
-    for (uint32_t i = 0; i < KEPT_PORTS_MAX; i++)
-        kept_ports_note(&k, IPPROTO_UDP, i + 1, any, 3000 + i);
-    assert_int_equal(k.n, KEPT_PORTS_MAX);
-    assert_false(kept_ports_has(&k, TCP, 6379, "", 3000)); /* it was seen least lately */
-    kept_ports_note_all(&later, &(struct portholders){0}, AFTER);
+    for (uint32_t i = 0; i < RESERVED_PORTS_MAX; i++)
+        reserved_ports_note(&k, IPPROTO_UDP, i + 1, any, 3000 + i);
+    assert_int_equal(k.n, RESERVED_PORTS_MAX);
+    assert_false(reserved_ports_has(&k, TCP, 6379, "", 3000)); /* it was seen least lately */
+    reserved_ports_note_all(&later, &(struct port_owners){0}, AFTER);
     assert_int_equal(later.n, 0);
 }
 
@@ -676,7 +676,7 @@ static int setup(void **state) {
     char socket[128];
     snprintf(socket, sizeof socket, "%s/proxy.sock", dir);
     int r = ports_new(&core, socket, ports_answered, NULL, &ports);
-    if (r == 0) r = akernel_new(&core, net, NULL, NULL, &kernel);
+    if (r == 0) r = net_thread_new(&core, net, NULL, NULL, &kernel);
     if (r == 0) r = aview_new(&core, kernel, ports, view_applied, NULL, &view);
     return r;
 }
@@ -686,7 +686,7 @@ static int teardown(void **state) {
     struct err err = {0};
     while (core.jobs) uv_run(core.loop, UV_RUN_ONCE);
     aview_close(view);
-    akernel_close(kernel);
+    net_thread_close(kernel);
     ports_close(ports);
     uv_run(core.loop, UV_RUN_DEFAULT);
     if (net_teardown(net, &err) < 0) return -1;

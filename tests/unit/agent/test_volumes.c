@@ -407,17 +407,17 @@ static void test_holder_of_a_port_is_named(void **state) {
     assert_int_equal(getsockname(s, (struct sockaddr *) &a, &len), 0);
     char want[PORTS_HOLDER_MAX], got[PORTS_HOLDER_MAX], at[PORTS_AT_MAX];
     snprintf(want, sizeof want, "(pid %d)", (int) getpid());
-    struct portholders all = {0};
-    portholder_find(&all, IPPROTO_TCP, "127.0.0.1", ntohs(a.sin_port), got, at);
+    struct port_owners all = {0};
+    port_owner_find(&all, IPPROTO_TCP, "127.0.0.1", ntohs(a.sin_port), got, at);
     assert_true(str_ends(got, want));
-    assert_true(portholder_meets(at, "127.0.0.1") && portholder_meets(at, ""));
-    assert_false(portholder_meets(at, "127.0.0.2"));
-    portholder_find(&all, IPPROTO_UDP, "", ntohs(a.sin_port), got, at);
+    assert_true(port_owner_conflicts(at, "127.0.0.1") && port_owner_conflicts(at, ""));
+    assert_false(port_owner_conflicts(at, "127.0.0.2"));
+    port_owner_find(&all, IPPROTO_UDP, "", ntohs(a.sin_port), got, at);
     assert_false(str_ends(got, want)); /* somebody else may have that one */
     fd_close(&s);                      /* the next port costs no other look */
-    assert_true(portholder_find(&all, IPPROTO_TCP, "", ntohs(a.sin_port), got, at));
+    assert_true(port_owner_find(&all, IPPROTO_TCP, "", ntohs(a.sin_port), got, at));
     assert_true(str_ends(got, want));
-    portholders_fini(&all);
+    port_owners_fini(&all);
 }
 
 /* Anybody can leave that many in TIME_WAIT. */
@@ -426,16 +426,16 @@ static void test_holder_is_found_among_many_connections(void **state) {
     static const char line[] =
         "%4d: 0100007F:1538 00000000:0000 %02X 00000000:00000000 00:00000000 "
         "00000000     0        0 %-60d\n";
-    struct portholders all = {0};
+    struct port_owners all = {0};
     FILE *f = fopen(in_dir("tcp"), "we");
     assert_non_null(f);
     fputs("  sl  local_address rem_address   st\n", f);
     for (int i = 0; i < 60000; i++) fprintf(f, line, i, i ? 0x06 : 0x0a, i ? 0 : 4711);
     assert_int_equal(fclose(f), 0);
-    assert_true(portholder__read(&all.tcp, in_dir("tcp"), 0x0a));
+    assert_true(port_owner__read(&all.tcp, in_dir("tcp"), 0x0a));
     assert_int_equal(all.tcp.n, 1);
     assert_int_equal(all.tcp.v[0].port, 5432);
-    portholders_fini(&all);
+    port_owners_fini(&all);
 }
 
 static int listen_at(uint32_t address, uint16_t port) {
@@ -466,10 +466,10 @@ static void test_holder_is_who_has_the_address(void **state) {
         pid_t pid;
     } cases[] = {{"127.0.0.2", other}, {"127.0.0.3", getpid()}, {"127.0.0.4", 0}};
     char said[array_len(cases)][PORTS_HOLDER_MAX];
-    struct portholders all = {0};
+    struct port_owners all = {0};
     for (size_t i = 0; i < array_len(cases); i++)
-        portholder_find(&all, IPPROTO_TCP, cases[i].address, (uint32_t) port, said[i], at);
-    portholders_fini(&all);
+        port_owner_find(&all, IPPROTO_TCP, cases[i].address, (uint32_t) port, said[i], at);
+    port_owners_fini(&all);
     kill(other, SIGKILL);
     waitpid(other, NULL, 0);
     if (own < 0) skip(); /* somebody else has it there */

@@ -99,7 +99,7 @@ static void answer_taken(struct rig *r, size_t from, size_t to, size_t bytes) {
     Orlop__Envelope m = ORLOP__ENVELOPE__INIT;
     auto_free uint8_t *body = mem_zalloc(bytes);
     m.body = (ProtobufCBinaryData){bytes, body};
-    for (size_t i = from; i < to; i++) bus_answer_pb(r->recs[i].s, &m.base);
+    for (size_t i = from; i < to; i++) bus_respond_pb(r->recs[i].s, &m.base);
 }
 
 static void test_large_answers_are_refused_and_their_connection_stays(void **state) {

@@ -250,7 +250,7 @@ static int lingering_socket(int nobody) {
     return fd;
 }
 
-static int client_that_leaves_a_socket(const struct desk *d, int nobody) {
+static int client_that_leaves_a_socket(const struct http_worker *d, int nobody) {
     union {
         struct cmsghdr head;
         char space[CMSG_SPACE(sizeof(int))];
@@ -260,7 +260,7 @@ static int client_that_leaves_a_socket(const struct desk *d, int nobody) {
                              .msg_control = &control,
                              .msg_controllen = sizeof control};
     auto_fd int left = lingering_socket(nobody);
-    int client = desk_connect(d);
+    int client = http_worker_connect(d);
     memcpy(CMSG_DATA(&control.head), &left, sizeof left);
     assert_int_equal(sendmsg(client, &m, 0), 1);
     return client;
@@ -289,12 +289,12 @@ static void test_what_a_tenant_leaves_at_a_desk_holds_no_loop_up(void **state) {
                                   .cgroup_parent = "none",
                                   .cgroup = "none",
                                   .ops = &ops};
-    struct desk *d;
-    assert_int_equal(desk_open(&c, &d, NULL), 0);
+    struct http_worker *d;
+    assert_int_equal(http_worker_open(&c, &d, NULL), 0);
     auto_fd int first = client_that_leaves_a_socket(d, nobody);
     run_until_hung_up(r, first);
     auto_fd int second = client_that_leaves_a_socket(d, nobody);
-    desk_close(d, false);
+    http_worker_close(d, false);
     run_until_hung_up(r, second);
     auto_fd int dir = open(r->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(unlinkat(dir, "desk.sock", 0), 0);

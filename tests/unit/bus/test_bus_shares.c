@@ -13,8 +13,8 @@
 static void test_who_has_no_certificate_is_brief(void **state) {
     struct rig *r = *state;
     struct rec rec = {.next_in = 'x'};
-    auto_free char *text = mem_zalloc(BUS_STRANGER_MAX + 1);
-    memset(text, 'x', BUS_STRANGER_MAX);
+    auto_free char *text = mem_zalloc(BUS_ANON_FRAME_MAX + 1);
+    memset(text, 'x', BUS_ANON_FRAME_MAX);
     r->client_id = stranger;
     rig_listen(r);
     rig_dial(r);
@@ -88,7 +88,7 @@ static void test_the_oldest_of_a_name_makes_room(void **state) {
     rig_listen(r);
     rig_dial(r);
     struct bus_group *its = map_get(&r->listener->members, "beta");
-    assert_int_equal(its->max, NAMESAKES_MAX);
+    assert_int_equal(its->max, NAME_CONNS_MAX);
     its->max = 1;
     assert_int_equal(bus_dial(r->client, r->url, &ops, NULL, &second, NULL), 0);
     assert_true(rig_until(r, have_come, &both));
@@ -134,9 +134,9 @@ static void test_who_was_disowned_has_the_place_of_a_stranger(void **state) {
     rig_dial(r);
     assert_ptr_not_equal(r->accepted->group, &r->listener->strangers);
     assert_int_equal(map_len(&r->listener->members), 1);
-    assert_int_equal(places__frames(r->accepted), FRAMES_PER_TURN);
-    bus_conn_disown(r->accepted);
-    assert_int_equal(places__frames(r->accepted), 1);
+    assert_int_equal(peer__frames(r->accepted), FRAMES_PER_TURN);
+    bus_conn_revoke(r->accepted);
+    assert_int_equal(peer__frames(r->accepted), 1);
     assert_ptr_equal(r->accepted->group, &r->listener->strangers);
     assert_int_equal(map_len(&r->listener->members), 0);
     assert_echo(r);
@@ -151,9 +151,9 @@ static void test_only_who_does_not_stay_is_hung_up(void **state) {
     char other[] = "gamma", its[] = "beta";
     rig_listen(r);
     rig_dial(r);
-    bus_hang_up_others(r->server, is_not, other);
+    bus_disconnect_unless(r->server, is_not, other);
     assert_echo(r);
-    bus_hang_up_others(r->server, is_not, its);
+    bus_disconnect_unless(r->server, is_not, its);
     assert_true(rig_until(r, one_has_left, NULL));
 }
 
@@ -173,7 +173,7 @@ static void never_ends(void *ctx, struct bus_stream *s) {
 
 static bool has_all(struct rig *r, void *arg) {
     (void) r;
-    return *(const unsigned *) arg == STREAMS_PERSON;
+    return *(const unsigned *) arg == STREAMS_USER;
 }
 
 static int ask_once(struct rig *r) {
@@ -192,12 +192,12 @@ static void test_connections_of_a_name_share_their_streams(void **state) {
     struct bus_stream *s;
     rig_listen(r);
     (void) dial_more(r, ann, &first);
-    for (int i = 0; i < STREAMS_PERSON; i++)
+    for (int i = 0; i < STREAMS_USER; i++)
         assert_int_equal(bus_request(first, M_ECHO, "x", 1, &ops, &answered, &s), 0);
     assert_true(rig_until(r, has_all, &answered));
     struct bus_conn *second = dial_more(r, ann, NULL);
     assert_int_equal(ask_once(r), -EMFILE);
-    assert_int_equal(places__frames(second), FRAMES_PER_TURN / 2);
+    assert_int_equal(peer__frames(second), FRAMES_PER_TURN / 2);
     bus_conn_close(first);
     assert_true(rig_until(r, one_has_left, NULL));
     assert_int_equal(r->listener->tenants_streams, 0);

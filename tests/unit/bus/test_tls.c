@@ -46,9 +46,9 @@ static int setup(void **state) {
     e->server = tls_new(&e->there, true);
     e->client = tls_new(&e->here, false);
     for (int i = 0; i < 4 && !(e->client->up && e->server->up); i++) {
-        if (!e->client->up && tls_shake(e->client, NULL) < 0) return -1;
+        if (!e->client->up && tls_handshake(e->client, NULL) < 0) return -1;
         carry(e->client, e->server);
-        if (!e->server->up && tls_shake(e->server, NULL) < 0) return -1;
+        if (!e->server->up && tls_handshake(e->server, NULL) < 0) return -1;
         carry(e->server, e->client);
     }
     return e->client->up && e->server->up ? 0 : -1;
@@ -152,17 +152,17 @@ static void test_a_pipe_whose_client_does_not_read_is_seen_to_be_left(void **sta
     for (int i = 0; i < 8 && worker < 0; i++) {
         ssize_t n = read(outer[1], block, sizeof block);
         if (n > 0) memcpy(bytes_append(&client->in, (size_t) n), block, (size_t) n);
-        assert_true(client->up || tls_shake(client, NULL) >= 0);
+        assert_true(client->up || tls_handshake(client, NULL) >= 0);
         n = write(outer[1], client->out.p + client->out.at, bytes_left(&client->out));
         client->out.at += n > 0 ? (size_t) n : 0;
         (void) uv_run(&loop, UV_RUN_NOWAIT);
     }
     while (write(worker, block, sizeof block) > 0) (void) uv_run(&loop, UV_RUN_NOWAIT);
     assert_int_equal(errno, EAGAIN);
-    assert_false(tls_pipe_is_left(p));
+    assert_false(tls_pipe_is_draining(p));
     assert_int_equal(shutdown(worker, SHUT_RDWR), 0);
     (void) uv_run(&loop, UV_RUN_NOWAIT);
-    assert_true(tls_pipe_is_left(p));
+    assert_true(tls_pipe_is_draining(p));
     tls_pipe_close(p);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
@@ -193,9 +193,9 @@ static void test_the_address_with_most_handshakes_makes_room(void **state) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         pipes[i] = tls_pipe_new(&loop, &e->there, fd, &ops, &clients[i]);
     }
-    assert_ptr_equal(tls_pipe_to_go(pipes, 3), &clients[0]);
-    assert_ptr_equal(tls_pipe_to_go(pipes, 5), &clients[1]);
-    assert_ptr_equal(tls_pipe_to_go(pipes, 6), &clients[2]);
+    assert_ptr_equal(tls_pipe_victim(pipes, 3), &clients[0]);
+    assert_ptr_equal(tls_pipe_victim(pipes, 5), &clients[1]);
+    assert_ptr_equal(tls_pipe_victim(pipes, 6), &clients[2]);
     for (size_t i = 0; i < array_len(senders); i++) {
         tls_pipe_close(pipes[i]);
         close(clients[i]);

@@ -38,7 +38,7 @@ static char running[] = "running", node[] = "node1";
 static void version(struct bus_stream *s) {
     Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
     a.version = running;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void nodes(struct bus_stream *s) {
@@ -51,7 +51,7 @@ static void nodes(struct bus_stream *s) {
     n.name = node;
     a.nodes = list;
     a.n_nodes = 1;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void set_tenant(struct fake *f, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -59,7 +59,7 @@ static void set_tenant(struct fake *f, struct bus_stream *s, const uint8_t *body
     Orlop__TenantSetRequest *q = orlop__tenant_set_request__unpack(NULL, len, body);
     f->isolated = strcmp(q->wanted->isolation, "microvm") == 0;
     orlop__tenant_set_request__free_unpacked(q, NULL);
-    bus_answer_pb(s, &written.base);
+    bus_respond_pb(s, &written.base);
 }
 
 /* Two DATA messages: the list is to be joined. There is one service. */
@@ -82,7 +82,7 @@ static void tasks(struct bus_stream *s, const uint8_t *body, size_t len) {
     a.n_tasks = 1;
     (void) !bus_send_pb(s, &a.base);
     t.name = name2;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 /* Answers that may be held are given at once, as if there were news; those of the app "old" are of a
@@ -100,12 +100,12 @@ static void status(struct fake *f, struct bus_stream *s, const uint8_t *body, si
     if (strcmp(q->app, "wiped") == 0 && f->wiped < 3) {
         f->wiped++;
         a.exists = a.removing = a.removing_volumes = f->wiped < 3;
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
         orlop__app_status_request__free_unpacked(q, NULL);
         return;
     }
     if (!f->applied && !gone && !again) { /* the look before the first write */
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
         orlop__app_status_request__free_unpacked(q, NULL);
         return;
     }
@@ -124,7 +124,7 @@ static void status(struct fake *f, struct bus_stream *s, const uint8_t *body, si
     if (!w.settled) w.detail = detail;
     a.services = list;
     a.n_services = 1;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
     orlop__app_status_request__free_unpacked(q, NULL);
 }
 
@@ -134,7 +134,7 @@ static void why(struct bus_stream *s) {
     Orlop__WhyAnswer a = ORLOP__WHY_ANSWER__INIT;
     a.lines = lines;
     a.n_lines = 1;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void apply(struct fake *f, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -156,9 +156,9 @@ static void apply(struct fake *f, struct bus_stream *s, const uint8_t *body, siz
         bus_fail(s, EBUSY, "it is still being removed");
     else if (strcmp(q->app->name, "full") == 0 && ++f->full <= 3)
         bus_fail(s, f->full == 2 ? EAGAIN : ENOSPC,
-                 f->full == 2 ? UNSURE_TEXT : "nothing was done");
+                 f->full == 2 ? WRITE_OUTCOME_TEXT : "nothing was done");
     else
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
     orlop__app_apply_request__free_unpacked(q, NULL);
 }
 
@@ -169,7 +169,7 @@ static void remove_app(struct bus_stream *s, const uint8_t *body, size_t len) {
     if (strcmp(q->app, "left") == 0)
         bus_fail(s, ENOENT, "there is no app left");
     else
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
     orlop__app_remove_request__free_unpacked(q, NULL);
 }
 
@@ -186,7 +186,7 @@ static void volumes(struct bus_stream *s) {
     }
     a.volumes = list;
     a.n_volumes = array_len(names);
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 /* What a plain node may invent. */
@@ -202,7 +202,7 @@ static void invented_images(struct fake *f, struct bus_stream *s) {
     one.n_names = f->loud ? array_len(many) : array_len(names);
     a.images = &list;
     a.n_images = 1;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void remove_volume(struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -211,7 +211,7 @@ static void remove_volume(struct bus_stream *s, const uint8_t *body, size_t len)
     if (strcmp(q->name, "left_used") == 0 && q->unless_named)
         bus_fail(s, EBUSY, "volume left_used is kept: app shop uses it");
     else
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
     orlop__volume_ref__free_unpacked(q, NULL);
 }
 
@@ -241,7 +241,7 @@ static void networks(struct bus_stream *s) {
     }
     a.networks = list;
     a.n_networks = array_len(names);
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void create_volume(struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -266,7 +266,7 @@ static void resolve(struct bus_stream *s, const uint8_t *body, size_t len) {
     if (strcmp(q->name, "missing") == 0)
         bus_fail(s, ENOENT, "no image 'missing'");
     else
-        bus_answer_pb(s, &a.base);
+        bus_respond_pb(s, &a.base);
     orlop__image_ref__free_unpacked(q, NULL);
 }
 
@@ -391,7 +391,7 @@ static void inspect(struct bus_stream *s, const uint8_t *body, size_t len) {
     t.status = &status;
     a.info = &t;
     a.mark = MARK;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void exec_send(struct bus_stream *s, const Orlop__ExecOutput *m) {
@@ -455,7 +455,7 @@ static void import_end(void *ctx, struct bus_stream *s) {
         a.names = names;
         a.n_names = 1;
     }
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static void backup(struct bus_stream *s) {
@@ -475,7 +475,7 @@ static void restore_data(void *ctx, struct bus_stream *s, const uint8_t *body, s
 static void restore_end(void *ctx, struct bus_stream *s) {
     Orlop__WriteAnswer a = ORLOP__WRITE_ANSWER__INIT;
     (void) ctx;
-    bus_answer_pb(s, &a.base);
+    bus_respond_pb(s, &a.base);
 }
 
 static const struct bus_stream_ops restore_ops = {.data = restore_data, .end = restore_end};
@@ -500,7 +500,7 @@ static void on_copy(struct bus_stream *s) {
     ensure(bus_send_pb(s, &m.base) == 0);
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
     m.exit = &exit;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     buf_fini(&tar);
 }
 
@@ -535,7 +535,7 @@ static bool answer_loudly(const struct fake *f, struct bus_stream *s, uint32_t m
                                 : method == ORLOP__METHOD__TASK_INSPECT ? &one.base
                                 : method == ORLOP__METHOD__APP_STATUS   ? &app.base
                                                                         : NULL;
-    if (m) bus_answer_pb(s, m);
+    if (m) bus_respond_pb(s, m);
     return m != NULL;
 }
 
@@ -590,7 +590,7 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
     case ORLOP__METHOD__APP_SCALE:
     case ORLOP__METHOD__APP_RESTART:
     case ORLOP__METHOD__APP_RUN:
-        bus_answer_pb(s, &written.base);
+        bus_respond_pb(s, &written.base);
         break;
     case ORLOP__METHOD__IMAGE_LIST:
         invented_images(f, s);

@@ -107,17 +107,17 @@ static void test_started_is_what_has_run_since(void **state) {
     struct app a, before;
     (void) state;
     make(&a, ORLOP__TASK_STATE__RUNNING, ORLOP__TASK_STATE__COMPLETE);
-    assert_int_equal(started_look(NULL, &a.web, &a.task[0]), PROGRESS_DONE);
-    assert_int_equal(started_look(NULL, &a.web, &a.task[1]), PROGRESS_DONE);
+    assert_int_equal(started_progress(NULL, &a.web, &a.task[0]), PROGRESS_DONE);
+    assert_int_equal(started_progress(NULL, &a.web, &a.task[1]), PROGRESS_DONE);
     make(&before, ORLOP__TASK_STATE__RUNNING, ORLOP__TASK_STATE__COMPLETE);
-    assert_int_equal(started_look(&before.now, &a.web, &a.task[0]), PROGRESS_DONE);
-    assert_int_equal(started_look(&before.now, &a.web, &a.task[1]), PROGRESS_BUSY);
+    assert_int_equal(started_progress(&before.now, &a.web, &a.task[0]), PROGRESS_DONE);
+    assert_int_equal(started_progress(&before.now, &a.web, &a.task[1]), PROGRESS_BUSY);
     a.task[0].current = false; /* it is replaced */
-    assert_int_equal(started_look(&before.now, &a.web, &a.task[0]), PROGRESS_BUSY);
+    assert_int_equal(started_progress(&before.now, &a.web, &a.task[0]), PROGRESS_BUSY);
     make(&a, ORLOP__TASK_STATE__STARTING, ORLOP__TASK_STATE__REJECTED);
     a.status[1].started_unix_ms = 0;
-    assert_int_equal(started_look(NULL, &a.web, &a.task[0]), PROGRESS_BUSY);
-    assert_int_equal(started_look(NULL, &a.web, &a.task[1]), PROGRESS_FAILED);
+    assert_int_equal(started_progress(NULL, &a.web, &a.task[0]), PROGRESS_BUSY);
+    assert_int_equal(started_progress(NULL, &a.web, &a.task[1]), PROGRESS_FAILED);
 }
 
 int main(void) {

@@ -32,7 +32,7 @@
 static void test_a_folder_or_services_are_built_by_what_is_there(void **state) {
     char dir[] = "/tmp/build-folder-XXXXXX", before[4096];
     struct strv services = {0};
-    struct folder_options none = {0}, target = {.target = "x"};
+    struct build_dir_options none = {0}, target = {.target = "x"};
     (void) state;
     assert_non_null(getcwd(before, sizeof before));
     assert_non_null(mkdtemp(dir));
@@ -40,25 +40,26 @@ static void test_a_folder_or_services_are_built_by_what_is_there(void **state) {
     assert_int_equal(close(creat("web/Dockerfile", 0600)), 0);
     assert_int_equal(strv_add(&services, "web") + strv_add(&services, "db"), 0);
     const struct {
-        const struct folder_options *o;
+        const struct build_dir_options *o;
         char *operands[3];
         const struct strv *services;
-        enum folder_choice choice;
+        enum build_dir_choice choice;
     } cases[] = {
-        {&none, {NULL}, NULL, FOLDER_NO},
-        {&none, {(char[]){"."}}, NULL, FOLDER_YES},
-        {&none, {(char[]){"./web"}}, NULL, FOLDER_YES},
-        {&none, {(char[]){"db"}}, NULL, FOLDER_NO},
-        {&none, {(char[]){"web"}}, NULL, FOLDER_ASK},
-        {&none, {(char[]){"web"}}, &services, FOLDER_BOTH},
-        {&none, {(char[]){"lib"}}, &services, FOLDER_YES},
-        {&none, {(char[]){"web"}, (char[]){"db"}}, NULL, FOLDER_NO},
-        {&target, {(char[]){"web"}}, NULL, FOLDER_YES},
+        {&none, {NULL}, NULL, BUILD_DIR_NO},
+        {&none, {(char[]){"."}}, NULL, BUILD_DIR_YES},
+        {&none, {(char[]){"./web"}}, NULL, BUILD_DIR_YES},
+        {&none, {(char[]){"db"}}, NULL, BUILD_DIR_NO},
+        {&none, {(char[]){"web"}}, NULL, BUILD_DIR_ASK},
+        {&none, {(char[]){"web"}}, &services, BUILD_DIR_BOTH},
+        {&none, {(char[]){"lib"}}, &services, BUILD_DIR_YES},
+        {&none, {(char[]){"web"}, (char[]){"db"}}, NULL, BUILD_DIR_NO},
+        {&target, {(char[]){"web"}}, NULL, BUILD_DIR_YES},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         int n = 0;
         while (cases[i].operands[n]) n++;
-        if (folder_choose(cases[i].o, cases[i].operands, n, cases[i].services) != cases[i].choice)
+        if (build_dir_choose(cases[i].o, cases[i].operands, n, cases[i].services) !=
+            cases[i].choice)
             fail_msg("case %zu", i);
     }
     strv_fini(&services);
@@ -91,20 +92,20 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
                                     .n_secrets = 2};
     struct strv folders = {0};
     assert_int_equal(strv_add(&folders, "orlop-context=/seen"), 0);
-    const struct build_places p = {.context = "/seen",
-                                   .folders = &folders,
-                                   .runtime = "/step",
-                                   .cache = "/b",
-                                   .run = "/r",
-                                   .base = "/i",
-                                   .dockerfile = "/d",
-                                   .ignorefile = "/g",
-                                   .id = "/n",
-                                   .files_max = 5,
-                                   .processes_max = UINT64_MAX};
+    const struct build_paths p = {.context = "/seen",
+                                  .folders = &folders,
+                                  .runtime = "/step",
+                                  .cache = "/b",
+                                  .run = "/r",
+                                  .base = "/i",
+                                  .dockerfile = "/d",
+                                  .ignorefile = "/g",
+                                  .id = "/n",
+                                  .files_max = 5,
+                                  .processes_max = UINT64_MAX};
     struct strv args = {0}, env = {0};
     (void) state;
-    build_call_build(&b, &p, &args, &env);
+    buildah_build_args(&b, &p, &args, &env);
     assert_true(has(&args, "--build-arg", "TOKEN"));
     assert_true(has(&args, "--build-arg", "PATH=/x")); /* it would change Buildah's own */
     assert_true(has(&args, "--build-arg", "GODEBUG=x"));
@@ -135,7 +136,7 @@ static void test_call_knows_which_image_is_missing(void **state) {
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        auto_free char *name = build_call_missing(cases[i][0]);
+        auto_free char *name = buildah_missing_image(cases[i][0]);
         if (cases[i][1])
             assert_string_equal(name, cases[i][1]);
         else
@@ -179,12 +180,12 @@ static void test_a_step_mounts_what_is_of_its_build(void **state) {
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        const struct origin o = {"/a b/build/tmp/buildah1/mnt/t", 9, cases[i].folder,
-                                 cases[i].of_cache};
+        const struct mount_source o = {"/a b/build/tmp/buildah1/mnt/t", 9, cases[i].folder,
+                                       cases[i].of_cache};
         auto_free char *all =
             mem_printf("%s9 2 %s /a\\040b/build/tmp/buildah1/mnt/t rw - overlay x rw\n", table,
                        cases[i].bound);
-        if (origin_is_own(all, "/a b/build/tmp/buildah1", &o) != cases[i].own)
+        if (mount_source_allowed(all, "/a b/build/tmp/buildah1", &o) != cases[i].own)
             fail_msg("%s", cases[i].bound);
     }
 }
@@ -197,7 +198,7 @@ static void test_a_step_reaches_no_container_and_no_metadata(void **state) {
     struct buf closed;
     (void) state;
     buf_init(&closed, 4096);
-    gate_closed(routes, &POOLS_FIXED, &closed);
+    build_net_blocked(routes, &POOLS_FIXED, &closed);
     assert_string_equal(buf_str(&closed), "route replace prohibit 169.254.0.0/16\n"
                                           "route replace prohibit 10.80.0.0/12\n"
                                           "route replace prohibit 10.96.0.0/16\n"
@@ -371,7 +372,7 @@ static void test_a_list_says_neither_names_nor_layers(void **state) {
     said.names = (char *[]){(char[]){"debian"}};
     said.n_names = all.n_images = 1;
     all.images = (Orlop__ImageInfo *[]){&said};
-    build_base_sift(&b, &all, &a);
+    build_base_sanitize(&b, &all, &a);
     assert_int_equal(build_base_open(&b, &all, &err), 0);
     assert_int_equal(build_result_prepare(&b, out, &err), 0);
     struct stat st;
@@ -413,8 +414,8 @@ static void test_a_step_has_no_keyring_and_no_user_namespace(void **state) {
     json_t *profile = json_pack("{s:[{s:[s,s,s], s:s}, {s:[s,s], s:s}]}", "syscalls", "names",
                                 "keyctl", "read", "clone", "action", "SCMP_ACT_ALLOW", "names",
                                 "clone3", "socket", "action", "SCMP_ACT_ALLOW");
-    filter_narrow(NULL);
-    filter_narrow(profile);
+    step_seccomp_restrict(NULL);
+    step_seccomp_restrict(profile);
     auto_free char *text = json_dumps(json_object_get(profile, "syscalls"), JSON_COMPACT);
     for (char *at = text; (at = strchr(at, '"')) != NULL;) *at = '\'';
     assert_string_equal(

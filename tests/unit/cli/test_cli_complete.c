@@ -21,9 +21,9 @@
 enum { WORDS_MAX = 16, PAGE_MAX = 1 << 20 };
 
 /* What may follow LINE, whose last word is being typed; blanks part words. */
-static struct complete_found ask(const char *line) {
+static struct completions ask(const char *line) {
     struct cli cli = {.run_dir = "/nonexistent", .state_dir = "/nonexistent"};
-    struct complete_found found = {0};
+    struct completions found = {0};
     char copy[256], *words[WORDS_MAX], *at = copy;
     int n = 0;
     snprintf(copy, sizeof copy, "%s", line);
@@ -39,7 +39,7 @@ static struct complete_found ask(const char *line) {
 }
 
 static bool has(const char *line, const char *word) {
-    struct complete_found found = ask(line);
+    struct completions found = ask(line);
     bool there = false;
     for (size_t i = 0; i < found.list.n; i++)
         there |=
@@ -49,7 +49,7 @@ static bool has(const char *line, const char *word) {
 }
 
 static bool has_files(const char *line) {
-    struct complete_found found = ask(line);
+    struct completions found = ask(line);
     strv_fini(&found.list);
     return found.files;
 }
@@ -99,12 +99,12 @@ static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, in
     }
 }
 
-static void on_group(void *ctx, const struct verb *verbs) {
+static void on_group(void *ctx, const struct cli_command *verbs) {
     struct seen *s = ctx;
     char line[100];
     size_t at = strlen(s->path);
-    if (at && verbs == cli_verbs) return; /* compose: all once more */
-    for (const struct verb *v = verbs; v->name; v++) {
+    if (at && verbs == cli_commands) return; /* compose: all once more */
+    for (const struct cli_command *v = verbs; v->name; v++) {
         snprintf(line, sizeof line, "%s%s", s->path + (at > 0), at ? " " : "");
         if (!has(line, v->name)) fail_msg("'%s' is not completed with %s", line, v->name);
         snprintf(s->path + at, sizeof s->path - at, " %s", v->name);
@@ -122,7 +122,7 @@ static void test_whole(void **state) {
     assert_int_equal(man_write(&cli, s.dir), 0);
     s.reader = (struct cli_reader){on_verb, on_group, &s};
     s.cli.reader = &s.reader;
-    on_group(&s, cli_verbs);
+    on_group(&s, cli_commands);
     assert_true(s.verbs > 60 && s.options > 400);
     char command[128];
     snprintf(command, sizeof command, "rm -r %s", s.dir);

@@ -40,7 +40,7 @@ static void config(const char *line, struct said *ret) {
                                  (char *) (uintptr_t) CONFIG_FILE};
     int argc = 3;
     struct cli cli = {0};
-    const struct verb *v = cli_verbs;
+    const struct cli_command *v = cli_commands;
     while (!str_eq(v->name, "config")) v++;
     snprintf(copy, sizeof copy, "%s", line);
     for (char *save = NULL, *w = strtok_r(copy, " ", &save); w; w = strtok_r(NULL, " ", &save))

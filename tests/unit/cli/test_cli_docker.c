@@ -47,7 +47,7 @@ static void take_verb(void *ctx, const struct usage *u, const struct opt *opts, 
     for (size_t i = 0; i < l->n; i++) take_option(l, l->options[i], opts, n);
 }
 
-static void take_group(void *ctx, const struct verb *verbs) {
+static void take_group(void *ctx, const struct cli_command *verbs) {
     (void) ctx;
     (void) verbs;
     fail_msg("a verb of Docker Compose is a group here");
@@ -59,8 +59,8 @@ static void ask(const char *name, struct line *l) {
     struct cli cli = {.reader = &reader, .called = CALLED_COMPOSE};
     char *argv[] = {(char *) (uintptr_t) name, NULL};
     struct args args;
-    const struct verb *v = cli_verbs;
-    const char *why = mode_missing_verb(name);
+    const struct cli_command *v = cli_commands;
+    const char *why = mode_missing_command(name);
     while (v->name && !str_eq(v->name, name)) v++;
     if (!*name)
         assert_int_equal(args_parse_global(&cli, 1, argv, &args), ARGS_HELP);

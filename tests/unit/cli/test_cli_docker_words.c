@@ -43,7 +43,7 @@ struct world {
     Orlop__VolumeListAnswer volumes;
 };
 
-static struct docker_around build(struct world *w) {
+static struct docker_related build(struct world *w) {
     *w = (struct world){.service = ORLOP__SERVICE__INIT,
                         .joined = ORLOP__SERVICE_NETWORK__INIT,
                         .expose = ORLOP__EXPOSE__INIT,
@@ -73,7 +73,7 @@ static struct docker_around build(struct world *w) {
     w->port.target = 80, w->port.published = 8080, w->ports[0] = &w->port;
     w->task.ports = w->ports, w->task.n_ports = 1;
     w->task.name = "shop-web-1", w->task.app = "shop", w->task.slot = 1, w->task.revision = 7;
-    return (struct docker_around){.app = &w->app, .networks = w->nets, .n_networks = 2};
+    return (struct docker_related){.app = &w->app, .networks = w->nets, .n_networks = 2};
 }
 
 static json_t *listed(struct world *w) {
@@ -125,7 +125,7 @@ static void test_a_listed_container_says_where_it_is_reached(void **state) {
 }
 
 static void expect_source(struct world *w, const char *source) {
-    const struct docker_around x = {.app = &w->app, .volumes = &w->volumes};
+    const struct docker_related x = {.app = &w->app, .volumes = &w->volumes};
     Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
     a.info = &w->task, a.spec = &w->service;
     json_t *both[] = {docker_container(&a, &x), listed(w)};
@@ -157,7 +157,7 @@ static void test_only_its_own_node_says_where_a_containers_volume_is(void **stat
 
 static void test_a_container_of_the_hosts_network_has_no_address(void **state) {
     struct world w;
-    struct docker_around x = build(&w);
+    struct docker_related x = build(&w);
     Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
     w.service.network_mode = "host", w.task.n_addresses = 0;
     a.info = &w.task, a.spec = &w.service;

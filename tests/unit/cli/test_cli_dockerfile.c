@@ -80,13 +80,13 @@ static int environment(void *ctx, const char *image, struct variables *ret) {
 
 static char *const contexts[] = {(char[]){"base=docker-image://busybox"}, (char[]){"more=/dir"},
                                  NULL};
-static const struct dockerfile_asks asks = {.architecture = "amd64",
-                                            .contexts = contexts,
-                                            .digest = digest,
-                                            .environment = environment,
-                                            .find = find,
-                                            .is_dir = is_dir,
-                                            .show = show};
+static const struct dockerfile_ops asks = {.architecture = "amd64",
+                                           .contexts = contexts,
+                                           .digest = digest,
+                                           .environment = environment,
+                                           .find = find,
+                                           .is_dir = is_dir,
+                                           .show = show};
 
 static void test_dockerfile_is_translated(void **state) {
     static const struct {
@@ -213,7 +213,7 @@ static void test_a_heredoc_has_its_variables(void **state) {
                                "\"$V\" ${A% *} \\$x ${V:+y}$\r\nE\r\n$V\r\nF\r\n";
     struct dockerfile d;
     char *const arguments[] = {(char[]){"V=7"}, NULL};
-    struct dockerfile_asks with = asks;
+    struct dockerfile_ops with = asks;
     struct err err = {0};
     (void) state;
     with.arguments = arguments;
@@ -312,7 +312,7 @@ static void test_what_is_said_for_buildah_is_not_shown(void **state) {
                   "--mount=type=secret,target=/.orlop/0/e=S,id=s x; COPY --from=orlop-context "
                   "--chown=0:0 . /";
     (void) state;
-    dockerfile_plain(line);
+    dockerfile_clean_output(line);
     assert_string_equal(
         line, "STEP 2: RUN --mount=target=f,source=f --mount=type=secret,env=S,id=s x; COPY . /");
 }
@@ -418,9 +418,9 @@ static void test_a_trigger_has_plain_options_alone(void **state) {
                                          ""};
     (void) state;
     for (size_t i = 0; i < array_len(plain); i++)
-        if (!dockerfile_is_plain_trigger(plain[i])) fail_msg("%s", plain[i]);
+        if (!dockerfile_is_safe_trigger(plain[i])) fail_msg("%s", plain[i]);
     for (size_t i = 0; i < array_len(others); i++)
-        if (dockerfile_is_plain_trigger(others[i])) fail_msg("%s", others[i]);
+        if (dockerfile_is_safe_trigger(others[i])) fail_msg("%s", others[i]);
 }
 
 static void test_an_image_adds_nothing_to_a_mount(void **state) {
@@ -451,7 +451,7 @@ static void test_the_file_alone_chooses_a_repository(void **state) {
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *from = mem_printf("FROM a\n%s\n", cases[i].from),
                        *to = mem_printf("FROM a\n%s\n", cases[i].to ? cases[i].to : cases[i].from);
-        struct dockerfile_asks with = asks;
+        struct dockerfile_ops with = asks;
         struct dockerfile d;
         bool open = false;
         with.heredocs = true;
@@ -468,7 +468,7 @@ static void test_the_file_alone_names_images(void **state) {
                                "RUN --mount=type=cache,from=three,target=/c x from=none\n"
                                "ONBUILD COPY --from=four a b\nFROM s\nCOPY --from=S a b\n";
     static const char *const expected[] = {"one:1", "two", "three", "four"};
-    struct dockerfile_asks with = asks;
+    struct dockerfile_ops with = asks;
     struct strv named = {0};
     struct dockerfile d;
     (void) state;

@@ -45,10 +45,10 @@ static void write_file(const char *root, const struct file *f) {
     assert_int_equal(fd_replace_file(AT_FDCWD, path, f->text, strlen(f->text), 0600), 0);
 }
 
-static void say(void *ctx, enum doctor_grade grade, const char *what, const char *text,
+static void say(void *ctx, enum doctor_severity grade, const char *what, const char *text,
                 const char *mend) {
-    if (grade != DOCTOR_FINE)
-        buf_printf(ctx, "%s %s: %s [%s]\n", grade == DOCTOR_LACKS ? "lacks" : "note", what, text,
+    if (grade != DOCTOR_OK)
+        buf_printf(ctx, "%s %s: %s [%s]\n", grade == DOCTOR_ERROR ? "lacks" : "note", what, text,
                    mend);
 }
 
@@ -67,24 +67,24 @@ static int teardown(void **state) {
     return system(command);
 }
 
-static struct doctor_machine machine(const char *root) {
-    return (struct doctor_machine){.root = root,
-                                   .release = "6.1.0",
-                                   .clock_is_set = true,
-                                   .state = "/var/lib/orlop",
-                                   .disk = {UINT64_C(200) << 30, UINT64_C(100) << 30, 0, 0}};
+static struct doctor_host machine(const char *root) {
+    return (struct doctor_host){.root = root,
+                                .release = "6.1.0",
+                                .clock_is_set = true,
+                                .state = "/var/lib/orlop",
+                                .disk = {UINT64_C(200) << 30, UINT64_C(100) << 30, 0, 0}};
 }
 
-static void look(const struct doctor_machine *m, const char *expected) {
+static void look(const struct doctor_host *m, const char *expected) {
     struct buf b;
     buf_init(&b, 1 << 20);
-    doctor_look(m, say, &b);
+    doctor_check(m, say, &b);
     assert_string_equal(buf_str(&b), expected);
     buf_fini(&b);
 }
 
 static void test_healthy(void **state) {
-    struct doctor_machine m = machine(*state);
+    struct doctor_host m = machine(*state);
     look(&m, "");
 }
 
@@ -99,7 +99,7 @@ static void test_ill(void **state) {
                           "   0: 0100007F:1DF6 00000000:0000 0A 0 0 0 0 0 0 1 1 0\n"},
         {"/etc/ufw/ufw.conf", "# /etc/ufw/ufw.conf\nENABLED=yes\n"},
     };
-    struct doctor_machine m = machine(*state);
+    struct doctor_host m = machine(*state);
     for (size_t i = 0; i < sizeof ill / sizeof *ill; i++) write_file(*state, &ill[i]);
     m.clock_is_set = false;
     m.disk.free_bytes = 1 << 20;

@@ -18,7 +18,7 @@ static char *printed(const char *markdown, size_t width) {
     size_t n;
     FILE *f = open_memstream(&text, &n);
     assert_non_null(f);
-    page_print(f, markdown, width);
+    markdown_print(f, markdown, width);
     assert_int_equal(fclose(f), 0);
     return text;
 }
@@ -68,7 +68,7 @@ static void test_help_has_groups_options_and_codes(void **state) {
     (void) state;
     help_print(&cli, f);
     assert_int_equal(fclose(f), 0);
-    assert_non_null(help_heading(cli_verbs));
+    assert_non_null(help_heading(cli_commands));
     assert_non_null(strstr(text, "\ncluster:\n  init "));
     assert_non_null(strstr(text, "\n  -v, --version "));
     assert_non_null(strstr(text, "\n  5    not found\n"));

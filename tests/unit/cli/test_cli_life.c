@@ -48,9 +48,9 @@ static void test_life_is_for_those_that_docker_means(void **state) {
         s.state = cases[i].state;
         t.status = &s;
         t.paused = cases[i].paused;
-        assert_int_equal(life_concerns(cases[i].verb, &t), cases[i].concerned);
-        const char *service = life_refusal(cases[i].verb, &t, false);
-        const char *container = life_refusal(cases[i].verb, &t, true);
+        assert_int_equal(lifecycle_applies(cases[i].verb, &t), cases[i].concerned);
+        const char *service = lifecycle_refusal(cases[i].verb, &t, false);
+        const char *container = lifecycle_refusal(cases[i].verb, &t, true);
         assert_string_equal(service ? service : "", cases[i].of_service ? cases[i].of_service : "");
         assert_string_equal(container ? container : "",
                             cases[i].of_container ? cases[i].of_container : "");
@@ -63,7 +63,7 @@ static void test_life_is_followed_until_it_is_done(void **state) {
     static const struct {
         const char *name;
         Orlop__LifeVerb verb;
-        enum life_wait wait;
+        enum lifecycle_wait wait;
         char *task; /* NULL: there is none */
         Orlop__TaskState state;
         Orlop__Health health;
@@ -78,11 +78,11 @@ static void test_life_is_followed_until_it_is_done(void **state) {
         {"starts", VERB(START), 0, other, STATE(PREPARING), 0, NEVER, false, PROGRESS_BUSY},
         {"runs", VERB(START), 0, other, STATE(RUNNING), 1, EVER, false, PROGRESS_DONE},
         {"ended at once", VERB(START), 0, other, STATE(FAILED), 0, EVER, false, PROGRESS_DONE},
-        {"others wait for its end", VERB(RESTART), LIFE_COMPLETED, other, STATE(RUNNING), 0, EVER,
-         true, PROGRESS_BUSY},
-        {"and it came", VERB(RESTART), LIFE_COMPLETED, other, STATE(COMPLETE), 0, EVER, true,
+        {"others wait for its end", VERB(RESTART), LIFECYCLE_COMPLETED, other, STATE(RUNNING), 0,
+         EVER, true, PROGRESS_BUSY},
+        {"and it came", VERB(RESTART), LIFECYCLE_COMPLETED, other, STATE(COMPLETE), 0, EVER, true,
          PROGRESS_DONE},
-        {"but badly", VERB(RESTART), LIFE_COMPLETED, other, STATE(FAILED), 0, EVER, true,
+        {"but badly", VERB(RESTART), LIFECYCLE_COMPLETED, other, STATE(FAILED), 0, EVER, true,
          PROGRESS_FAILED},
         {"no such program", VERB(START), 0, other, STATE(FAILED), 0, NEVER, false, PROGRESS_FAILED},
         {"removed", VERB(START), 0, NULL, 0, 0, NEVER, false, PROGRESS_FAILED},
@@ -110,7 +110,7 @@ static void test_life_is_followed_until_it_is_done(void **state) {
         t.current = cases[i].current;
         t.want = ORLOP__WANT__WANT_RUN;
         enum progress_mark got =
-            life_look(cases[i].verb, cases[i].wait, cases[i].task ? &t : NULL, old);
+            lifecycle_progress(cases[i].verb, cases[i].wait, cases[i].task ? &t : NULL, old);
         if (got != cases[i].want) print_error("%s: %d\n", cases[i].name, got);
         assert_int_equal(got, cases[i].want);
     }
@@ -124,10 +124,12 @@ static void test_life_that_others_have_stopped_is_no_restart(void **state) {
     s.started_unix_ms = 1;
     t.status = &s;
     t.task = other;
-    assert_int_equal(life_look(VERB(RESTART), LIFE_HEALTHY, &t, old), PROGRESS_DONE);
+    assert_int_equal(lifecycle_progress(VERB(RESTART), LIFECYCLE_HEALTHY, &t, old), PROGRESS_DONE);
     t.stopped = true;
-    assert_int_equal(life_look(VERB(RESTART), LIFE_HEALTHY, &t, old), PROGRESS_FAILED);
-    assert_int_equal(life_look(VERB(START), LIFE_STARTED, &t, old), PROGRESS_DONE); /* it had */
+    assert_int_equal(lifecycle_progress(VERB(RESTART), LIFECYCLE_HEALTHY, &t, old),
+                     PROGRESS_FAILED);
+    assert_int_equal(lifecycle_progress(VERB(START), LIFECYCLE_STARTED, &t, old),
+                     PROGRESS_DONE); /* it had */
 }
 
 static void test_wait_ends_only_when_a_blocker_persists(void **state) {
@@ -163,12 +165,12 @@ static void test_life_is_blocked_by_other_replicas_only_while_queued(void **stat
     t.status = &status;
     t.want = ORLOP__WANT__WANT_RUN;
     t.task = old;
-    assert_string_equal(life_blocker(VERB(RESTART), &s, &t, old), down);
-    assert_string_equal(life_blocker(VERB(STOP), &s, &t, old), "");
+    assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), down);
+    assert_string_equal(lifecycle_blocker(VERB(STOP), &s, &t, old), "");
     t.task = other;
-    assert_string_equal(life_blocker(VERB(RESTART), &s, &t, old), "");
+    assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
     t.unknown = down; /* from a scheduler of 0.3.0 */
-    assert_string_equal(life_blocker(VERB(STOP), &s, &t, old), down);
+    assert_string_equal(lifecycle_blocker(VERB(STOP), &s, &t, old), down);
 }
 
 int main(void) {

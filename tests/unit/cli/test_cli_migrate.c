@@ -70,17 +70,17 @@ static void load(void) {
     json_t *warnings = json_array();
     struct err err = {0};
     const struct create_file f = {
-        .file = t.file, .app = shape_text(t.found, "Name"), .service = "", .field_of = no_field};
+        .file = t.file, .app = schema_text(t.found, "Name"), .service = "", .field_of = no_field};
     if (create_load(&f, &t.arena, &t.app, warnings, &err) < 0) fail_msg("%s", err.text);
     json_decref(warnings);
 }
 
 static void describe(void) {
     const json_t *all = json_object_get(t.found, "All");
-    if (shape_flag(t.found, "Stack"))
-        found_sort_stack(t.found, all, json_object_get(t.found, "AllTasks"));
+    if (schema_flag(t.found, "Stack"))
+        inventory_sort_stack(t.found, all, json_object_get(t.found, "AllTasks"));
     else
-        found_sort_project(t.found, all);
+        inventory_sort_project(t.found, all);
     t.file = describe_app(t.found, &t.plan.obstacles);
     load();
 }
@@ -121,7 +121,7 @@ static const json_t *step_with(const char *list, const char *member, const char 
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(t.plan.steps, list), i, each) {
-        if (str_eq(shape_text(each, member), value)) return each;
+        if (str_eq(schema_text(each, member), value)) return each;
     }
     return NULL;
 }
@@ -172,7 +172,7 @@ static void test_differences_are_named(void **state) {
     (void) state;
     describe();
     json_t *db = swarm_get(t.file, "services.db"), *before = json_deep_copy(db);
-    json_t *host = json_object_get(found_first(t.found, "db"), "HostConfig");
+    json_t *host = json_object_get(inventory_first(t.found, "db"), "HostConfig");
     create_set(host, "CapAdd", parsed("['CAP_NET_ADMIN']"));
     create_set(host, "SecurityOpt", parsed("['apparmor=mine']"));
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -193,10 +193,10 @@ static void test_other_ways_to_the_node_are_differences(void **state) {
     struct strv said = {0};
     (void) state;
     describe();
-    json_t *mounts = json_object_get(found_first(t.found, "db"), "Mounts"), *each;
+    json_t *mounts = json_object_get(inventory_first(t.found, "db"), "Mounts"), *each;
     size_t i;
     json_array_foreach(mounts, i, each) {
-        if (str_eq(shape_text(each, "Destination"), "/site")) create_set(each, "RW", json_false());
+        if (str_eq(schema_text(each, "Destination"), "/site")) create_set(each, "RW", json_false());
     }
     create_set(swarm_get(t.file, "volumes.app_data"), "driver_opts",
                parsed("{'type':'none','o':'bind','device':'/srv'}"));
@@ -229,14 +229,14 @@ static void test_project_steps(void **state) {
     expect_at(t.plan.steps, "Networks", "{'proxy':{'Internal':false}}");
     expect_at(step_with("Volumes", "Target", "/scratch"), "To", "''");
     expect_at(step_with("Volumes", "To", "shared"), "Service", "''");
-    expect_at(found_first(t.found, "web"), "Name", "'/app-web-1'");
-    assert_false(found_has(json_object_get(t.plan.steps, "Start"), "init"));
+    expect_at(inventory_first(t.found, "web"), "Name", "'/app-web-1'");
+    assert_false(inventory_has(json_object_get(t.plan.steps, "Start"), "init"));
     expect_said(&t.plan.notes, "/srv/app/site is mounted in place");
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(t.found, "Containers"), i,
                        each) { /* there is no app-web-2 */
-        if (str_eq(found_name(each), "app-web-3")) expect_at(each, "Slot", "2");
+        if (str_eq(inventory_name(each), "app-web-3")) expect_at(each, "Slot", "2");
     }
 }
 
@@ -250,7 +250,7 @@ static void test_project_obstacles(void **state) {
     swarm_put(t.found, "Networks.app_default.IPAM.Config", parsed("[{'Subnet':'10.1.0.0/24'}]"));
     swarm_put(t.file, "networks.app_default.ipam", parsed("{'config':[{'subnet':'10.1.0.0/24'}]}"));
     swarm_put(t.file, "services.web.volumes", parsed("['/srv/web:/data']"));
-    swarm_put(found_first(t.found, "init"), "Image", json_string("sha256:other"));
+    swarm_put(inventory_first(t.found, "init"), "Image", json_string("sha256:other"));
     load();
     plan();
     expect_said(&t.plan.obstacles, "app app already exists in Orlop");
@@ -309,13 +309,13 @@ static void test_no_node_chooses_the_folder_that_is_emptied(void **state) {
     foreign.path = p.state;
     all.volumes = rows;
     all.n_volumes = 1;
-    const char *of_foreign = ours_folder_of(&p, &all, name);
+    const char *of_foreign = orlop_side_volume_dir(&p, &all, name);
     all.n_volumes = 2;
-    const char *of_both = ours_folder_of(&p, &all, name);
+    const char *of_both = orlop_side_volume_dir(&p, &all, name);
     assert_int_equal(fd_remove_tree(AT_FDCWD, p.state), 0);
     assert_null(of_foreign);
     assert_ptr_equal(of_both, folder);
-    assert_null(ours_folder_of(&p, &all, name)); /* it is on another machine */
+    assert_null(orlop_side_volume_dir(&p, &all, name)); /* it is on another machine */
 }
 
 static bool reads_env_file(void) {
@@ -331,14 +331,14 @@ static bool reads_env_file(void) {
 
 /* A container has the labels of its image. */
 static void test_no_image_chooses_an_env_file(void **state) {
-    static const char key[] = FOUND_PROJECT ".environment_file";
+    static const char key[] = INVENTORY_PROJECT ".environment_file";
     (void) state;
-    found_sort_project(t.found, json_object_get(t.found, "All"));
+    inventory_sort_project(t.found, json_object_get(t.found, "All"));
     json_t *first = json_array_get(json_object_get(t.found, "Containers"), 0);
     json_t *labels = json_object_get(json_object_get(first, "Config"), "Labels");
     json_object_set_new(labels, key, json_string("/nowhere/chosen.env"));
     assert_true(reads_env_file());
-    json_object_set_new(found_image(t.found, first), "Labels",
+    json_object_set_new(inventory_image(t.found, first), "Labels",
                         json_pack("{s:s}", key, "/nowhere/chosen.env"));
     assert_false(reads_env_file());
 }
@@ -369,7 +369,7 @@ static void test_secrets_are_those_that_docker_has_mounted(void **state) {
     assert_true(secret_differs("{'file':'/etc/group'}"));
     assert_true(secret_differs("{'external':true}"));
     assert_false(secret_differs("{'environment':'PATH'}")); /* Docker Compose copies it in */
-    create_push(json_object_get(found_first(t.found, "db"), "Mounts"),
+    create_push(json_object_get(inventory_first(t.found, "db"), "Mounts"),
                 parsed("{'Type':'bind','Source':'/etc/group','Destination':'/run/secrets/s'}"));
     assert_false(secret_differs("{'file':'/etc/group'}"));
     assert_true(secret_differs("{'file':'/etc/passwd'}"));

@@ -240,7 +240,7 @@ static void test_many_variables_of_an_image_are_shown_soon(void **state) {
     assert_int_equal(strv_add(&env, "7=b"), 0);
     json_t *image = json_pack("{s:o}", "Env", docker_texts(env.v, env.n));
     looks = 0;
-    json_t *j = docker_whole_container(&a, &(struct docker_around){0}, image);
+    json_t *j = docker_container_full(&a, &(struct docker_related){0}, image);
     assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_array_size(json_object_get(json_object_get(j, "Config"), "Env")), MANY);
     json_decref(j);
@@ -255,7 +255,7 @@ static void test_many_volumes_of_an_image_are_refused_soon(void **state) {
     struct err err = {0};
     (void) state;
     for (size_t i = 0; i < MANY; i++) json_object_set_new(volumes, paths.v[i], json_object());
-    const struct docker_wish wish = {.container = "c", .app = "c", .image = image};
+    const struct docker_create_options wish = {.container = "c", .app = "c", .image = image};
     assert_null(docker_container_file(body, &wish, &err));
     assert_int_equal(err.code, -EINVAL);
     assert_non_null(strstr(err.text, "Volumes"));

@@ -108,7 +108,7 @@ static void test_refusals_have_their_code(void **state) {
     assert_int_equal(verb(r, "up -d --build --no-build"), EXIT_USAGE);
     assert_int_equal(verb(r, "login -u a -p b"), EXIT_FAILED);
     assert_non_null(strstr(r->err, "--password-stdin"));
-    for (const struct verb *v = cli_verbs; v->name; v++) {
+    for (const struct cli_command *v = cli_commands; v->name; v++) {
         char line[64];
         snprintf(line, sizeof line, "%s --help", v->name);
         assert_int_equal(verb(r, line), EXIT_OK);

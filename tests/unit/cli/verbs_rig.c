@@ -45,7 +45,7 @@ int verb(struct rig *r, const char *line) {
     for (char *save = NULL, *w = strtok_r(copy, " ", &save); w; w = strtok_r(NULL, " ", &save))
         argv[argc++] = w;
     struct cli cli = {.run_dir = r->run, .state_dir = r->run};
-    const struct verb *v = cli_verbs;
+    const struct cli_command *v = cli_commands;
     while (v->name && !str_eq(v->name, argv[0])) v++;
     mem_free(r->out);
     mem_free(r->err);

@@ -305,7 +305,7 @@ static void test_files_that_containers_can_write_are_held(void **state) {
         put(".env", "V=1\n");
         put("sub/s", "ours");
         put("other", "other");
-        o.held = compose_hold(&o);
+        o.held = compose_freeze(&o);
         assert_deployed(&o, "first 1 ours");
         put_project("second", mounts[i].mount);
         assert_int_equal(unlink(".env") | unlink("sub/s"), 0);
@@ -313,7 +313,7 @@ static void test_files_that_containers_can_write_are_held(void **state) {
         assert_deployed(&o, mounts[i].later);
         put("compose.override.yaml", "services: {a: {image: third}}\n");
         assert_deployed(&o, mounts[i].with_override);
-        compose_held_free(o.held);
+        compose_frozen_free(o.held);
         assert_int_equal(chdir(before), 0);
         assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
     }

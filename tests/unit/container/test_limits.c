@@ -15,7 +15,7 @@ static void test_limits_read_equals_getrlimit(void **state) {
     (void) state;
     struct rlimit got[RLIM_NLIMITS], want;
     struct err err;
-    assert_int_equal(limits_read(getpid(), got, &err), 0);
+    assert_int_equal(rlimits_read(getpid(), got, &err), 0);
     for (int i = 0; i < RLIM_NLIMITS; i++) {
         assert_int_equal(getrlimit((__rlimit_resource_t) i, &want), 0);
         assert_true(got[i].rlim_cur == want.rlim_cur);
@@ -30,7 +30,7 @@ static void test_limits_parse_refuses_what_is_cut_or_changed(void **state) {
         strcat(text,
                "Max something              1                    unlimited            things\n");
     struct rlimit got[RLIM_NLIMITS];
-    assert_int_equal(limits_parse(text, got), 0);
+    assert_int_equal(rlimits_parse(text, got), 0);
     assert_true(got[0].rlim_cur == 1 && got[RLIM_NLIMITS - 1].rlim_max == RLIM_INFINITY);
     size_t whole = strlen(text);
     memset(got, 0x55, sizeof got);
@@ -38,10 +38,10 @@ static void test_limits_parse_refuses_what_is_cut_or_changed(void **state) {
         char cut[4096];
         memcpy(cut, text, n);
         cut[n] = 0;
-        assert_int_equal(limits_parse(cut, got), -EBADMSG);
+        assert_int_equal(rlimits_parse(cut, got), -EBADMSG);
     }
     *strchr(text, '1') = '-';
-    assert_int_equal(limits_parse(text, got), -EBADMSG);
+    assert_int_equal(rlimits_parse(text, got), -EBADMSG);
     assert_true(got[0].rlim_cur == 0x5555555555555555); /* untouched */
 }
 

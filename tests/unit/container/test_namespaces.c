@@ -223,7 +223,7 @@ static void test_spawn_takes_a_network_that_was_made_ahead(void **state) {
     char host[] = "olahead1", path[32], made[64] = "", before[64] = "", after[64] = "";
     struct rig_spec s;
     assert_true(readlink("/proc/self/ns/net", before, sizeof before - 1) > 0);
-    assert_int_equal(container_make_ahead(&rig.network, NULL), 0);
+    assert_int_equal(container_prewarm(&rig.network, NULL), 0);
     assert_true(readlink("/proc/self/ns/net", after, sizeof after - 1) > 0);
     assert_string_equal(before, after);
     snprintf(path, sizeof path, "/proc/self/fd/%d", rig.network);

@@ -31,7 +31,7 @@ struct rig {
     struct server server;
     struct fetch_image image;
     struct registry registry;
-    struct registry_line line;
+    struct registry_conn line;
     struct err err;
     int fd; /* what is written */
 };

@@ -55,7 +55,7 @@ static void test_push_takes_every_success(void **state) {
     bool was_there = true;
     rig_start(r, script);
     r->image.mode = FETCH_PUSH;
-    int code = registry_greet(&r->line, &r->err);
+    int code = registry_ping(&r->line, &r->err);
     for (int i = 0; code == 0 && i < 3; i++) {
         if (i == 2) (void) snprintf(b.type, sizeof b.type, "x/y");
         code = push_blob(&r->line, &b, r->fd, on_sent, NULL, &was_there, &r->err);

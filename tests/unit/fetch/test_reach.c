@@ -30,7 +30,7 @@ static void test_a_proxy_opens_no_way_to_this_machine(void **state) {
     static const char *const names[] = {"none_at_all", "http_proxy", "https_proxy", "ALL_PROXY"};
     for (size_t i = 0; i < array_len(names); i++) {
         struct rig *r = mem_alloc(sizeof *r);
-        struct fetch_answer found;
+        struct fetch_reply found;
         rig_start(r, script);
         (void) snprintf(r->registry.endpoints[0].host, FETCH_HOST_MAX, "reg.example");
         assert_int_equal(setenv(names[i], r->registry.endpoints[0].url, 1), 0);
@@ -50,7 +50,7 @@ static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void 
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = MANIFEST}, {0}};
     for (int by = NOBODY; by < WAYS; by++) {
         struct rig *r = mem_alloc(sizeof *r);
-        struct fetch_answer found;
+        struct fetch_reply found;
         rig_start(r, script);
         r->image.foreign = true;
         r->registry.endpoints[0].mirror = by == MIRROR;
@@ -62,7 +62,7 @@ static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void 
             fail_msg("%s", r->err.text);
         server_stop(&r->server);
         assert_int_equal(server_count(&r->server, "GET /"), by != NOBODY);
-        registry_line_fini(&r->line);
+        registry_conn_fini(&r->line);
         registry_fini(&r->registry);
         server_free(&r->server);
         close(r->fd);
@@ -74,7 +74,7 @@ static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void 
 static void expect_barred(const char *registry) {
     static const struct reply script[] = {{.to = "GET ", .head = JSON, .body = MANIFEST}, {0}};
     struct rig *r = mem_alloc(sizeof *r);
-    struct fetch_answer found;
+    struct fetch_reply found;
     rig_start(r, script);
     r->image.foreign = true;
     struct fetch_endpoint *e = &r->registry.endpoints[0];
@@ -123,7 +123,7 @@ static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **s
 
 /* S, by the name reg.example. HOSTS is /etc/hosts. */
 static int ask_by_name(struct http *h, int hosts, const struct server *s) {
-    static struct http_answer answer;
+    static struct fetch_response answer;
     const char *port = strchr(s->host, ':');
     struct err err = {0};
     char url[64];
@@ -152,7 +152,7 @@ static void test_the_name_of_a_registry_from_afar_leads_not_to_this_machine(void
         server_start(&near, script);
     }
     for (int afar = 0; afar < 2; afar++) {
-        struct http_options o = {.patience = fetch_patience_default, .host = "reg.example"};
+        struct http_options o = {.patience = fetch_retry_default, .host = "reg.example"};
         struct http *h;
         assert_int_equal(http_new(&o, &h), 0);
         assert_int_equal(ask_by_name(h, hosts, afar ? &far : &near), 0);

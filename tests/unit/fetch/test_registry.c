@@ -210,7 +210,7 @@ static void test_manifest(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(manifests); i++) {
         struct rig *r = mem_alloc(sizeof *r);
-        struct fetch_answer found;
+        struct fetch_reply found;
         rig_start(r, manifests[i].script);
         if (manifests[i].login) login(r);
         int code = fetch_manifest(&r->line, r->fd, &found, &r->err);
@@ -246,7 +246,7 @@ static void test_a_registry_that_has_spoken_is_not_asked_elsewhere(void **state)
         {.to = "GET /", .head = JSON, .body = MANIFEST},
         {0}};
     struct rig *r = mem_alloc(sizeof *r);
-    struct fetch_answer found;
+    struct fetch_reply found;
     rig_start(r, script);
     add_second(r, "http://", "http://");
     for (int i = 0; i < 2; i++)
@@ -254,7 +254,7 @@ static void test_a_registry_that_has_spoken_is_not_asked_elsewhere(void **state)
     server_stop(&r->server);
     assert_int_equal(server_count(&r->server, "GET /"), 3);
     assert_int_equal(server_count(&r->server, "Host: localhost"), 0);
-    registry_line_fini(&r->line);
+    registry_conn_fini(&r->line);
     registry_fini(&r->registry);
     server_free(&r->server);
     close(r->fd);
@@ -267,7 +267,7 @@ static void test_a_port_for_tls_is_not_blamed_for_its_400(void **state) {
     static const struct reply script[] = {
         {.to = "GET /", .head = "400 Bad Request\r\nContent-Type: text/plain\r\n"}, {0}};
     struct rig *r = mem_alloc(sizeof *r);
-    struct fetch_answer found;
+    struct fetch_reply found;
     rig_start(r, script);
     add_second(r, "https://", "http://");
     int code = fetch_manifest(&r->line, r->fd, &found, &r->err);
@@ -282,7 +282,7 @@ static void test_a_tenants_large_manifest_is_not_parsed(void **state) {
     static char text[IMAGE_TENANT_JSON_MAX + 2];
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = text}, {0}};
     struct rig *r = mem_alloc(sizeof *r);
-    struct fetch_answer found;
+    struct fetch_reply found;
     (void) state;
     (void) snprintf(text, sizeof text, "%*s", (int) sizeof text - 1, MANIFEST);
     rig_start(r, script);
@@ -444,7 +444,7 @@ static void test_blob(void **state) {
         if (code != blobs[i].code || asked != blobs[i].requests ||
             (blobs[i].says && !strstr(r->err.text, blobs[i].says)))
             fail_msg("%s: %d %s, %zu requests", blobs[i].name, code, r->err.text, asked);
-        registry_line_fini(&r->line);
+        registry_conn_fini(&r->line);
         registry_fini(&r->registry);
         server_free(&r->server);
         close(r->fd);

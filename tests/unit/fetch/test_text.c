@@ -316,7 +316,7 @@ static void test_where_a_registry_may_send_us(void **state) {
 }
 
 static void test_pauses(void **state) {
-    const struct fetch_patience p = {.pause_ms = 2000, .wait_ms = 300000, .tries = 5};
+    const struct fetch_retry p = {.pause_ms = 2000, .wait_ms = 300000, .tries = 5};
     (void) state;
     assert_int_equal(fetch_pause_ms(&p, 1, 0, 503, 0), 2000);
     assert_int_equal(fetch_pause_ms(&p, 3, -ECONNRESET, 200, 0), 8000);

@@ -35,7 +35,7 @@ static void test_it_has_each_method_for_people(void **state) {
     const struct api_call *call = api_calls;
     (void) state;
     for (const struct method *m = api_methods.rows; m < api_methods.rows + api_methods.n; m++) {
-        if (m->flow == FLOW_INNER) continue;
+        if (m->flow == FLOW_INTERNAL) continue;
         assert_int_equal(call->method, m->number);
         assert_int_equal(call->flow, m->flow);
         assert_int_equal(call->writes, m->effect == METHOD_WRITES);
@@ -107,45 +107,46 @@ static void test_an_answer_that_swells_is_refused(void **state) {
 }
 
 static void test_a_tenant_has_an_eighth_of_the_time(void **state) {
-    const int64_t ms = 1000000, now = 1000000 * ms, saved = PACE_SAVED_MS / PACE_PARTS * ms;
+    const int64_t ms = 1000000, now = 1000000 * ms,
+                  saved = HTTP_RATE_SAVED_MS / HTTP_RATE_PARTS * ms;
     struct err err = {0};
     (void) state;
-    pace_take("a", saved, now);
-    assert_int_equal(pace_admit("a", now, &err), 0);
-    pace_take("a", 100 * ms, now);
-    pace_take("", 100 * saved, now);
-    assert_int_equal(pace_admit("a", now + 799 * ms, &err), -EAGAIN);
-    assert_int_equal(pace_admit("a", now + 800 * ms, &err), 0);
-    assert_int_equal(pace_admit("b", now, &err), 0);
-    assert_int_equal(pace_admit("", now, &err), 0);
+    http_rate_charge("a", saved, now);
+    assert_int_equal(http_rate_admit("a", now, &err), 0);
+    http_rate_charge("a", 100 * ms, now);
+    http_rate_charge("", 100 * saved, now);
+    assert_int_equal(http_rate_admit("a", now + 799 * ms, &err), -EAGAIN);
+    assert_int_equal(http_rate_admit("a", now + 800 * ms, &err), 0);
+    assert_int_equal(http_rate_admit("b", now, &err), 0);
+    assert_int_equal(http_rate_admit("", now, &err), 0);
 }
 
 static void test_hosts(void **state) {
     (void) state;
-    assert_true(gate_is_loopback("localhost") && gate_is_loopback("[::1]:80"));
-    assert_false(gate_is_loopback(NULL) || gate_is_loopback("127.0.0.1.example.org") ||
-                 gate_is_loopback("localhost:80@example.org"));
+    assert_true(http_auth_is_loopback("localhost") && http_auth_is_loopback("[::1]:80"));
+    assert_false(http_auth_is_loopback(NULL) || http_auth_is_loopback("127.0.0.1.example.org") ||
+                 http_auth_is_loopback("localhost:80@example.org"));
 }
 
 static void test_frames_byte_by_byte(void **state) {
     static const char bytes[] = "\x01\x81\x01\0\0\0\x60" /* "a", and more */
                                 "\x89\x80\0\0\0\0"       /* a ping between */
                                 "\x80\x81\0\0\0\0b";
-    struct frames f;
-    struct frames_message m = {0};
+    struct ws_frame_reader f;
+    struct ws_frame_message m = {0};
     int n = 0;
     (void) state;
-    frames_init(&f);
+    ws_frame_init(&f);
     for (size_t i = 0; i + 1 < sizeof bytes; i++) {
         (void) buf_putc(&f.in, bytes[i]);
-        n += frames_next(&f, &m);
+        n += ws_frame_next(&f, &m);
     }
     assert_int_equal(n, 2);
-    assert_int_equal(m.kind, FRAMES_TEXT);
+    assert_int_equal(m.kind, WS_FRAME_TEXT);
     assert_string_equal(m.data, "ab");
     (void) buf_add(&f.in, "\x82\xff\xff\xff\xff\xff\xff\xff\xff\xff", 10);
-    assert_int_equal(frames_next(&f, &m), -EMSGSIZE);
-    frames_fini(&f);
+    assert_int_equal(ws_frame_next(&f, &m), -EMSGSIZE);
+    ws_frame_fini(&f);
 }
 
 /* --- a worker whose clients are viewers, with a scheduler that sends logs ------------------------ */
@@ -175,7 +176,7 @@ static void on_viewer(void *ctx, struct http_request *r) {
         docker_serve(ctx, r);
         return;
     }
-    assert_true(http_vouch(r, PACE_VIEWERS, SERVE_OF_VIEWERS));
+    assert_true(http_authenticate(r, HTTP_RATE_VIEWERS, SERVE_OF_VIEWERS));
     serve_ops.request(ctx, r);
     w.call = r->ctx;
     w.arena_used = w.call->arena.used;
@@ -209,7 +210,7 @@ static void send_profile(struct bus_stream *s) {
     assert_int_equal(bus_send_pb(s, &m.base), 0);
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
     m.exit = &(Orlop__ExecExit) ORLOP__EXEC_EXIT__INIT;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     buf_fini(&tar);
 }
 
@@ -217,7 +218,7 @@ static void send_container(struct bus_stream *s) {
     Orlop__TaskInspectAnswer m = ORLOP__TASK_INSPECT_ANSWER__INIT;
     Orlop__TaskInfo info = ORLOP__TASK_INFO__INIT;
     m.info = &info;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 /* One is of no kind. */
@@ -228,7 +229,7 @@ static void send_changes(struct bus_stream *s) {
     one.n_changes = 2;
     m.tasks = (Orlop__TaskUsage *[]){&one};
     m.n_tasks = 1;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
 }
 
 /* It ends twice, and says more after that. */
@@ -257,8 +258,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         return;
     }
     if (len > SERVE_SMALL_BODY) { /* meanwhile others have used up the time */
-        pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
-        bus_answer_pb(s, &nothing.base);
+        http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+        bus_respond_pb(s, &nothing.base);
         return;
     }
     if (method == ORLOP__METHOD__TASK_USAGE || method == ORLOP__METHOD__EXEC) {
@@ -419,7 +420,8 @@ static void test_what_a_node_says_of_an_exec_takes_nobodys_room(void **state) {
 static void test_a_large_request_is_sent_again_less_often(void **state) {
     (void) state;
     assert_status("404", "POST /api/v1/task-list", CALL_AHEAD / 2);
-    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * -1000000, clock_mono_ns()); /* for the next */
+    http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * -1000000,
+                     clock_mono_ns()); /* for the next */
     assert_true(w.again_ms - w.refused_ms >= 400);
 }
 
@@ -429,8 +431,8 @@ static void test_a_request_under_way_waits_for_its_time(void **state) {
     w.call = NULL;
     auto_fd int fd = send_request("POST /api/v1/task-list", SERVE_SMALL_BODY);
     while (!w.call || !list_empty(&w.call->asks)) turn(end);
-    assert_false(http_is_answered(w.call->http));
-    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * -1000000, clock_mono_ns());
+    assert_false(http_has_responded(w.call->http));
+    http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * -1000000, clock_mono_ns());
     assert_answer("200", fd);
 }
 
@@ -441,13 +443,13 @@ static void test_an_upload_waits_for_its_time(void **state) {
     auto_fd int fd = send_request("POST /api/v1/snapshot-import", 0);
     while (!w.call) turn(end);
     snprintf(w.call->group, sizeof w.call->group, "acme"); /* a viewer has none */
-    pace_take("acme", (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+    http_rate_charge("acme", (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
     assert_false(w.call->http->take(w.call, "x", 1));
 }
 
 static void test_viewers_wait_with_large_requests_alone(void **state) {
     (void) state;
-    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+    http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
     assert_status("503", "POST /api/v1/app-list", SERVE_SMALL_BODY);
     assert_status("503", "GET /api/v1/exec", 0);
     assert_status("400", "POST /api/v1/app-list", 1); /* it was read */

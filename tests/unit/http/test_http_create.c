@@ -25,7 +25,7 @@ struct made {
 };
 
 static void make(struct made *m, const json_t *body) {
-    const struct docker_wish wish = {.container = "web", .app = "web-1"};
+    const struct docker_create_options wish = {.container = "web", .app = "web-1"};
     *m = (struct made){.warnings = json_array()};
     arena_init(&m->arena, 64 << 20);
     m->result = docker_create(body, &wish, &m->arena, &m->app, m->warnings, &m->err);
@@ -154,12 +154,12 @@ static json_t *inspect(const struct made *m) {
     Orlop__Service *s = m->app->services[0];
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     const Orlop__TaskInspectAnswer a = {.info = &t, .spec = s};
-    const struct docker_around x = {.app = m->app, .api = true};
+    const struct docker_related x = {.app = m->app, .api = true};
     t.name = s->container_name, t.app = m->app->name, t.service = s->name;
     t.ports = s->ports, t.n_ports = s->n_ports;
     t.labels = s->labels, t.n_labels = s->n_labels;
     t.service_labels = s->service_labels, t.n_service_labels = s->n_service_labels;
-    return docker_whole_container(&a, &x, NULL);
+    return docker_container_full(&a, &x, NULL);
 }
 
 /* What Watchtower and its like do: they send what they have read. */
@@ -368,20 +368,20 @@ static void header(char *block, char type, const char *mode, const char *size) {
 
 static void test_a_path_is_what_its_tar_begins_with(void **state) {
     static char tar[3 * 512], nothing[512];
-    struct docker_member m;
+    struct docker_tar_entry m;
     (void) state;
     header(tar, 'x', "644", "00000000012"); /* says more of what follows */
     header(tar + 1024, '2', "0001777", "00000000000");
     for (size_t n = 0; n < sizeof tar; n++)
-        assert_int_equal(docker_member_read((uint8_t *) tar, n, &m), -EAGAIN);
-    assert_int_equal(docker_member_read((uint8_t *) tar, sizeof tar, &m), 0);
-    json_t *j = docker_member_stat(&m, "a");
+        assert_int_equal(docker_tar_read((uint8_t *) tar, n, &m), -EAGAIN);
+    assert_int_equal(docker_tar_read((uint8_t *) tar, sizeof tar, &m), 0);
+    json_t *j = docker_tar_stat(&m, "a");
     auto_free char *text = json_dumps(j, JSON_COMPACT);
     assert_string_equal(text,
                         "{\"name\":\"a\",\"size\":0,\"mode\":135266815,"
                         "\"mtime\":\"1970-01-01T00:01:00.000000000Z\",\"linkTarget\":\"to\"}");
     json_decref(j);
-    assert_int_equal(docker_member_read((uint8_t *) nothing, sizeof nothing, &m), -EINVAL);
+    assert_int_equal(docker_tar_read((uint8_t *) nothing, sizeof nothing, &m), -EINVAL);
 }
 
 /* --- many -------------------------------------------------------------------------------------- */

@@ -60,7 +60,7 @@ static bool on_piece(void *ctx, const char *data, size_t n) {
     if (n) return false;
     buf_init(&b, PIECE);
     buf_printf(&b, "%zu taken", w.taken);
-    http_answer(w.held, 200, "text/plain", &b);
+    http_respond(w.held, 200, "text/plain", &b);
     return true;
 }
 
@@ -73,7 +73,7 @@ static void on_request(void *ctx, struct http_request *r) {
     if (str_eq(path, "/slow")) w.slow_until_ms = clock_mono_ms() + SLOW_MS;
     while (clock_mono_ms() < w.slow_until_ms) continue;
     if (str_eq(path, "/hold")) {
-        if (x) assert_true(http_vouch(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
+        if (x) assert_true(http_authenticate(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         return;
     }
@@ -83,7 +83,7 @@ static void on_request(void *ctx, struct http_request *r) {
         return;
     }
     if (str_eq(path, "/stream")) {
-        if (x) assert_true(http_vouch(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
+        if (x) assert_true(http_authenticate(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         http_stream(r, 200, "text/plain", NULL);
         return;
@@ -95,7 +95,7 @@ static void on_request(void *ctx, struct http_request *r) {
     }
     buf_init(&b, PIECE);
     buf_printf(&b, "%s %s x=%s body=%s", http_method(r), path, x ? x : "", http_body(r));
-    http_answer(r, 200, "text/plain", &b);
+    http_respond(r, 200, "text/plain", &b);
 }
 
 static int setup(void **state) {
@@ -437,7 +437,7 @@ static void test_the_group_that_keeps_most_makes_room(void **state) {
 }
 
 static void test_who_has_made_room_is_not_vouched_for(void **state) {
-    int fds[HTTP_STRANGERS_MAX];
+    int fds[HTTP_UNAUTH_MAX];
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     (void) state;
     while (http_server_connections(w.server)) turn(deadline);
@@ -445,7 +445,7 @@ static void test_who_has_made_room_is_not_vouched_for(void **state) {
     for (size_t i = 0; i < array_len(fds) || w.held; i++) {
         if (i < array_len(fds)) fds[i] = client();
         turn(deadline);
-        assert_false(w.held && http_is_vouched(w.held));
+        assert_false(w.held && http_is_authenticated(w.held));
     }
     for (size_t i = 0; i < array_len(fds); i++) fd_close(&fds[i]);
 }

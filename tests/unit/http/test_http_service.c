@@ -33,7 +33,7 @@ static json_t *parse(const char *quoted) {
 static void make(struct made *m, json_t *body) {
     *m = (struct made){0};
     arena_init(&m->arena, 64 << 20);
-    json_t *spec = shape_read(body, swarm_service_shape, &m->err), *warnings = json_array();
+    json_t *spec = schema_validate(body, swarm_service_schema, &m->err), *warnings = json_array();
     if (spec && swarm_read_service(spec, &m->arena, &m->app, warnings, &m->err) < 0) m->app = NULL;
     json_decref(warnings);
     json_decref(spec);

@@ -36,14 +36,14 @@ static int take(void *ctx, const uint8_t *data, size_t len) {
     return buf_add(ctx, data, len);
 }
 
-static struct age_who reader(void) {
-    struct age_who w = {0};
+static struct age_keys reader(void) {
+    struct age_keys w = {0};
     struct err err = {0};
     if (age_add_private(&w, private_key, &err) < 0) fail_msg("%s", err.text);
     return w;
 }
 
-static struct buf write_file(const struct age_who *w, const uint8_t *data, size_t len) {
+static struct buf write_file(const struct age_keys *w, const uint8_t *data, size_t len) {
     struct age *a;
     struct buf out;
     struct err err = {0};
@@ -58,7 +58,7 @@ static struct buf write_file(const struct age_who *w, const uint8_t *data, size_
     return out;
 }
 
-static int read_file(const struct buf *file, const struct age_who *w, const uint8_t *want,
+static int read_file(const struct buf *file, const struct age_keys *w, const uint8_t *want,
                      size_t want_len) {
     uint8_t *got = NULL;
     size_t len;
@@ -85,13 +85,13 @@ static struct buf decode(const char *text) {
 
 static void test_age_opens_what_age_wrote(void **state) {
     static const uint8_t plain[] = "as age wrote it";
-    struct age_who by_key = reader(), by_word = {.passphrase = "correct horse"},
-                   wrong = {.passphrase = "correct house"};
+    struct age_keys by_key = reader(), by_word = {.passphrase = "correct horse"},
+                    wrong = {.passphrase = "correct house"};
     struct buf k = decode(for_key), p = decode(for_passphrase);
     (void) state;
-    assert_int_equal(age_look((uint8_t *) k.data, k.len), AGE_KEY);
-    assert_int_equal(age_look((uint8_t *) p.data, p.len), AGE_PASSPHRASE);
-    assert_int_equal(age_look((const uint8_t *) "orlop backup 1", 14), AGE_OPEN);
+    assert_int_equal(age_detect((uint8_t *) k.data, k.len), AGE_KEY);
+    assert_int_equal(age_detect((uint8_t *) p.data, p.len), AGE_PASSPHRASE);
+    assert_int_equal(age_detect((const uint8_t *) "orlop backup 1", 14), AGE_OPEN);
     assert_int_equal(read_file(&k, &by_key, plain, sizeof plain - 1), 0);
     assert_int_equal(read_file(&p, &by_word, plain, sizeof plain - 1), 0);
     assert_int_equal(read_file(&p, &wrong, plain, 0), -EACCES);
@@ -103,7 +103,7 @@ static void test_age_opens_what_age_wrote(void **state) {
 static void test_age_opens_its_own_of_any_length(void **state) {
     static const size_t lengths[] = {0, 1, PART - 1, PART, PART + 1, 3 * PART};
     static uint8_t data[3 * PART];
-    struct age_who to = {0}, by = reader();
+    struct age_keys to = {0}, by = reader();
     (void) state;
     for (size_t i = 0; i < sizeof data; i++) data[i] = (uint8_t) (i * 31 + i / PART);
     assert_int_equal(age_add_public(&to, public_key, NULL), 0);
@@ -116,7 +116,7 @@ static void test_age_opens_its_own_of_any_length(void **state) {
 
 static void test_age_passphrase_opens_and_no_other(void **state) {
     static const uint8_t data[] = "secret";
-    struct age_who w = {.passphrase = "one"}, other = {.passphrase = "two"};
+    struct age_keys w = {.passphrase = "one"}, other = {.passphrase = "two"};
     struct buf file = write_file(&w, data, sizeof data);
     (void) state;
     assert_int_equal(read_file(&file, &w, data, sizeof data), 0);
@@ -127,7 +127,7 @@ static void test_age_passphrase_opens_and_no_other(void **state) {
 /* Each byte of the head and of the first ones behind it, the ends of parts, and parts that are gone. */
 static void test_age_takes_nothing_that_was_changed(void **state) {
     static uint8_t data[2 * PART + 5];
-    struct age_who to = {0}, by = reader();
+    struct age_keys to = {0}, by = reader();
     (void) state;
     assert_int_equal(age_add_public(&to, public_key, NULL), 0);
     struct buf file = write_file(&to, data, sizeof data);
@@ -150,7 +150,7 @@ static void test_age_takes_nothing_that_was_changed(void **state) {
 }
 
 static void test_age_keys_are_checked(void **state) {
-    struct age_who w = {0};
+    struct age_keys w = {0};
     struct err err = {0};
     char text[sizeof public_key];
     (void) state;
@@ -176,7 +176,7 @@ static void test_age_takes_a_passphrase_alone(void **state) {
                  {word, word, -EBADMSG},
                  {word, other, -EBADMSG},
                  {other, word, -EBADMSG}};
-    struct age_who w = {.passphrase = "one"};
+    struct age_keys w = {.passphrase = "one"};
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct buf file;

@@ -47,14 +47,14 @@ static void test_certificate_says_what_was_granted(void **state) {
     assert_int_equal(cert_new_key(&key, NULL), 0);
     assert_int_equal(cert_request(key, &request, NULL), 0);
     assert_int_equal(cert_issue(ca.cert, ca.key, request, &grant, &cert, NULL), 0);
-    assert_int_equal(cert_look(cert, &info, NULL), 0);
+    assert_int_equal(cert_inspect(cert, &info, NULL), 0);
     assert_int_equal(info.role, ROLE_SCHEDULER);
     assert_string_equal(info.name, "web-2.example");
     assert_true(info.id == grant.id);
     assert_int_equal(info.from_s, now - CERT_EARLY_S);
     assert_int_equal(info.until_s, now + 10 * 86400);
     struct cert_info of_ca;
-    assert_int_equal(cert_look(ca.cert, &of_ca, NULL), 0);
+    assert_int_equal(cert_inspect(ca.cert, &of_ca, NULL), 0);
     assert_string_equal(info.issuer, of_ca.name);
     assert_int_equal(of_ca.role, ROLE_NONE);
     cert_forget_key(key);
@@ -135,7 +135,7 @@ static void test_token_reads_as_written(void **state) {
 static uint8_t *sealed(struct seal *s, const char *text, size_t *ret_len) {
     uint8_t *data = mem_dup(text, strlen(text));
     *ret_len = strlen(text);
-    assert_int_equal(seal_close(s, &data, ret_len, NULL), 0);
+    assert_int_equal(seal_encrypt(s, &data, ret_len, NULL), 0);
     assert_null(memmem(data, *ret_len, text, strlen(text)));
     return data;
 }
@@ -159,17 +159,17 @@ static void test_sealed_bytes_outlive_their_key(void **state) {
     seal_free(s);
     assert_int_equal(seal_new(a, &s, NULL), 0); /* from its files */
     uint8_t *after = sealed(s, "after", &m);
-    assert_int_equal(seal_open(s, before, n, &back, &len, NULL), 0);
+    assert_int_equal(seal_decrypt(s, before, n, &back, &len, NULL), 0);
     assert_memory_equal(back, "before", len);
     mem_free(back);
-    assert_int_equal(seal_open(s, after, m, &back, &len, NULL), 0);
+    assert_int_equal(seal_decrypt(s, after, m, &back, &len, NULL), 0);
     mem_free(back);
     const uint8_t *others = seal_others(s, &len);
     assert_int_equal(len, SEAL_KEY_LEN);
     assert_memory_equal(others, first, len);
     assert_int_equal(seal_save_key(b, first, NULL), 0);
     assert_int_equal(seal_new(b, &old, NULL), 0);
-    assert_int_equal(seal_open(old, after, m, &back, &len, &err), -ENOKEY);
+    assert_int_equal(seal_decrypt(old, after, m, &back, &len, &err), -ENOKEY);
     seal_free(old);
     seal_free(s);
     mem_free(before);
@@ -205,23 +205,23 @@ static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
     size_t n, m;
     assert_int_equal(seal_new(a, &s, NULL), 0);
     uint8_t *data = sealed(s, "the canary", &n), *back;
-    assert_int_equal(seal_open(s, data, n, &back, &m, NULL), 0);
+    assert_int_equal(seal_decrypt(s, data, n, &back, &m, NULL), 0);
     assert_int_equal(m, strlen("the canary"));
     assert_memory_equal(back, "the canary", m);
     mem_free(back);
     seal_free(s);
     assert_int_equal(seal_new(a, &s, NULL), 0); /* from its file */
-    assert_int_equal(seal_open(s, data, n, &back, &m, NULL), 0);
+    assert_int_equal(seal_decrypt(s, data, n, &back, &m, NULL), 0);
     mem_free(back);
     assert_int_equal(seal_new(b, &other, NULL), 0); /* lost */
-    assert_int_equal(seal_open(other, data, n, &back, &m, &err), -ENOKEY);
+    assert_int_equal(seal_decrypt(other, data, n, &back, &m, &err), -ENOKEY);
     assert_non_null(strstr(err.text, "key is missing"));
     uint8_t key[SEAL_KEY_LEN];
     assert_int_equal(seal_key(other, key, NULL), 0); /* made anew */
-    assert_int_equal(seal_open(other, data, n, &back, &m, &err), -ENOKEY);
+    assert_int_equal(seal_decrypt(other, data, n, &back, &m, &err), -ENOKEY);
     data[n - 1] ^= 1;
-    assert_int_equal(seal_open(s, data, n, &back, &m, &err), -EBADMSG);
-    assert_int_equal(seal_open(s, data, 5, &back, &m, &err), -EBADMSG);
+    assert_int_equal(seal_decrypt(s, data, n, &back, &m, &err), -EBADMSG);
+    assert_int_equal(seal_decrypt(s, data, 5, &back, &m, &err), -EBADMSG);
     mem_free(data);
     seal_free(s);
     seal_free(other);
@@ -233,9 +233,9 @@ static void test_plain_bytes_are_passed_over(void **state) {
     uint8_t *back = (uint8_t *) dir;
     size_t n;
     assert_int_equal(seal_new(dir, &s, NULL), 0);
-    assert_int_equal(seal_open(s, (const uint8_t *) "\x08\x01", 2, &back, &n, NULL), 0);
+    assert_int_equal(seal_decrypt(s, (const uint8_t *) "\x08\x01", 2, &back, &n, NULL), 0);
     assert_null(back);
-    assert_int_equal(seal_open(s, NULL, 0, &back, &n, NULL), 0);
+    assert_int_equal(seal_decrypt(s, NULL, 0, &back, &n, NULL), 0);
     assert_null(back);
     seal_free(s);
 }
@@ -247,10 +247,10 @@ static void test_who_joins_anew_forgets_its_key_for_wireguard(void **state) {
     snprintf(p.state, sizeof p.state, "%s", dir);
     auto_free char *cluster = mem_printf("%s/cluster", dir),
                    *key = mem_printf("%s/wireguard.key", cluster);
-    assert_int_equal(fresh_mark(cluster, NULL), 0);
+    assert_int_equal(state_reset_mark(cluster, NULL), 0);
     for (int starts = 0; starts < 2; starts++) {
         assert_int_equal(fd_replace_file(AT_FDCWD, key, "k", 1, 0600), 0);
-        assert_int_equal(fresh_begin(&p, "agent", NULL), 0);
+        assert_int_equal(state_reset_apply(&p, "agent", NULL), 0);
         assert_int_equal(access(key, F_OK), starts ? 0 : -1);
     }
 }

@@ -48,7 +48,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     (void) c;
     arena_init(&a, 1 << 20);
     const Orlop__RenewRequest *q = arena_unpack(&a, &orlop__renew_request__descriptor, body, len);
-    ensure(method == ORLOP__METHOD__RENEW && q && cert_look(f->signs->cert, &ca, NULL) == 0);
+    ensure(method == ORLOP__METHOD__RENEW && q && cert_inspect(f->signs->cert, &ca, NULL) == 0);
     f->asked++;
     snprintf(f->told, sizeof f->told, "%s", q->ca);
     if (*q->request) {
@@ -60,7 +60,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     m.ca = ca.name;
     m.cas = f->signs->cert;
     m.role = (char *) (uintptr_t) "node";
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     arena_fini(&a);
 }
 
@@ -169,7 +169,7 @@ static void test_old_certificate_is_replaced_and_that_is_told(void **state) {
     assert_int_equal(f->signed_for, 1);
     assert_int_equal(f->renewed, 1);
     assert_false(f->expired);
-    assert_int_equal(cert_look(f->first.cert, &ca, NULL), 0);
+    assert_int_equal(cert_inspect(f->first.cert, &ca, NULL), 0);
     assert_string_equal(f->told, ca.name);
 }
 
@@ -206,7 +206,7 @@ static void test_other_ca_is_taken_up(void **state) {
     start(f, ROLE_NODE, 0);
     until(f, &f->asked, 3);
     assert_int_equal(f->signed_for, 1);
-    assert_int_equal(cert_look(f->second.cert, &ca, NULL), 0);
+    assert_int_equal(cert_inspect(f->second.cert, &ca, NULL), 0);
     assert_string_equal(f->told, ca.name);
 }
 

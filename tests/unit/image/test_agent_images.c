@@ -65,7 +65,7 @@ static void meet(struct agent_images *a, struct bus *bus, const char *node,
     static const struct host_ip address = {.v4 = INADDR_LOOPBACK};
     const struct agent_images_self self = {bus, node, &address, 0};
     assert_int_equal(bus_set_identity(bus, id, NULL), 0);
-    agent_images_meet(a, &self);
+    agent_images_enable_peers(a, &self);
 }
 
 /* The first node is lost in the middle; the other one goes on from there. */
@@ -406,7 +406,7 @@ static void test_imports_beyond_the_limit_are_refused(void **state) {
 
 static void test_who_may_only_look_sees_no_values_in_a_config(void **state) {
     struct rig *r = rig_of(state);
-    auto_free char *blank = blank_image_config(
+    auto_free char *blank = redact_image_config(
         "{\"config\":{\"Env\":[\"KEY=hidden\"],\"Entrypoint\":[\"db\",\"hidden\"],"
         "\"Cmd\":[\"hidden\"],\"Healthcheck\":{\"Test\":[\"CMD\",\"hidden\"]},\"User\":\"ada\"},"
         "\"moby.buildkit.buildinfo.v1\":\"hidden\","
@@ -549,7 +549,7 @@ static void test_a_filtered_prune_spares_what_it_does_not_name(void **state) {
 }
 
 int main(void) {
-    threads_make();
+    workq_make();
     const struct CMUnitTest tests[] = {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),

@@ -134,7 +134,7 @@ static void test_path_clean_makes_plain_or_refuses(void **state) {
 static int load(const char *text, size_t n) {
     auto_json json_t *j = NULL;
     struct err err = {0};
-    int r = image__doc_load(text, n, "test", &j, &err);
+    int r = image__json_load(text, n, "test", &j, &err);
     assert_true(r == 0 || str_starts(err.text, "test: "));
     return r;
 }

@@ -33,8 +33,8 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     if (asked.trickles) return -ECANCELED;
     return note(q) + strv_add(&ret->names, "corp/secret");
 }
-int image_ask(struct image_store *s, const struct image_pull_request *q,
-              char ret[static IMAGE_DIGEST_MAX], struct err *err) {
+int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
+                         char ret[static IMAGE_DIGEST_MAX], struct err *err) {
     (void) s, (void) err;
     *ret = 0;
     return note(q);
@@ -72,7 +72,7 @@ void agent_images__share_init(struct images_share *s, const struct agent_images 
     (void) snprintf(s->tenant, sizeof s->tenant, "%.*s", (int) tenant_len(app), app);
     s->of.tenant = *s->tenant ? s->tenant : NULL;
 }
-void agent_images__shed(struct agent_images *a, const struct image_share *share) {
+void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
     (void) a, (void) share;
 }
 void agent_images__unref(struct agent_images *a) {

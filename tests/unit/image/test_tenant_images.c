@@ -116,8 +116,8 @@ static void test_images_in_use_do_not_fill_the_index(void **state) {
 static int take_for(struct rig *r, const char *tenant, uint64_t bytes, struct registry *g,
                     bool has_run) {
     const struct strv digests = {.v = (char *[]){g->digest}, .n = 1};
-    const struct image_share share = {.tenant = tenant, .bytes = bytes};
-    return image_share_take(r->store.store, &share, &digests, has_run, NULL);
+    const struct image_quota share = {.tenant = tenant, .bytes = bytes};
+    return image_quota_charge(r->store.store, &share, &digests, has_run, NULL);
 }
 
 static void make_room(struct rig *r, const char *app, uint64_t bytes) {
@@ -142,7 +142,7 @@ static void test_an_image_counts_for_who_runs_it(void **state) {
     assert_int_equal(told_mib(r, "globex"), 0); /* it is told at all */
     assert_int_equal(pull_for(r, globex, g[2]->name, SHARE, &why), -EDQUOT);
     assert_int_equal(
-        image__share_layers(r->store.store, &(struct image_share){.tenant = "globex@"}, &layers),
+        image__quota_layers(r->store.store, &(struct image_quota){.tenant = "globex@"}, &layers),
         0);
     assert_int_equal(layers.n, 0);
 
@@ -181,7 +181,7 @@ static void test_what_a_tenant_has_asked_for_stays_for_its_task(void **state) {
 static void test_a_disk_counts_for_who_runs_it(void **state) {
     struct rig *r = rig_of(state);
     struct image_store *s = r->store.store;
-    const struct image_share of_acme = {.tenant = "acme@", .bytes = MIB / 2},
+    const struct image_quota of_acme = {.tenant = "acme@", .bytes = MIB / 2},
                              of_globex = {.tenant = "globex@", .bytes = MIB / 2};
     struct registry *g[] = {registry_of(r, 'a', 10, false), registry_of(r, 'b', 10, false)};
     auto_free char *files = mem_printf("%s/files", r->store.dir);
@@ -280,7 +280,7 @@ static void test_what_comes_from_another_machine_counts_for_the_tenant(void **st
     r->share_bytes = 5 * MIB;
     if (!wait_for_image(r, digest, &why)) fail_msg("%s", why.text);
     assert_int_equal(
-        image_share_excess(r->lacking.store, &(struct image_share){"acme@", MIB, &none}, &excess),
+        image_quota_excess(r->lacking.store, &(struct image_quota){"acme@", MIB, &none}, &excess),
         0);
     assert_true(strv_has(&excess, digest));
     strv_fini(&excess);
@@ -311,7 +311,7 @@ static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
 /* The images are small, as those that share their layers; each disk has all the files. */
 static void test_disks_stay_within_the_share(void **state) {
     struct rig *r = rig_of(state);
-    const struct image_share share = {.tenant = "acme@", .bytes = 3 * MIB};
+    const struct image_quota share = {.tenant = "acme@", .bytes = 3 * MIB};
     struct registry *g[4];
     int disks[array_len(g)];
     auto_free char *files = mem_printf("%s/files", r->store.dir);
@@ -382,8 +382,8 @@ static struct registry *registry_with(const struct rig *r, const char *config, c
 
 static bool is_acmes(const struct rig *r, const struct registry *g) {
     struct strv none = {0}, excess = {0};
-    const struct image_share share = {"acme@", 1, &none};
-    assert_int_equal(image_share_excess(r->store.store, &share, &excess), 0);
+    const struct image_quota share = {"acme@", 1, &none};
+    assert_int_equal(image_quota_excess(r->store.store, &share, &excess), 0);
     bool is = strv_has(&excess, g->digest);
     strv_fini(&excess);
     return is;
@@ -450,8 +450,8 @@ static void test_pulls_do_not_put_off_what_is_shed(void **state) {
     struct err why;
     assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
     for (int i = 10; i >= 0; i--)
-        agent_images__shed(r->images, &(struct image_share){"acme@", i ? MIB : 1, NULL});
-    size_t waiting = threads_waiting(&r->images->threads, "acme@");
+        agent_images__evict(r->images, &(struct image_quota){"acme@", i ? MIB : 1, NULL});
+    size_t waiting = workq_waiting(&r->images->threads, "acme@");
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
     assert_int_equal(waiting, 0);
     assert_false(is_here(r, g)); /* the last one has counted */
@@ -469,7 +469,7 @@ static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
     struct rig *r = rig_of(state);
     struct image_store *s = r->store.store;
     struct registry *g = registry_of(r, 'a', 10, false);
-    const struct image_share tiny = {"acme@", 1, NULL};
+    const struct image_quota tiny = {"acme@", 1, NULL};
     char digest[IMAGE_DIGEST_MAX];
     struct image_removed removed = {0};
     struct err why;
@@ -478,7 +478,7 @@ static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
     r->images->in_use = note_look;
     r->images->ctx = &looks;
     pthread_mutex_lock(&s->ingest);
-    agent_images__shed(r->images, &tiny);
+    agent_images__evict(r->images, &tiny);
     while (looks < 2) uv_run(&r->loop, UV_RUN_ONCE);
     uint64_t before = image_takes(s);
     int taken = image_take(s, g->digest, digest, NULL);
@@ -489,7 +489,7 @@ static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
     bool has_stayed = is_here(r, g);
     int refused = image_remove(s, g->digest, NULL, before, false, &removed, NULL);
 
-    agent_images__shed(r->images, &tiny); /* that task is gone */
+    agent_images__evict(r->images, &tiny); /* that task is gone */
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
     bool stays_for_ever = is_here(r, g);
     registries_end(&g, 1);
@@ -556,7 +556,7 @@ static void test_room_is_needed_for_what_only_others_have(void **state) {
     const struct pull p = {.store = r->store.store, .request = &q, .blobs = &b, .n = 1};
     memcpy(b.hex, g->image.layer_hex, sizeof b.hex);
     registries_end(&g, 1);
-    assert_int_equal(pull__check_room(&p, &why), -ENOSPC);
+    assert_int_equal(pull__check_space(&p, &why), -ENOSPC);
 }
 
 /* It names the image's config as the manifest of another platform. The pull has not followed that, but a push would: to

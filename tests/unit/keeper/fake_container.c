@@ -85,7 +85,7 @@ static int spawn(char **argv, char **envp, const int stdio[3], const struct cont
                                       .pidfd = sys_pidfd_open(pid, 0),
                                       .status_fd = status[0],
                                       .go_fd = go[1],
-                                      .start_ticks = process_see(pid).start_ticks,
+                                      .start_ticks = process_read_stat(pid).start_ticks,
                                       .master = -1,
                                       .handover = handover};
     return handover ? handover_keep(handover) : 0;
@@ -155,7 +155,7 @@ int container_open_devpts(int pidfd, bool hostile, struct err *err) {
 
 int container_resumed(pid_t pid, struct container_process *ret, struct err *err) {
     ret->pid = pid;
-    ret->start_ticks = process_see(pid).start_ticks;
+    ret->start_ticks = process_read_stat(pid).start_ticks;
     ret->pidfd = sys_pidfd_open(pid, 0);
     return ret->pidfd < 0 ? err_set(err, ret->pidfd, "find process %d", pid) : 0;
 }

@@ -195,7 +195,7 @@ static bool kernel_tells(void) {
     if (pid == 0) _exit(7);
     int pidfd = sys_pidfd_open(pid, 0), status = 0;
     (void) waitpid(pid, NULL, 0);
-    bool told = reap_ask(pidfd, &status);
+    bool told = reap_status(pidfd, &status);
     close(pidfd);
     if (told) assert_int_equal(status, 7 << 8);
     return told;

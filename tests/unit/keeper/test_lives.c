@@ -232,7 +232,7 @@ static void test_exit_code_that_only_a_slow_anchor_knows(void **state) {
     while (kill(keeper, 0) == 0) (void) poll(NULL, 0, 1);
     let_go();
     while (kill(pid, 0) == 0) (void) poll(NULL, 0, 1);
-    if (!reap_ask(pidfd, &status)) status = -1; /* before Linux 6.15 nobody knows it */
+    if (!reap_status(pidfd, &status)) status = -1; /* before Linux 6.15 nobody knows it */
     close(pidfd);
     (void) node_other_keeper(&n);
     node_knock(&n);
@@ -309,7 +309,7 @@ static void cut_off_start(struct node *n, pid_t keeper, bool recorded) {
     if (starter == 0) _exit(node_sh(n, T1, 1, "true") != NULL);
     pid_t pid = child_of(keeper, n->anchor);
     struct record_start rec = {.task = T1, .boot = 1, .attempt = 1, .pid = pid};
-    rec.start_ticks = process_see(pid).start_ticks;
+    rec.start_ticks = process_read_stat(pid).start_ticks;
     kill(keeper, SIGKILL);
     int status;
     assert_int_equal(waitpid(starter, &status, 0), starter);

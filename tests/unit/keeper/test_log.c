@@ -35,7 +35,7 @@ static struct {
 } env;
 
 static void open_log(uint64_t max_bytes, uint32_t max_files) {
-    assert_int_equal(sink_open(&env.sink, env.dir, max_bytes, max_files, NULL), 0);
+    assert_int_equal(log_writer_open(&env.sink, env.dir, max_bytes, max_files, NULL), 0);
 }
 
 static int set_up(void **state) {
@@ -49,7 +49,7 @@ static int set_up(void **state) {
 
 static int tear_down(void **state) {
     (void) state;
-    sink_close(&env.sink);
+    log_writer_close(&env.sink);
     close(env.pipe[0]);
     close(env.pipe[1]);
     return fd_remove_tree(AT_FDCWD, env.base);
@@ -62,7 +62,7 @@ static void put(unsigned stream, const char *text, int64_t step_ms) {
     for (size_t done = 0; done < len;) {
         size_t n = len - done < 65536 ? len - done : 65536;
         assert_int_equal(write(env.pipe[1], text + done, n), n);
-        assert_int_equal(sink_move(&env.sink, env.pipe[0], stream, 65536, env.now), n);
+        assert_int_equal(log_writer_move(&env.sink, env.pipe[0], stream, 65536, env.now), n);
         done += n;
     }
 }
@@ -78,10 +78,10 @@ static void drain(struct log_reader *r, bool flush, struct buf *out) {
     struct log_line l;
     int n;
     for (int i = 0; (n = log_reader_next(r, flush, &l, NULL)) == 1; i++) {
-        if (i % 2) assert_true(log_reader_rest(r, &l) >= l.len);
+        if (i % 2) assert_true(log_reader_trim(r, &l) >= l.len);
         buf_printf(out, "%u@%lld%s %.*s|", l.stream, (long long) (l.time_unix_ns / MS - 1000),
                    l.partial ? "~" : "", (int) l.len, l.text);
-        if (i % 4 != 3) assert_true(log_reader_rest(r, NULL) <= 2 * LOGFILE_LINE_MAX);
+        if (i % 4 != 3) assert_true(log_reader_trim(r, NULL) <= 2 * LOGFILE_LINE_MAX);
     }
     assert_int_equal(n, 0);
 }
@@ -191,9 +191,9 @@ static void test_boundary_ends_the_open_line_of_an_earlier_attempt(void **state)
     (void) state;
     open_log(0, 0);
     put(LOG_STDOUT, "cut of", 0);
-    sink_close(&env.sink);
+    log_writer_close(&env.sink);
     open_log(0, 0);
-    assert_int_equal(sink_boundary(&env.sink, env.now), 0);
+    assert_int_equal(log_writer_boundary(&env.sink, env.now), 0);
     put(LOG_STDOUT, "new\n", 1);
     expect(0, -1, "1@0 cut of|1@1 new\n|");
 }
@@ -205,12 +205,12 @@ static void test_writer_goes_on_after_a_kill_at_any_write(void **state) {
     /* killed between record and bytes: the record covers nothing and is written over */
     struct log_record stray = log_record_make(env.now, env.sink.size, LOG_STDERR);
     assert_int_equal(pwrite(env.sink.index, &stray, sizeof stray, sizeof stray), sizeof stray);
-    sink_close(&env.sink);
+    log_writer_close(&env.sink);
     open_log(0, 0);
     put(LOG_STDOUT, "b\n", 1);
     /* a torn record */
     assert_int_equal(pwrite(env.sink.index, "xyz", 3, (off_t) (env.sink.records * 16)), 3);
-    sink_close(&env.sink);
+    log_writer_close(&env.sink);
     open_log(0, 0);
     put(LOG_STDERR, "c\n", 1);
     expect(0, -1, "1@0 a\n|1@1 b\n|2@2 c\n|");
@@ -420,13 +420,13 @@ static void test_full_disk_keeps_the_bytes_in_the_pipe(void **state) {
     while (n >= 0 && sent < 40) {
         assert_int_equal(write(env.pipe[1], line, 1000), 1000);
         sent++;
-        n = sink_move(&env.sink, env.pipe[0], LOG_STDOUT, 65536, env.now += MS);
+        n = log_writer_move(&env.sink, env.pipe[0], LOG_STDOUT, 65536, env.now += MS);
         if (n > 0) moved += n;
     }
     assert_int_equal(n, -ENOSPC);
     assert_int_equal(ftruncate(fd, 0), 0);
     close(fd);
-    while ((n = sink_move(&env.sink, env.pipe[0], LOG_STDOUT, 65536, env.now += MS)) > 0)
+    while ((n = log_writer_move(&env.sink, env.pipe[0], LOG_STDOUT, 65536, env.now += MS)) > 0)
         moved += n;
     assert_int_equal(moved, sent * 1000);
     struct log_reader *r = reader(0, -1);
@@ -435,7 +435,7 @@ static void test_full_disk_keeps_the_bytes_in_the_pipe(void **state) {
     while (log_reader_next(r, false, &l, NULL) == 1) lines += l.len == 1000;
     assert_int_equal(lines, sent);
     log_reader_free(r);
-    sink_close(&env.sink);
+    log_writer_close(&env.sink);
     assert_int_equal(umount2(env.dir, MNT_DETACH), 0);
 }
 
@@ -448,7 +448,7 @@ static void test_reader_goes_on_where_another_one_was(void **state) {
         snprintf(text, sizeof text, "%s%d of two streams%s", i % 7 ? "" : "begins ", i,
                  i % 7 ? "\n" : ", ");
         put(i % 5 ? LOG_STDOUT : LOG_STDERR, text, 1);
-        if (i == 250) assert_int_equal(sink_boundary(&env.sink, env.now), 0);
+        if (i == 250) assert_int_equal(log_writer_boundary(&env.sink, env.now), 0);
     }
     struct buf want, got;
     buf_init(&want, 1 << 20);
@@ -520,9 +520,9 @@ static void test_place_that_is_not_there_any_more(void **state) {
 
 static void test_driver_none_swallows_bytes(void **state) {
     (void) state;
-    assert_int_equal(sink_open(&env.sink, NULL, 0, 0, NULL), 0);
+    assert_int_equal(log_writer_open(&env.sink, NULL, 0, 0, NULL), 0);
     assert_int_equal(write(env.pipe[1], "gone\n", 5), 5);
-    assert_int_equal(sink_move(&env.sink, env.pipe[0], LOG_STDOUT, 100, env.now), 5);
+    assert_int_equal(log_writer_move(&env.sink, env.pipe[0], LOG_STDOUT, 100, env.now), 5);
     struct log_reader *r;
     assert_int_equal(log_reader_open(env.dir, 0, -1, &r, NULL), -2 /* ENOENT */);
 }

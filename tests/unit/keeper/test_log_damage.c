@@ -31,7 +31,7 @@ static struct buf whole;
 static void put(struct sink *s, unsigned stream, const char *text, int64_t ms) {
     ssize_t n = (ssize_t) strlen(text);
     assert_int_equal(write(fifo[1], text, (size_t) n), n);
-    assert_int_equal(sink_move(s, fifo[0], stream, 65536, ms * MS), n);
+    assert_int_equal(log_writer_move(s, fifo[0], stream, 65536, ms * MS), n);
 }
 
 struct seen {
@@ -60,9 +60,9 @@ static void read_all(int64_t tail, struct seen *ret) {
 
 static void append(const char *text) {
     struct sink s;
-    assert_int_equal(sink_open(&s, dir, 0, 0, NULL), 0);
+    assert_int_equal(log_writer_open(&s, dir, 0, 0, NULL), 0);
     put(&s, LOG_STDOUT, text, 1000);
-    sink_close(&s);
+    log_writer_close(&s);
 }
 
 static int set_up(void **state) {
@@ -72,10 +72,10 @@ static int set_up(void **state) {
     log_set_level(LOG_ERROR); /* the writer says each time that it goes on elsewhere */
     damage_temp_dir(dir);
     if (pipe2(fifo, O_CLOEXEC | O_NONBLOCK) < 0) return -1;
-    assert_int_equal(sink_open(&s, dir, 0, 0, NULL), 0);
+    assert_int_equal(log_writer_open(&s, dir, 0, 0, NULL), 0);
     for (int i = 0; i < RECORDS; i++)
         put(&s, i % 2 ? LOG_STDERR : LOG_STDOUT, i % 3 ? "line\n" : "a longer line\n", 5 + i * 5);
-    sink_close(&s);
+    log_writer_close(&s);
     damage_take(&damage, dir);
     read_all(-1, &seen);
     assert_false(seen.damaged);

@@ -214,10 +214,10 @@ static void test_reap_records_before_it_reaps(void **state) {
             _exit(127);
         }
         struct reaped dead = {0};
-        while (reap_look(P_PID, (id_t) pid, &dead) == 0) (void) poll(NULL, 0, 1);
+        while (reap_peek(P_PID, (id_t) pid, &dead) == 0) (void) poll(NULL, 0, 1);
         assert_int_equal(dead.pid, pid);
         assert_int_equal(dead.wait_status, cases[i].status);
-        uint64_t ticks = process_see(pid).start_ticks;
+        uint64_t ticks = process_read_stat(pid).start_ticks;
         assert_true(ticks > 0); /* it is still a zombie */
         assert_int_equal(reap_record(&env.records, &dead, NULL), 0);
         assert_int_equal(kill(pid, 0), -1);
@@ -234,10 +234,10 @@ static void test_reap_without_a_place_for_the_record_leaves_the_zombie(void **st
     pid_t pid = fork();
     if (pid == 0) _exit(3);
     struct reaped dead = {0};
-    while (reap_look(P_PID, (id_t) pid, &dead) == 0) (void) poll(NULL, 0, 1);
+    while (reap_peek(P_PID, (id_t) pid, &dead) == 0) (void) poll(NULL, 0, 1);
     assert_int_equal(mkdirat(env.records.run, "exits", 0700), 0); /* open for writing fails */
     assert_true(reap_record(&env.records, &dead, NULL) < 0);
-    assert_int_equal(reap_look(P_PID, (id_t) pid, &dead), 1);
+    assert_int_equal(reap_peek(P_PID, (id_t) pid, &dead), 1);
     reap_plain(pid);
 }
 

@@ -105,9 +105,9 @@ static void test_start_with_the_longest_user_is_accepted(void **state) {
     struct words_user parts;
     char user[LIMIT_USER_BYTES + 1];
     memset(user, 'u', LIMIT_USER_BYTES);
-    user[WORDS_USER_MAX - 1] = ':';
+    user[OS_USER_MAX - 1] = ':';
     user[LIMIT_USER_BYTES] = 0;
-    assert_int_equal(words_user(user, &parts, NULL), 0);
+    assert_int_equal(os_user(user, &parts, NULL), 0);
     good_spec();
     spec.user = user;
     assert_int_equal(decode(1), 0);

@@ -264,8 +264,8 @@ static void test_keeper_that_does_not_know_it_changes_nothing(void **state) {
     }
 }
 
-static int say(enum hold_op op) {
-    struct hold_record r = {.magic = HOLD_MAGIC, .op = op};
+static int say(enum fdstore_op op) {
+    struct fdstore_record r = {.magic = FDSTORE_MAGIC, .op = op};
     char path[PATHS_FULL_MAX];
     int fd = packet_connect(paths_run(&w.node.paths, "names.sock", path));
     assert_true(fd >= 0);
@@ -282,13 +282,13 @@ static void test_keeper_that_is_late_loses_nothing(void **state) {
     kill_agent();
     pid_t keeper = node_keeper(&w.node);
     assert_int_equal(kill(keeper, SIGSTOP), 0);
-    auto_fd int left = say(HOLD_HOLD);
-    auto_fd int next = say(HOLD_ASK);
+    auto_fd int left = say(FDSTORE_HOLD);
+    auto_fd int next = say(FDSTORE_ASK);
     assert_int_equal(packet_send(left, "x", 1, NULL, 0), 0);
     assert_int_equal(kill(keeper, SIGCONT), 0);
     struct pollfd p = {.fd = next, .events = POLLIN};
     assert_int_equal(poll(&p, 1, WAIT_MS), 1);
-    struct hold_record r;
+    struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS], none[LIMIT_PACKET_FDS];
     size_t n = 0;
     assert_int_equal(packet_receive(next, &r, sizeof r, fds, &n), sizeof r);

@@ -54,11 +54,11 @@ static void test_look_finds_what_listens_there_and_nothing_else(void **state) {
     const struct found want = {.reached = {[20] = true, [40] = true},
                                .loopback = {[50] = true, [60] = true}};
     struct err err = {0};
-    if (listeners_look(other, see, &seen, &err) < 0) fail_msg("%s", err.text);
+    if (listeners_list(other, see, &seen, &err) < 0) fail_msg("%s", err.text);
     assert_memory_equal(&seen, &want, sizeof want);
     seen = (struct found){0}; /* this thread is back in its own namespace */
     auto_fd int here = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    assert_int_equal(listeners_look(here, see, &seen, &err), 0);
+    assert_int_equal(listeners_list(here, see, &seen, &err), 0);
     assert_true(seen.reached[10] && !seen.reached[20]);
 }
 
@@ -70,7 +70,7 @@ struct two_looks {
 static void see_and_look_elsewhere(const struct listener *l, void *arg) {
     struct two_looks *t = arg;
     see(l, &t->first);
-    assert_int_equal(listeners_look(t->second_netns, see, &t->second, NULL), 0);
+    assert_int_equal(listeners_list(t->second_netns, see, &t->second, NULL), 0);
 }
 
 /* As the agent's loop and its network's thread do at times. */
@@ -81,7 +81,7 @@ static void test_two_dumps_at_once_each_have_their_own_answer(void **state) {
                  world_listen(other, SOCK_STREAM, 20), world_listen(other, SOCK_STREAM, 21)};
     struct two_looks t = {.second_netns = other};
     const struct found want = {.reached = {[10] = true, [11] = true}};
-    assert_int_equal(listeners_look(one, see_and_look_elsewhere, &t, NULL), 0);
+    assert_int_equal(listeners_list(one, see_and_look_elsewhere, &t, NULL), 0);
     assert_memory_equal(&t.first, &want, sizeof want);
     assert_true(t.second.reached[20] && t.second.reached[21]);
     for (size_t i = 0; i < array_len(fds); i++) fd_close(&fds[i]);
@@ -92,7 +92,7 @@ static void test_look_refuses_what_is_no_namespace(void **state) {
     struct found seen = {0};
     struct err err = {0};
     auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    assert_int_equal(listeners_look(null, see, &seen, &err), -EINVAL);
+    assert_int_equal(listeners_list(null, see, &seen, &err), -EINVAL);
     assert_string_equal(err.text, "enter a network namespace");
 }
 

@@ -381,7 +381,7 @@ static void test_a_tenants_networks_share_what_they_may_hold(void **state) {
     assert_int_equal(hold_one(A2, ends), -ECONNREFUSED);
     assert_int_equal(hold_one(B1, ends), -ECONNREFUSED);
     assert_int_equal(world_connect(w.outside, SOCK_STREAM, HOST, 8080), -ECONNREFUSED);
-    assert_int_equal(net_crowded(w.net, crowded), 1);
+    assert_int_equal(net_over_quota(w.net, crowded), 1);
     assert_int_equal(crowded[0], net_owner(w.view->networks.v[1]));
     auto_fd int other = world_connect(w.outside, SOCK_STREAM, HOST, 22);
     assert_true(other >= 0);
@@ -684,12 +684,12 @@ static void test_a_tenants_name_server_reaches_no_program_by_its_answers(void **
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(dns_upstream_new(&loop, "/none", NULL, NULL, &u), 0);
     for (size_t i = 0; i < array_len(servers); i++) {
-        const struct dns_asker asker = {addresses[A1], "acme@shop", false, &servers[i], 1};
+        const struct dns_requester asker = {addresses[A1], "acme@shop", false, &servers[i], 1};
         struct sockaddr_in from = {0};
         socklen_t len = sizeof from;
-        struct dns_ask *a;
+        struct dns_lookup *a;
         world_enter(w.host);
-        assert_int_equal(dns_upstream_ask(u, &q, &asker, never_answered, NULL, &a), 0);
+        assert_int_equal(dns_upstream_query(u, &q, &asker, never_answered, NULL, &a), 0);
         assert_true(world_expect(server));
         assert_true(recvfrom(server, text, sizeof text, 0, (struct sockaddr *) &from, &len) > 0);
         dns_upstream_cancel(a);

@@ -54,7 +54,7 @@ static void test_routes_of_the_host_into_the_pool_count(void **state) {
         {"elsewhere", 0x0a700000, 16, RTPROT_STATIC, false},
         {"the default route", 0, 0, RTPROT_STATIC, false},
         {"a task", 0x0a500002, 32, RTPROT_BOOT, false},
-        {"ours", 0x0a500000, 22, ROUTES_PROTOCOL, false},
+        {"ours", 0x0a500000, 22, IPROUTE_PROTOCOL, false},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         for (int gone = 0; gone < 2; gone++) {

@@ -65,7 +65,7 @@ static void test_large_frame_arrives_whole(void **state) {
     assert_int_equal(r, 1);
     assert_int_equal(got->start->files[0]->content.len, BYTES);
     assert_memory_equal(got->start->files[0]->content.data, secret, BYTES);
-    assert_int_equal(guest_channel_rest(&e.host), 0);
+    assert_int_equal(guest_channel_pending(&e.host), 0);
     assert_int_equal(guest_channel_read(&e.guest), -EAGAIN);
     arena_fini(&a);
     mem_free(secret);

@@ -14,12 +14,12 @@
 #include "proto/model/pools.h"
 #include "proto/model/value.h"
 
-static void reach(struct reaches *r, const char *const *cidrs) {
-    *r = (struct reaches){0};
+static void reach(struct host_subnets *r, const char *const *cidrs) {
+    *r = (struct host_subnets){0};
     for (; *cidrs; cidrs++) {
         uint32_t subnet, len;
         assert_int_equal(str_to_cidr4(*cidrs, &subnet, &len), 0);
-        reach_add(r, subnet, len, "eth0");
+        host_subnets_add(r, subnet, len, "eth0");
     }
 }
 
@@ -38,7 +38,7 @@ static void test_what_lies_in_one_site_is_one_entry(void **state) {
         {{"8.8.8.8/32", "127.0.0.0/8", "169.254.1.0/24"}, {NULL}},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
-        struct reaches r;
+        struct host_subnets r;
         char text[POOLS_CIDR_MAX];
         size_t n = 0;
         reach(&r, cases[i].added);
@@ -51,12 +51,12 @@ static void test_what_lies_in_one_site_is_one_entry(void **state) {
 
 static void test_there_is_room_for_all_sites_there_are(void **state) {
     (void) state;
-    struct reaches r = {0};
-    for (size_t i = 0; i < REACH_RANGES; i++)
-        for (uint32_t k = 0; k < 1u << (16 - reach_ranges[i].prefix_len); k++)
+    struct host_subnets r = {0};
+    for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++)
+        for (uint32_t k = 0; k < 1u << (16 - host_subnets_ranges[i].prefix_len); k++)
             for (uint32_t host = 1; host < 4; host++)
-                reach_add(&r, reach_ranges[i].subnet + (k << 16) + host, 32, "eth0");
-    assert_int_equal(r.n, REACH_MAX);
+                host_subnets_add(&r, host_subnets_ranges[i].subnet + (k << 16) + host, 32, "eth0");
+    assert_int_equal(r.n, HOST_SUBNETS_MAX);
     struct pools p;
     assert_false(pools_choose(&r, &p));
     assert_int_equal(p.networks, POOLS_FIXED.networks);
@@ -83,7 +83,7 @@ static void test_pools_are_where_nobody_is_reached(void **state) {
          "10.241.0.0/16"},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
-        struct reaches r;
+        struct host_subnets r;
         struct pools p;
         char text[POOLS_CIDR_MAX];
         reach(&r, cases[i].reached);
@@ -135,14 +135,14 @@ static void test_who_is_met_is_told(void **state) {
     (void) state;
     const struct pools p = POOLS_FIXED;
     char text[POOLS_TEXT_MAX];
-    struct reaches r;
+    struct host_subnets r;
     reach(&r, (const char *const[]){"10.1.0.0/24", "10.84.1.0/24", "10.96.0.0/12", NULL});
-    assert_false(pools_meet(&p, &r.v[0], text));
-    assert_true(pools_meet(&p, &r.v[1], text));
+    assert_false(pools_overlap(&p, &r.v[0], text));
+    assert_true(pools_overlap(&p, &r.v[1], text));
     assert_string_equal(text,
                         "reaches 10.84.1.0/24 via eth0, which overlaps the cluster's network pool "
                         "(10.80.0.0/12): containers may be unable to reach hosts there");
-    assert_true(pools_meet(&p, &r.v[2], text));
+    assert_true(pools_overlap(&p, &r.v[2], text));
     assert_non_null(strstr(text, "virtual IP pool (10.96.0.0/16)"));
 }
 

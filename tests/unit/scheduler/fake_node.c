@@ -22,7 +22,7 @@ static void up(struct fake_node *n, Orlop__AgentUp *m) {
     if (n->session) (void) !bus_send_pb(n->session, &m->base);
 }
 
-static void say_hello(struct fake_node *n) {
+static void session_send_hello(struct fake_node *n) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
@@ -49,7 +49,7 @@ static void say_hello(struct fake_node *n) {
     up(n, &m);
 }
 
-static void say_report(struct fake_node *n) {
+static void session_send_report(struct fake_node *n) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Report report = ORLOP__REPORT__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
@@ -90,7 +90,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     if (m && m->what_case == ORLOP__AGENT_DOWN__WHAT_WELCOME) {
         n->inc = m->inc;
         n->number = m->session;
-        say_report(n);
+        session_send_report(n);
     } else if (m && m->what_case == ORLOP__AGENT_DOWN__WHAT_WANTED) {
         take_wanted(n, m->wanted);
     }
@@ -114,7 +114,7 @@ static void begin(struct fake_node *n) {
     static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
     n->number = 0;
     if (bus_request(n->conn, ORLOP__METHOD__SESSION, NULL, 0, &ops, n, &n->session) == 0)
-        say_hello(n);
+        session_send_hello(n);
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
@@ -158,9 +158,9 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     if (len && memmem(body, len, "hunter2", 7)) n->passwords++;
     image.digest = n->digest;
     if (method == ORLOP__METHOD__REGISTRY_LOGIN)
-        bus_answer_pb(s, &done.base);
+        bus_respond_pb(s, &done.base);
     else if (n->digest)
-        bus_answer_pb(s, &image.base);
+        bus_respond_pb(s, &image.base);
     else
         bus_fail(s, -ENOENT, "there is no such image");
 }

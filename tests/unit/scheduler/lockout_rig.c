@@ -79,7 +79,7 @@ int ask_once(const char *url, const struct who *p, uint32_t method, const Protob
     assert_int_equal(client_dial(url, id, MEMBERS_PATIENCE_MS, &c, ret), 0);
     identity_free(id);
     assert_int_equal(bus_request_pb(client_conn(c), method, q, &ops, ret, &stream), 0);
-    while (!ret->code) client_turn(c);
+    while (!ret->code) client_run_once(c);
     client_close(c);
     return ret->code == 1 ? 0 : ret->code;
 }
@@ -118,7 +118,7 @@ void begin_asking(struct client *c, uint32_t method, const ProtobufCMessage *q, 
 }
 
 int end_asking(struct client *c, const struct err *answer) {
-    while (!answer->code) client_turn(c);
+    while (!answer->code) client_run_once(c);
     return answer->code == 1 ? 0 : answer->code;
 }
 

@@ -227,7 +227,7 @@ int members_setup(void **state) {
     w.cli = (struct cli){.run_dir = w.run, .state_dir = w.state};
     assert_int_equal(cli_paths(&w.cli), 0);
     assert_int_equal(client_try_open(&w.cli, MEMBERS_PATIENCE_MS, &w.root, &err), 0);
-    client_set_patience(w.root, MEMBERS_PATIENCE_MS);
+    client_set_retry_ms(w.root, MEMBERS_PATIENCE_MS);
     init.address = address;
     members_must(&w, ORLOP__METHOD__CLUSTER_INIT, &init.base, &orlop__cluster__descriptor,
                  &w.cluster);

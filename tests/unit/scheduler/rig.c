@@ -54,7 +54,7 @@ static void up(struct rig *r, Orlop__AgentUp *m) {
     if (r->session) ensure(bus_send_pb(r->session, &m->base) == 0);
 }
 
-static void say_hello(struct rig *r) {
+static void session_send_hello(struct rig *r) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
@@ -116,7 +116,7 @@ static void say_tasks(struct rig *r, bool report) {
     if (report || at) up(r, &m);
 }
 
-static void say_heartbeat(struct rig *r) {
+static void session_send_heartbeat(struct rig *r) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
     h.n = 1;
@@ -130,17 +130,17 @@ static void say_heartbeat(struct rig *r) {
 /* As a real one: else a test that takes long has a node that is down. */
 static void on_beat(uv_timer_t *t) {
     struct rig *r = t->data;
-    if (r->welcome) say_heartbeat(r);
+    if (r->welcome) session_send_heartbeat(r);
 }
 
-static void say_applied(struct rig *r) {
+static void session_send_applied(struct rig *r) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Applied a = ORLOP__APPLIED__INIT;
     a.idx = r->idx;
     m.what_case = ORLOP__AGENT_UP__WHAT_APPLIED;
     m.applied = &a;
     up(r, &m);
-    say_heartbeat(r);
+    session_send_heartbeat(r);
 }
 
 static void take_task(struct rig *r, const Orlop__TaskSpec *spec) {
@@ -184,7 +184,7 @@ static void take_wanted(struct rig *r, const Orlop__Wanted *w) {
     r->idx = w->to->idx;
     if (w->full) r->web_when_full = (uintptr_t) map_get(&r->services, "web");
     if (w->more) return;
-    say_applied(r);
+    session_send_applied(r);
     if (r->obedient) say_tasks(r, false);
 }
 
@@ -222,7 +222,7 @@ static void agent_up(void *ctx, struct bus_conn *c) {
     static const struct bus_stream_ops ops = {.data = agent_data, .closed = agent_closed};
     struct rig *r = ctx;
     ensure(bus_request(c, ORLOP__METHOD__SESSION, NULL, 0, &ops, r, &r->session) == 0);
-    say_hello(r);
+    session_send_hello(r);
 }
 
 /* LOGS: two lines of each task; EXEC: noted and ended; images: it has none. */
@@ -241,7 +241,7 @@ static void agent_request(void *ctx, struct bus_conn *c, struct bus_stream *s, u
         x.code = 42;
         out.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
         out.exit = &x;
-        bus_answer_pb(s, &out.base);
+        bus_respond_pb(s, &out.base);
     } else if (method == ORLOP__METHOD__LOGS) {
         static uint8_t long_line[1 << 20];
         Orlop__LogsRequest *q = arena_unpack(&a, &orlop__logs_request__descriptor, body, len);
@@ -262,19 +262,19 @@ static void agent_request(void *ctx, struct bus_conn *c, struct bus_stream *s, u
             ensure(bus_send_pb(s, &b.base) == 0);
             bus_fail(s, -ECONNRESET, "it breaks off");
         } else {
-            bus_answer_pb(s, &b.base);
+            bus_respond_pb(s, &b.base);
         }
     } else if (method == ORLOP__METHOD__IMAGE_RESOLVE && r->image) {
         Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
         m.digest = r->image;
-        bus_answer_pb(s, &m.base);
+        bus_respond_pb(s, &m.base);
     } else if (method == ORLOP__METHOD__IMAGE_PULL && r->image) {
         Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
         Orlop__ImagePullAnswer p = ORLOP__IMAGE_PULL_ANSWER__INIT;
         m.digest = r->image;
         p.what_case = ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE;
         p.image = &m;
-        bus_answer_pb(s, &p.base);
+        bus_respond_pb(s, &p.base);
     } else if (method == ORLOP__METHOD__IMAGE_RESOLVE) {
         bus_fail(s, -ENOENT, "there is no such image");
     } else {

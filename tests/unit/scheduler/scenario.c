@@ -295,7 +295,7 @@ static void show_tasks(const struct state *s, struct buf *out) {
 
 static void do_backup(struct scenario *sc) {
     mem_free(sc->backup);
-    ensure(snapshot_encode(&sc->s, &sc->backup, &sc->backup_len) == 0);
+    ensure(state_encode(&sc->s, &sc->backup, &sc->backup_len) == 0);
 }
 
 static void do_restore(struct scenario *sc) {
@@ -324,12 +324,12 @@ static void do_foresee(struct scenario *sc, const char *app) {
     e.app_apply = &r;
     uint8_t *before = NULL, *after = NULL;
     size_t n_before, n_after;
-    ensure(snapshot_encode(&sc->s, &before, &n_before) == 0);
+    ensure(state_encode(&sc->s, &before, &n_before) == 0);
     if (foresee(&sc->s, sc->now_ms, &e, app, &copy, &why) == 0)
         show_tasks(&copy, sc->out);
     else
         buf_printf(sc->out, "  refused: %s\n", why.text);
-    ensure(snapshot_encode(&sc->s, &after, &n_after) == 0);
+    ensure(state_encode(&sc->s, &after, &n_after) == 0);
     ensure(n_before == n_after && memcmp(before, after, n_after) == 0);
     mem_free(before);
     mem_free(after);
@@ -483,7 +483,7 @@ static void do_mean(struct scenario *sc, char **w) {
     struct names names;
     ensure(names_init(&names, &w[2], 1) == 0);
     for (size_t i = 0; map_next(&sc->s.tasks, &i, NULL, &value);)
-        if (names_mean(&sc->s, app, &names, value))
+        if (names_match(&sc->s, app, &names, value))
             buf_printf(sc->out, "  %s\n", ((const struct task *) value)->id);
     names_fini(&names);
 }
@@ -647,7 +647,7 @@ void scenario_run(const char *input, struct buf *out) {
     scenario__unfollow(sc);
     mem_free(sc->backup);
     map_fini(&sc->most_tasks);
-    figures_fini(&sc->figures);
+    samples_fini(&sc->figures);
     manifest_text_fini(&sc->manifest);
     state_fini(&sc->s);
 }

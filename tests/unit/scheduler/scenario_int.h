@@ -23,7 +23,7 @@ struct scenario {
     uint64_t idx, requests, frozen_ack, viewed_idx;
     int64_t now_ms;
     int64_t wall_ahead_ms; /* the leader's wall clock, of now_ms */
-    struct figures figures;
+    struct samples figures;
     uint64_t cpu_usec; /* that each replica has taken */
     uint8_t *backup;
     size_t backup_len;

@@ -17,7 +17,7 @@ static void expect_same(const struct state *a, const struct state *b) {
     auto_free uint8_t *of_a = NULL;
     auto_free uint8_t *of_b = NULL;
     size_t n, m;
-    ensure(snapshot_encode(a, &of_a, &n) == 0 && snapshot_encode(b, &of_b, &m) == 0);
+    ensure(state_encode(a, &of_a, &n) == 0 && state_encode(b, &of_b, &m) == 0);
     bool follower_has_the_same = n == m && memcmp(of_a, of_b, n) == 0;
     ensure(follower_has_the_same);
 }
@@ -35,8 +35,8 @@ void scenario__follow(struct scenario *sc) {
     scenario__unfollow(sc);
     ensure((sc->follower = mem_alloc(sizeof *sc->follower)));
     state_init(sc->follower);
-    ensure(snapshot_encode(&sc->s, &saved, &len) == 0);
-    if (snapshot_decode(sc->follower, saved, len, &why) < 0) fprintf(stderr, "%s\n", why.text);
+    ensure(state_encode(&sc->s, &saved, &len) == 0);
+    if (state_decode(sc->follower, saved, len, &why) < 0) fprintf(stderr, "%s\n", why.text);
     ensure(!why.code);
     expect_same(&sc->s, sc->follower);
 }

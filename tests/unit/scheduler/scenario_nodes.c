@@ -20,7 +20,7 @@ void scenario__sync(struct scenario *sc, char **w, size_t n) {
     sync.acked = &acked;
     sync.tasks = list;
     for (size_t i = 2; i < n; i++)
-        task_tell_status(state_task_named(&sc->s, w[i]), list[sync.n_tasks++] = &all[i - 2]);
+        task_export_status(state_task_named(&sc->s, w[i]), list[sync.n_tasks++] = &all[i - 2]);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync);
 }
 
@@ -45,7 +45,7 @@ void scenario__up(struct scenario *sc, char *name) {
         struct task *t = list_entry(it, struct task, node_link);
         if (!t->holds) continue;
         list[sync.n_tasks] = &all[sync.n_tasks];
-        task_tell_status(t, list[sync.n_tasks++]);
+        task_export_status(t, list[sync.n_tasks++]);
     }
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     up.node = name;

@@ -23,8 +23,8 @@ static void tick(struct scenario *sc, int times) {
     void *app;
     plan_init(&p, &sc->s, sc->now_ms, UINT64_MAX);
     for (size_t i = 0; map_next(&sc->s.apps, &i, NULL, &app);)
-        ensure(due_plan(&p, app, sc->now_ms + sc->wall_ahead_ms) == 0 &&
-               scaling_plan(&p, app, &sc->figures) == 0);
+        ensure(cron_plan(&p, app, sc->now_ms + sc->wall_ahead_ms) == 0 &&
+               autoscaler_plan(&p, app, &sc->figures) == 0);
     arena_init(&a, 1 << 20);
     for (size_t i = 0; i < p.n; i++) /* they borrow names of what they may remove */
         ensure((p.entries[i] = arena_copy(&a, &p.entries[i]->base)));
@@ -79,18 +79,18 @@ static void load(struct scenario *sc, const struct service *svc, char **w, size_
             u.task = t->id;
             u.time_usec = (uint64_t) sc->now_ms * 1000;
             u.cpu_usec = sc->cpu_usec;
-            ensure(figures_take(&sc->figures, &sc->s, option(w, n, "from=", t->node->name), &u,
-                                sc->now_ms) == 0);
+            ensure(samples_record(&sc->figures, &sc->s, option(w, n, "from=", t->node->name), &u,
+                                  sc->now_ms) == 0);
         }
         tick(sc, 1);
         svc = state_service(&sc->s, w[1], w[2]);
-        figures_forget(&sc->figures, sc->now_ms);
+        samples_expire(&sc->figures, sc->now_ms);
     }
 }
 
 static void tell(struct scenario *sc, const struct service *svc) {
-    char text[SCALING_TEXT_MAX];
-    scaling_tell(&sc->figures, svc, sc->now_ms, text);
+    char text[AUTOSCALER_TEXT_MAX];
+    autoscaler_describe(&sc->figures, svc, sc->now_ms, text);
     buf_printf(sc->out, "  %s\n", text);
 }
 
@@ -109,7 +109,7 @@ bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
     else if (str_eq(c, "figures"))
         tell(sc, state_service(&sc->s, w[1], w[2]));
     else if (str_eq(c, "leader"))
-        figures_fini(&sc->figures);
+        samples_fini(&sc->figures);
     else
         return false;
     return true;

@@ -21,14 +21,14 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
                    state_task_name(state_task(&sc->s, q->tasks[i]->task), name));
     for (size_t i = 0; i < q->n_places; i++) {
         if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) continue;
-        Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+        Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
         p->place = q->places[i]->place;
         const struct spec_service *def = spec_find(c->spec, p->place->service);
         p->place->machine = def && microvm_wanted(def->def);
         p->tree = tree;
         p->node = node;
-        LISTS_ADD(&c->arena, p, nodes, node);
-        LISTS_ADD(&c->arena, &c->snap, parts, p);
+        PB_LIST_ADD(&c->arena, p, nodes, node);
+        PB_LIST_ADD(&c->arena, &c->snap, parts, p);
         buf_printf(sc->out, "  %s: %s\n", node, snap_place_name(q->app, p->place, name));
     }
 }
@@ -42,13 +42,13 @@ static void take(struct scenario *sc, char **w, size_t n) {
     struct err why = {0};
     struct choice c;
     void *q;
-    if (choice_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, &why) < 0) {
+    if (selection_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, &why) < 0) {
         buf_printf(sc->out, "  refused: %s\n", why.text);
         return;
     }
     bool memory = str_eq(w[0], "snapshot-memory");
-    if ((memory ? choice_make_with_memory : choice_make)(&c, a, &service, service != NULL, slot,
-                                                         &why) < 0)
+    if ((memory ? selection_make_with_memory : selection_make)(&c, a, &service, service != NULL,
+                                                               slot, &why) < 0)
         buf_printf(sc->out, "  refused: %s\n", why.text);
     for (size_t i = 0; !why.code && map_next(&c.nodes, &i, &node, &q);)
         capture(sc, &c, arena_strdup(&c.arena, node), q);
@@ -59,7 +59,7 @@ static void take(struct scenario *sc, char **w, size_t n) {
     e.snap = &c.snap;
     e.manifest = c.spec->app;
     if (!why.code) scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
-    choice_fini(&c);
+    selection_fini(&c);
 }
 
 static void note_copy(struct scenario *sc, char *snapshot, char *node) {
@@ -100,7 +100,7 @@ static void swap_files(struct scenario *sc, char **w, size_t n) {
     char name[TENANT_FULL_MAX];
     struct err why = {0};
     struct arena a;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     if (plan(&a, &sc->s, w, n, &r, &why) < 0) buf_printf(sc->out, "  refused: %s\n", why.text);
     for (size_t i = 0; !why.code && i < r.swap->n_fills; i++) {
         Orlop__SwapFill *f = r.swap->fills[i];
@@ -139,7 +139,7 @@ static void step(struct scenario *sc, char **w, size_t n) {
 static void list_snapshots(struct scenario *sc) {
     const Orlop__Snap *m;
     struct arena a;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    arena_init(&a, PB_LIST_BUDGET_BYTES);
     for (size_t i = 0; (m = snaps_next(&sc->s, &i));) {
         const Orlop__SnapInfo *info = snap_info(&a, &sc->s, m, true);
         buf_printf(sc->out, "  %s is %s; its first part is on %s\n", info->name, info->state,

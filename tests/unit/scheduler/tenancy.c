@@ -266,7 +266,7 @@ void tenancy_expect_snapshot_opens(const struct state *s, struct state *ret) {
     size_t len;
     struct err why = {0};
     state_init(ret);
-    assert_int_equal(snapshot_encode(s, &bytes, &len), 0);
-    if (snapshot_decode(ret, bytes, len, &why) < 0) fail_msg("%s", why.text);
+    assert_int_equal(state_encode(s, &bytes, &len), 0);
+    if (state_decode(ret, bytes, len, &why) < 0) fail_msg("%s", why.text);
     mem_free(bytes);
 }

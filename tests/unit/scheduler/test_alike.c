@@ -46,8 +46,8 @@ static void start_other(const struct fixture *f) {
     size_t len;
     other = *f;
     state_init(&other.state);
-    assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
-    if (snapshot_decode(&other.state, bytes, len, &why) < 0) fail_msg("%s", why.text);
+    assert_int_equal(state_encode(&f->state, &bytes, &len), 0);
+    if (state_decode(&other.state, bytes, len, &why) < 0) fail_msg("%s", why.text);
 }
 
 static void test_a_snapshot_under_way_keeps_no_revision_in_the_state(void **state) {
@@ -57,14 +57,14 @@ static void test_a_snapshot_under_way_keeps_no_revision_in_the_state(void **stat
     open_shop(f, &s);
     start_other(f);
     const struct app *a = state_app(&f->state, "acme@shop");
-    assert_int_equal(choice_make(&c, a, NULL, 0, 0, NULL), 0);
+    assert_int_equal(selection_make(&c, a, NULL, 0, 0, NULL), 0);
     for (uint32_t i = 0; i <= STATE_HISTORY; i++) {
         assert_int_equal(tenancy_scale(f, "acme@shop", i).code, 0);
         assert_int_equal(tenancy_scale(&other, "acme@shop", i).code, 0);
     }
     assert_int_equal(a->n_history, state_app(&other.state, "acme@shop")->n_history);
     assert_int_equal(c.spec->revision, 1);
-    choice_fini(&c);
+    selection_fini(&c);
 }
 
 static int is_free(const struct fixture *f, uint32_t address) {
@@ -118,9 +118,9 @@ static void test_a_removed_volume_that_was_made_anew_keeps_its_home(void **state
     s.volume.name = "old";
     assert_int_equal(tenancy_run_once(f, &s, "once").code, 0);
     struct task *t = tenancy_run_task_of(f, state_service(&f->state, "acme@shop", "once"), 1);
-    assert_int_equal(stay_settle(&f->state, t), 0);
+    assert_int_equal(locality_record_task(&f->state, t), 0);
     start_other(f);
-    assert_non_null(stay_node(&other.state, "acme@old"));
+    assert_non_null(locality_node(&other.state, "acme@old"));
 }
 
 /* The snapshot has a service that the app has no more. */
@@ -217,7 +217,7 @@ static void test_the_newer_rules_begin_with_the_same_statuses(void **state) {
     f->state.rules = RULES_FIRST;
     lost->status.anonymous = true;
     plan_init(&p, &f->state, 0, 0);
-    plan_rules(&p);
+    plan_state_version(&p);
     lost->status.anonymous = false; /* from here on it is a follower, with another snapshot */
     kept->status.anonymous = true;
     kept->status.n_silent_ports = 1;

@@ -42,16 +42,16 @@ static void test_a_secret_with_too_many_labels_is_refused(void **unused) {
     c.n_labels = MANY;
     r.content = &c;
     r.request = &id;
-    assert_int_equal(contents_admit(&state, &r, &err), -EINVAL);
+    assert_int_equal(secret_store_admit(&state, &r, &err), -EINVAL);
     assert_string_equal(err.text, "the labels of a secret may total at most 64 KiB");
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, -E2BIG);
-    assert_null(contents_find(&state, "", false, "key"));
+    assert_null(secret_store_find(&state, "", false, "key"));
 
     c.n_labels = 30000; /* as many as there may be fit, however short each is */
     id = request();
-    assert_int_equal(contents_admit(&state, &r, &err), 0);
+    assert_int_equal(secret_store_admit(&state, &r, &err), 0);
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, 0);
-    assert_non_null(contents_find(&state, "", false, "key"));
+    assert_non_null(secret_store_find(&state, "", false, "key"));
 }
 
 static void test_a_secret_has_no_fields_that_are_not_known(void **unused) {
@@ -68,7 +68,7 @@ static void test_a_secret_has_no_fields_that_are_not_known(void **unused) {
     r.request = &id;
     add_unknown(&label.base, fields);
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, -E2BIG);
-    assert_int_equal(contents_admit(&state, &r, NULL), 0);
+    assert_int_equal(secret_store_admit(&state, &r, NULL), 0);
     id = request();
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, 0);
 }
@@ -159,17 +159,17 @@ static void test_a_tenant_pushes_out_no_volumes_of_others(void **unused) {
     char name[32];
     (void) unused;
     state.rules = RULES_NEWEST;
-    assert_int_equal(stay_remember(&state, "data", "n1", 0), 0);
-    assert_int_equal(stay_remember(&state, "umbra@data", "n1", 0), 0);
+    assert_int_equal(locality_remember(&state, "data", "n1", 0), 0);
+    assert_int_equal(locality_remember(&state, "umbra@data", "n1", 0), 0);
     for (int i = 0; i < PART + 10; i++) {
         snprintf(name, sizeof name, "acme@v%d", i);
-        assert_int_equal(stay_remember(&state, name, "n1", 0), 0);
+        assert_int_equal(locality_remember(&state, name, "n1", 0), 0);
     }
     assert_int_equal(map_len(&state.homes), PART + 2);
-    assert_non_null(stay_node(&state, "data"));
-    assert_non_null(stay_node(&state, "umbra@data"));
-    assert_null(stay_node(&state, "acme@v9"));
-    assert_non_null(stay_node(&state, "acme@v10"));
+    assert_non_null(locality_node(&state, "data"));
+    assert_non_null(locality_node(&state, "umbra@data"));
+    assert_null(locality_node(&state, "acme@v9"));
+    assert_non_null(locality_node(&state, "acme@v10"));
 }
 
 /* Each is kept from others for two minutes after its end. */
@@ -185,7 +185,7 @@ static void test_a_tenant_does_not_use_up_all_subnets(void **unused) {
     assert_non_null(strstr(why.text, "that rest for two minutes"));
     assert_int_equal(make_and_remove("globex").code, 0);
     assert_int_equal(make_and_remove("").code, 0);
-    state.now_ms += STATE_REST_MS;
+    state.now_ms += STATE_COOLDOWN_MS;
     assert_int_equal(make_and_remove("acme").code, 0);
 }
 
@@ -198,7 +198,7 @@ static void test_tenants_leave_networks_by_hand_to_administrators(void **unused)
     state.rules = RULES_NEWEST;
     assert_int_equal(pools_parse("10.128.0.0/10", "", &state.pools, NULL), 0);
     def.key = def.name = name;
-    for (int i = 0; i < NET_STANDING_MAX; i++) {
+    for (int i = 0; i < NET_STANDALONE_MAX; i++) {
         snprintf(name, sizeof name, "n%d", i);
         assert_int_equal(net_create(&state, NULL, name, &def, &n, NULL), 0);
     }
@@ -256,7 +256,7 @@ static void test_addresses_of_a_service_that_has_gone_back_count(void **unused) 
     for (size_t i = 0; i < 10; i++) a.networks[i].internal = true;
     take_in(&a);
     assert_int_equal(web->n_vips, 10);
-    assert_int_equal(net_resting(&state, "acme").vips, 20);
+    assert_int_equal(net_in_cooldown(&state, "acme").vips, 20);
     assert_int_equal(admit(&a, &why), 0);
     for (size_t i = 0; i < 10; i++) a.networks[i].internal = false;
     assert_int_equal(admit(&a, &why), -EDQUOT);
@@ -294,12 +294,12 @@ static void test_a_snapshot_pushes_out_no_volumes(void **unused) {
     (void) unused;
     for (int i = 0; i < VOLUMES; i++) {
         snprintf(name, sizeof name, "acme@v%d", i);
-        assert_int_equal(stay_remember(&state, name, "n1", 0), 0);
+        assert_int_equal(locality_remember(&state, name, "n1", 0), 0);
     }
     state.rules = RULES_NEWEST;
-    assert_int_equal(snapshot_encode(&state, &data, &len), 0);
+    assert_int_equal(state_encode(&state, &data, &len), 0);
     state_fini(&state);
-    assert_int_equal(snapshot_decode(&state, data, len, NULL), 0);
+    assert_int_equal(state_decode(&state, data, len, NULL), 0);
     assert_int_equal(map_len(&state.homes), VOLUMES);
 }
 

@@ -78,7 +78,7 @@ static struct client *client_of(struct world *w, int i) {
     s->cli = (struct cli){.run_dir = s->run, .state_dir = s->state};
     assert_int_equal(cli_paths(&s->cli), 0);
     assert_int_equal(client_try_open(&s->cli, PATIENCE_MS, &s->client, &err), 0);
-    client_set_patience(s->client, PATIENCE_MS);
+    client_set_retry_ms(s->client, PATIENCE_MS);
     return s->client;
 }
 
@@ -331,13 +331,13 @@ static void test_cluster_without_a_majority_says_so(void **state) {
     end_scheduler(w, 2, SIGKILL);
     end_scheduler(w, 3, SIGKILL);
     /* It may still take itself for the leader, while the others might have made that app. */
-    client_set_patience(client_of(w, 1), 500);
+    client_set_retry_ms(client_of(w, 1), 500);
     assert_int_equal(ask_logs(w, 1), -EAGAIN);
-    client_set_patience(client_of(w, 1), 5000);
+    client_set_retry_ms(client_of(w, 1), 5000);
     assert_int_equal(write_one(w, 1, 7, &err), -EAGAIN);
     assert_non_null(strstr(err.text, "1 of 3 schedulers are reachable"));
     run_scheduler(w, 2);
-    client_set_patience(client_of(w, 1), PATIENCE_MS);
+    client_set_retry_ms(client_of(w, 1), PATIENCE_MS);
     write_to(w, 1, 8);
 }
 
@@ -462,7 +462,7 @@ static void test_cluster_lets_its_leader_go(void **state) {
     wait_for_task(w, leader, &x);
     assert_int_equal(count(w, leader), 2); /* it waits by now */
     assert_int_equal(remove_member(w, other, leader, &err), 0);
-    while (!x.over) client_turn(client_of(w, leader));
+    while (!x.over) client_run_once(client_of(w, leader));
     assert_int_equal(x.err.code, -EAGAIN); /* and not what it knows last */
     assert_int_not_equal(wait_for(w, other, SCHEDULERS - 1, leader), leader);
     write_to(w, other, 2);
@@ -500,7 +500,7 @@ static struct err restore(struct world *w, int i, const struct buf *file, bool f
                      0);
     assert_int_equal(bus_send(s, file->data, file->len), 0);
     bus_end(s);
-    while (!u.over) client_turn(c);
+    while (!u.over) client_run_once(c);
     return u.err;
 }
 

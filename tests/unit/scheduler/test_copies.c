@@ -37,10 +37,10 @@ static void test_a_copy_goes_where_what_runs_from_it_can_go(void **state) {
     nodes[2].mode = ORLOP__NODE_MODE__NODE_DRAINING;
     inventory[3].arch = arm64;
     for (unsigned refused = 0; refused < REFUSALS; refused++)
-        assert_ptr_equal(copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, names[4]),
-                         &nodes[5]);
+        assert_ptr_equal(
+            image_copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, names[4]), &nodes[5]);
     nodes[5].up = false;
-    assert_null(copies_choose(&s, "sha256:1", &nodes[0], 0, is_there, names[4]));
+    assert_null(image_copies_choose(&s, "sha256:1", &nodes[0], 0, is_there, names[4]));
     map_fini(&s.nodes);
 }
 
@@ -58,7 +58,8 @@ static void test_after_refusals_all_nodes_are_asked(void **state) {
         assert_int_equal(map_set(&s.nodes, names[i], &nodes[i]), 0);
     }
     for (unsigned refused = 0; refused < REFUSALS; refused++)
-        asked |= 1u << (copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, none) - nodes);
+        asked |=
+            1u << (image_copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, none) - nodes);
     assert_int_equal(asked, (1u << NODES) - 2);
     map_fini(&s.nodes);
 }
@@ -118,9 +119,9 @@ void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     f.ops->closed(f.ctx, s, &(struct err){.code = code});
 }
 
-static unsigned open_after(struct copies *c, int64_t ms) {
+static unsigned open_after(struct image_copies *c, int64_t ms) {
     f.now_ms += ms;
-    copies_look(c);
+    image_copies_scan(c);
     return c->open;
 }
 
@@ -132,7 +133,7 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     struct node nodes[2];
     struct task t = {.node = nodes, .status.state = ORLOP__TASK_STATE__RUNNING};
     typeof(*t.def) def = {.def = &service};
-    struct copies c;
+    struct image_copies c;
     uv_loop_t loop;
     (void) state;
     assert_int_equal(uv_loop_init(s.loop = &loop), 0);
@@ -146,28 +147,28 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
         assert_int_equal(map_set(&s.state.nodes, names[i], &nodes[i]), 0);
     }
     assert_int_equal(map_set(&s.state.tasks, "1.1.1", &t), 0);
-    copies_init(&c, &s);
-    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 1);
-    assert_int_equal(open_after(&c, COPIES_ANSWER_MS), 1);
-    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
-    assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
+    image_copies_init(&c, &s);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 1);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_TIMEOUT_MS), 1);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 0);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_RETRY_MS), 1);
 
     char text[ERR_TEXT_MAX]; /* an older node's refusal has only a number */
     struct service svc = {0};
     list_init(&svc.tasks);
     f.ops->closed(f.ctx, NULL, &(struct err){.code = -ENOSYS, .text = "no method 620"});
-    assert_true(copies_lack(&c, &svc, digest, text));
+    assert_true(image_copies_lack(&c, &svc, digest, text));
     assert_non_null(strstr(text, "silent must be upgraded to store a copy"));
-    assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_RETRY_MS), 1);
 
-    f.now_ms += COPIES_ANSWER_MS; /* an answer without an end holds it no longer */
+    f.now_ms += IMAGE_COPIES_TIMEOUT_MS; /* an answer without an end holds it no longer */
     f.ops->data(f.ctx, NULL, NULL, 0);
-    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 0);
     assert_int_equal(f.asked, 3);
-    copies_close(&c);
+    image_copies_close(&c);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    copies_fini(&c);
+    image_copies_fini(&c);
     map_fini(&s.state.nodes);
     map_fini(&s.state.tasks);
 }
@@ -181,7 +182,7 @@ static void test_who_has_all_places_holds_up_no_other(void **state) {
     struct node nodes[3];
     struct task tasks[4];
     struct spec_service defs[4];
-    struct copies c;
+    struct image_copies c;
     uv_loop_t loop;
     (void) state;
     assert_int_equal(uv_loop_init(s.loop = &loop), 0);
@@ -201,14 +202,14 @@ static void test_who_has_all_places_holds_up_no_other(void **state) {
             .node = nodes, .def = &defs[i], .status.state = ORLOP__TASK_STATE__RUNNING};
         assert_int_equal(map_set(&s.state.tasks, digests[i], &tasks[i]), 0);
     }
-    copies_init(&c, &s);
-    assert_int_equal(open_after(&c, COPIES_LOOK_MS), COPIES_AT_ONCE + 1);
-    assert_true(copies_asked(&c, "4", "other"));
-    assert_int_equal(open_after(&c, COPIES_LOOK_MS), COPIES_AT_ONCE + 1);
-    copies_close(&c);
+    image_copies_init(&c, &s);
+    assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), IMAGE_COPIES_AT_ONCE + 1);
+    assert_true(image_copies_pending(&c, "4", "other"));
+    assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), IMAGE_COPIES_AT_ONCE + 1);
+    image_copies_close(&c);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    copies_fini(&c);
+    image_copies_fini(&c);
     map_fini(&s.state.nodes);
     map_fini(&s.state.tasks);
 }

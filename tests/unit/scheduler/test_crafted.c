@@ -21,7 +21,7 @@
 static int read_snapshot(const uint8_t *data, size_t len) {
     struct state copy;
     state_init(&copy);
-    int r = snapshot_decode(&copy, data, len, &(struct err){0});
+    int r = state_decode(&copy, data, len, &(struct err){0});
     state_fini(&copy);
     return r;
 }
@@ -29,7 +29,7 @@ static int read_snapshot(const uint8_t *data, size_t len) {
 static void assert_restores(const struct state *s) {
     auto_free uint8_t *data = NULL;
     size_t len;
-    assert_int_equal(snapshot_encode(s, &data, &len), 0);
+    assert_int_equal(state_encode(s, &data, &len), 0);
     assert_int_equal(read_snapshot(data, len), 0);
 }
 
@@ -46,7 +46,7 @@ static void test_a_character_that_is_cut_spoils_no_snapshot(void **state) {
     s.web.image = "image:2";
     snprintf(why, sizeof why, "%298s!\xc3\xa9", ""); /* 300 bytes of it are kept */
     fail_update(f, &s, why);
-    assert_int_equal(snapshot_encode(&f->state, &data, &len), 0);
+    assert_int_equal(state_encode(&f->state, &data, &len), 0);
     arena_init(&a, 1 << 20);
     assert_non_null(arena_unpack(&a, &orlop__snapshot__descriptor, data, len));
     arena_fini(&a);
@@ -424,9 +424,9 @@ static void test_networks_that_were_renamed_count_while_they_rest(void **state) 
     use_small_pools(f);
     assert_int_equal(rename_network(f, false), 32);
     state_init(&copy); /* all schedulers count the same */
-    assert_int_equal(snapshot_encode(&f->state, &data, &len), 0);
-    assert_int_equal(snapshot_decode(&copy, data, len, &(struct err){0}), 0);
-    assert_int_equal(net_resting(&copy, "acme").subnets, 31);
+    assert_int_equal(state_encode(&f->state, &data, &len), 0);
+    assert_int_equal(state_decode(&copy, data, len, &(struct err){0}), 0);
+    assert_int_equal(net_in_cooldown(&copy, "acme").subnets, 31);
     state_fini(&copy);
 }
 
@@ -573,7 +573,7 @@ static void test_dependencies_are_few(void **state) {
 
 static void plan_thrice(struct state *s, const char *app) {
     struct map none = {0};
-    for (int i = 0; i < 3; i++) assert_true(foresee_plan(s, app, s->now_ms, &none, NULL) >= 0);
+    for (int i = 0; i < 3; i++) assert_true(predict_plan(s, app, s->now_ms, &none, NULL) >= 0);
 }
 
 /* Its successors never run. */
@@ -592,11 +592,11 @@ static void test_who_does_not_get_ready_holds_up_nobodys_drain(void **state) {
         s.web.update = &all_at_once;
         assert_string_equal(tenancy_up(f, &s).text, "");
         plan_thrice(&f->state, apps[i]);
-        assert_true(foresee_report(&f->state, apps[i], f->state.now_ms) > 0);
+        assert_true(predict_report(&f->state, apps[i], f->state.now_ms) > 0);
     }
     made_node(&f->state, "n2", &inv, NULL, 0);
     state_node(&f->state, "n1")->mode = ORLOP__NODE_MODE__NODE_DRAINING;
-    derived_forget(&f->state);
+    derived_invalidate(&f->state);
     for (size_t i = 0; i < array_len(apps); i++) {
         plan_thrice(&f->state, apps[i]);
         assert_int_equal(state_app(&f->state, apps[i])->n_tasks, REPLICAS + PLAN_MOVES_MAX);

@@ -10,7 +10,7 @@
 
 #include "scheduler/features/metrics/exposition.h"
 
-static const struct exposed columns[] = {
+static const struct exposition_column columns[] = {
     {"none", "gauge", "Nobody has it.", .at = 2},
     {"time", "counter", "Time.", .at = 0, .millionths = true, .label = "mode=\"user\""},
     {"time", NULL, NULL, .at = 1, .suffix = "_count"},
@@ -28,7 +28,7 @@ static void test_labels_are_escaped_and_what_is_not_known_has_no_line(void **sta
     v[0] = 12000034;
     v = exposition_add(&t, &a, (const char *const[]){NULL});
     v[0] = v[1] = 0;
-    assert_false(exposition_write(&t, 1, &(struct exposition_place){0}, &b));
+    assert_false(exposition_write(&t, 1, &(struct exposition_cursor){0}, &b));
     assert_string_equal(buf_str(&b),
                         "# HELP time Time.\n# TYPE time counter\n"
                         "time{image=\"a\\\"b\\\\c\\nd\",node=\"n1\",mode=\"user\"} 12.000034\n"
@@ -41,7 +41,7 @@ static void test_labels_are_escaped_and_what_is_not_known_has_no_line(void **sta
 static void test_pieces_have_each_line_once(void **state) {
     enum { ROWS = 5000 };
     struct exposition_table t = {.columns = columns, .n_values = 3};
-    struct exposition_place at = {0};
+    struct exposition_cursor at = {0};
     struct arena a;
     struct buf b;
     size_t lines = 0, pieces = 0;

@@ -81,12 +81,12 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     a->relayed = b;
 }
 
-bool needs_image_there(const struct sched *s, const struct bus_conn *c, const char *digest) {
+bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {
     (void) s;
     assert_ptr_equal(c, &f.asker);
     return !f.unneeded && *digest;
 }
-bool needs_task_has(const struct task *t, const char *digest) {
+bool image_authz_task_uses(const struct task *t, const char *digest) {
     return t && *digest;
 }
 
@@ -186,7 +186,7 @@ static void test_a_node_has_few_searches_at_once(void **state) {
     static struct sched s;
     struct node nodes[2] = {0};
     (void) begin(&s, nodes);
-    for (int i = 1; i < FIND_OF_ONE_MAX; i++) assert_int_equal(ask_again(&s), 0);
+    for (int i = 1; i < IMAGE_SEARCH_PER_NODE; i++) assert_int_equal(ask_again(&s), 0);
     assert_int_equal(ask_again(&s), -EAGAIN);
     f.asker.node = "another";
     assert_int_equal(ask_again(&s), 0);

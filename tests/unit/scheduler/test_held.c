@@ -37,7 +37,7 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ops = ops;
     s->ctx = ctx;
 }
-void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     s->mark = ((const Orlop__AppStatusAnswer *) m)->mark;
     s->answers++;
 }
@@ -52,7 +52,7 @@ bool api__leads(const struct sched *s, struct bus_stream *stream) {
 void sched_add_waiter(struct sched *s, struct sched_waiter *w) {
     list_add_tail(&s->waiting, &w->link);
 }
-void turns_look_at(struct sched *s, struct sched_waiter *w) {
+void fairness_run_waiter(struct sched *s, struct sched_waiter *w) {
     (void) s;
     w->turn(w);
 }
@@ -142,21 +142,21 @@ static void end(struct bus_stream *s) {
 /* What is not there has the mark 1, and that stays. */
 static void test_tenants_leave_room_to_wait(void **state) {
     (void) state;
-    static struct bus_stream all[API_HELD_MAX], more;
-    size_t n = 0, own = shares_one(API_HELD_MAX);
+    static struct bus_stream all[API_WATCHES_MAX], more;
+    size_t n = 0, own = shares_one(API_WATCHES_MAX);
     char name[] = "a@x";
-    for (; n < shares_all(API_HELD_MAX); n++) {
+    for (; n < shares_all(API_WATCHES_MAX); n++) {
         name[0] = (char) ('a' + n / own);
         assert_int_equal(ask(&all[n], name, 1), 0);
         if (n == own - 1) assert_int_equal(ask(&more, name, 1), -EAGAIN);
     }
     name[0] = 'z';
     assert_int_equal(ask(&more, name, 1), -EAGAIN);
-    for (; n < API_HELD_MAX; n++) assert_int_equal(ask(&all[n], "x", 1), 0);
+    for (; n < API_WATCHES_MAX; n++) assert_int_equal(ask(&all[n], "x", 1), 0);
     assert_int_equal(ask(&more, "x", 1), -EAGAIN);
     end(&all[0]);
     assert_int_equal(ask(&all[0], "x", 1), 0);
-    for (size_t i = 0; i < API_HELD_MAX; i++) end(&all[i]);
+    for (size_t i = 0; i < API_WATCHES_MAX; i++) end(&all[i]);
     assert_true(list_empty(&f.sched.held));
 }
 

@@ -507,10 +507,10 @@ static void test_snapshot_has_all_of_it(void **state) {
     size_t n, m;
     struct err err = {0};
     struct state copy;
-    assert_int_equal(snapshot_encode(&f->state, &one, &n), 0);
+    assert_int_equal(state_encode(&f->state, &one, &n), 0);
     state_init(&copy);
-    if (snapshot_decode(&copy, one, n, &err) < 0) fail_msg("%s", err.text);
-    assert_int_equal(snapshot_encode(&copy, &two, &m), 0);
+    if (state_decode(&copy, one, n, &err) < 0) fail_msg("%s", err.text);
+    assert_int_equal(state_encode(&copy, &two, &m), 0);
     assert_int_equal(n, m);
     assert_memory_equal(one, two, n);
     assert_string_equal(identities_ca(&copy)->name, "CA 2");
@@ -534,7 +534,7 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
     assert_int_equal(join(f, 0, "alpha", 1, 'a', "CA 1").code, 0);
     if (sign_issue(&f->state, identities_find(&f->state, "alpha"), request, &cert, &err) < 0)
         fail_msg("%s", err.text);
-    assert_int_equal(cert_look(cert, &got, &err), 0);
+    assert_int_equal(cert_inspect(cert, &got, &err), 0);
     assert_string_equal(got.name, "alpha");
     assert_true(got.until_s >= now_s + CERT_DAYS * 86400);
     mem_free(cert);
@@ -608,7 +608,7 @@ static void test_a_restore_gives_no_tenant_to_other_people(void **state) {
     assert_int_equal(add_ca(f, "ca", "").code, 0);
     make_tenant(f, "acme");
     make_tenant(f, "stays");
-    assert_int_equal(snapshot_encode(&f->state, &restore.snapshot.data, &restore.snapshot.len), 0);
+    assert_int_equal(state_encode(&f->state, &restore.snapshot.data, &restore.snapshot.len), 0);
     remove.name = "acme";
     assert_int_equal(apply__tenant_remove(&f->state, &remove, NULL), 0);
     f->state.now_ms++;

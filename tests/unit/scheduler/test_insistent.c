@@ -29,7 +29,7 @@ static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {
     struct who s = members_join(w, "scheduler", "s"), ada = members_join(w, "admin", "ada");
     run_second(w, &s, &second);
     struct client *c = dial_at("tls://127.0.0.1:7673", &ada);
-    client_set_patience(c, MEMBERS_PATIENCE_MS); /* who knows her has all before */
+    client_set_retry_ms(c, MEMBERS_PATIENCE_MS); /* who knows her has all before */
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
                                  &orlop__token_list_answer__descriptor, &answer, &err),
                      0);
@@ -84,7 +84,7 @@ static void test_nobody_renews_for_all(void **state) {
         assert_int_equal(
             bus_request_pb(client_conn(c), ORLOP__METHOD__RENEW, &q.base, &ops, &crowd, &stream),
             0);
-    while (crowd.open) client_turn(c);
+    while (crowd.open) client_run_once(c);
     assert_true(crowd.refused > 0);
     assert_int_equal(crowd.given + crowd.refused, AT_ONCE);
     assert_int_equal(renew(w, &ann, NULL, &got), 0);
@@ -111,7 +111,7 @@ static void test_what_a_member_repeats_is_noted_once(void **state) {
         assert_int_equal(
             bus_request_pb(client_conn(c), ORLOP__METHOD__RENEW, &q.base, &ops, &crowd, &stream),
             0);
-    while (crowd.open) client_turn(c);
+    while (crowd.open) client_run_once(c);
     (void) members_token(w, "viewer"); /* behind all of them in the log */
     assert_true(keeps_key(w, "bob"));
     assert_in_range(members_look_inside(w)->applied_idx - before, 2, AT_ONCE / 5);
@@ -155,7 +155,7 @@ static void test_nobody_joins_without_end(void **state) {
     struct who s = members_join(w, "scheduler", "s"), ada = members_join(w, "admin", "ada");
     run_second(w, &s, &second);
     struct client *c = dial_at(there, &ada);
-    client_set_patience(c, MEMBERS_PATIENCE_MS); /* who knows her knows the tokens */
+    client_set_retry_ms(c, MEMBERS_PATIENCE_MS); /* who knows her knows the tokens */
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
                                  &orlop__token_list_answer__descriptor, &answer, &err),
                      0);

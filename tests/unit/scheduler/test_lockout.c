@@ -68,7 +68,7 @@ static struct who forge(const struct who *p, const Orlop__StoredCa *ca) {
     struct cert_info info;
     struct err err = {0};
     char *request;
-    assert_int_equal(cert_look(p->cert, &info, &err), 0);
+    assert_int_equal(cert_inspect(p->cert, &info, &err), 0);
     struct cert_grant grant = {.role = info.role,
                                .name = p->name,
                                .id = info.id,
@@ -180,7 +180,7 @@ static void plant(struct members *w, const struct who *by, const struct who *for
     struct cert_info info;
     struct err err;
     const void *answer;
-    assert_int_equal(cert_look(forged->cert, &info, &err), 0);
+    assert_int_equal(cert_inspect(forged->cert, &info, &err), 0);
     ProtobufCBinaryData key = {sizeof info.key, info.key};
     q.name = forged->name;
     q.keys = &key;
@@ -395,7 +395,7 @@ static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
     struct client *c = dial_at("tls://127.0.0.1:7673", &ada),
                   *node = dial_at("tls://127.0.0.1:7673", &n);
     const void *answer;
-    client_set_patience(c, MEMBERS_PATIENCE_MS);
+    client_set_retry_ms(c, MEMBERS_PATIENCE_MS);
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
                                  &orlop__token_list_answer__descriptor, &answer, &err),
                      0);

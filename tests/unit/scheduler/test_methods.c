@@ -65,10 +65,11 @@ static const char *fault_of(const struct method *m) {
     if (!m->need || !m->effect || !m->tenants || !m->by || !m->node || !m->request || !m->handler)
         return "a column is not said";
     if (!m->flow) return "its flow is not said";
-    if (!m->answer != (m->flow == FLOW_DOWNLOAD || m->flow == FLOW_PIPE || m->flow == FLOW_INNER))
+    if (!m->answer !=
+        (m->flow == FLOW_DOWNLOAD || m->flow == FLOW_PIPE || m->flow == FLOW_INTERNAL))
         return "its flow and its answer do not agree";
-    if ((m->flow != FLOW_INNER) != is_for_people(m))
-        return "FLOW_INNER is for what people do not ask, and for all of that";
+    if ((m->flow != FLOW_INTERNAL) != is_for_people(m))
+        return "FLOW_INTERNAL is for what people do not ask, and for all of that";
     if (by_node != (m->node != NODE_NONE))
         return "NODE_NONE is for what no node answers, and for all of that";
     if (m->effect == METHOD_WRITES && m->need == NEED_READ)

@@ -32,13 +32,13 @@ static void test_a_node_needs_what_runs_there(void **state) {
         list_add_tail(&tasks[i].node->tasks, &tasks[i].node_link);
         assert_int_equal(map_set(&s.state.nodes, tasks[i].node->name, tasks[i].node), 0);
     }
-    assert_true(needs_image(&s, "a", mine));
-    assert_true(needs_image(&s, "a", volume));
-    assert_false(needs_image(&s, "a", theirs));
-    assert_false(needs_image(&s, "a", ""));
-    assert_false(needs_image(&s, "b", mine));
-    assert_true(needs_image(&s, "b", theirs));
-    assert_false(needs_image(&s, "c", theirs));
+    assert_true(image_authz_node(&s, "a", mine));
+    assert_true(image_authz_node(&s, "a", volume));
+    assert_false(image_authz_node(&s, "a", theirs));
+    assert_false(image_authz_node(&s, "a", ""));
+    assert_false(image_authz_node(&s, "b", mine));
+    assert_true(image_authz_node(&s, "b", theirs));
+    assert_false(image_authz_node(&s, "c", theirs));
     map_fini(&s.state.nodes);
 }
 

@@ -20,27 +20,28 @@
 static const int64_t second = 1000000000, begin = 100 * second;
 
 /* How many of TIMES at NOW. */
-static int ask(struct pace *p, const char *who, int times, int64_t now) {
+static int ask(struct cert_limit *p, const char *who, int times, int64_t now) {
     int n = 0;
-    for (int i = 0; i < times; i++) n += pace_admits(p, who, now);
+    for (int i = 0; i < times; i++) n += cert_limit_admits(p, who, now);
     return n;
 }
 
 static void test_one_member_leaves_room_to_the_others(void **state) {
-    struct pace p = {0};
+    struct cert_limit p = {0};
     (void) state;
-    assert_int_equal(ask(&p, "mallory", 1000, begin), PACE_ONE * SHARES_SAVED_S);
+    assert_int_equal(ask(&p, "mallory", 1000, begin), CERT_LIMIT_ONE * SHARES_SAVED_S);
     assert_int_equal(ask(&p, "ann", 1, begin), 1);
-    assert_int_equal(ask(&p, "mallory", 1000, begin + second), PACE_ONE);
-    assert_int_equal(ask(&p, "mallory", 1000, begin + 100 * second), PACE_ONE * SHARES_SAVED_S);
-    pace_fini(&p);
+    assert_int_equal(ask(&p, "mallory", 1000, begin + second), CERT_LIMIT_ONE);
+    assert_int_equal(ask(&p, "mallory", 1000, begin + 100 * second),
+                     CERT_LIMIT_ONE * SHARES_SAVED_S);
+    cert_limit_fini(&p);
 }
 
 /* As after `ca rotate`: more than there are rows for. */
 static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) {
     enum { NODES = 10000 };
     static bool done[NODES];
-    struct pace p = {0};
+    struct cert_limit p = {0};
     char name[32];
     int left = NODES, rounds = 0;
     (void) state;
@@ -48,16 +49,16 @@ static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) 
         int got = 0;
         for (int i = 0; i < NODES; i++) {
             snprintf(name, sizeof name, "n%d", i);
-            if (done[i] || !pace_admits(&p, name, now)) continue;
+            if (done[i] || !cert_limit_admits(&p, name, now)) continue;
             done[i] = true;
             got++;
         }
-        assert_true(got <= (rounds ? PACE_ALL : PACE_ALL * SHARES_SAVED_S));
-        assert_true(map_len(&p.rows) <= PACE_ROWS_MAX);
+        assert_true(got <= (rounds ? CERT_LIMIT_ALL : CERT_LIMIT_ALL * SHARES_SAVED_S));
+        assert_true(map_len(&p.rows) <= CERT_LIMIT_ROWS_MAX);
         left -= got;
-        assert_true(rounds < 2 * NODES / PACE_ALL);
+        assert_true(rounds < 2 * NODES / CERT_LIMIT_ALL);
     }
-    pace_fini(&p);
+    cert_limit_fini(&p);
 }
 
 /* --- a follower --- */
@@ -103,7 +104,7 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     (void) b;
     a->relayed++;
 }
-void store_look(struct store *s, struct store_view *ret) {
+void store_get_view(struct store *s, struct store_view *ret) {
     (void) s;
     *ret = (struct store_view){.self = 1, .leader = 2};
 }
@@ -111,14 +112,14 @@ int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
     (void) s, (void) cb, (void) ctx;
     return 0;
 }
-bool cluster_is_headless(const struct store_view *v) {
+bool cluster_lacks_quorum(const struct store_view *v) {
     return !v->leader;
 }
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
     (void) c, (void) id;
     return &leader;
 }
-bool peers_hears_askers(const struct cluster *c, uint64_t id) {
+bool peers_checks_callers(const struct cluster *c, uint64_t id) {
     return c && id;
 }
 bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
@@ -137,7 +138,7 @@ static int passed_on(uint32_t method, bool by_worker) {
     s.store = (void *) &s;
     c = (struct cluster){.sched = &s};
     for (int i = 0; i < ASKED; i++) cluster_forward(&c, &stream, method, NULL, 0);
-    pace_fini(&c.strangers);
+    cert_limit_fini(&c.strangers);
     return stream.relayed;
 }
 

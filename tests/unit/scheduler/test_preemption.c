@@ -140,7 +140,7 @@ static void test_the_index_survives_a_lack_of_memory(void **state) {
                                 .slot = 1,
                                 .loads = &loads};
         const struct node *n;
-        derived_forget(&f->state);
+        derived_invalidate(&f->state);
         derived_forget_mates(svc);
         mem_fail_after(nth);
         r = fit_pick(&p, &n);

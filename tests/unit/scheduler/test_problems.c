@@ -51,7 +51,7 @@ static int teardown(void **state) {
     events_free(leader.events);
     events_free(follower.events);
     map_fini(&sc.most_tasks);
-    figures_fini(&sc.figures);
+    samples_fini(&sc.figures);
     manifest_text_fini(&sc.manifest);
     state_fini(&sc.s);
     buf_fini(&trace);
@@ -186,7 +186,7 @@ static void restart_after(int exit_code, const char *how) {
     const struct task *t = scenario__task(&sc, "a-web-1");
     Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
     Orlop__TaskStatus st, *list = &st;
-    task_tell_status(t, &st);
+    task_export_status(t, &st);
     st.task = t->id;
     st.attempt++;
     st.last_exit_known = true;

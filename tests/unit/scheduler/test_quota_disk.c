@@ -30,7 +30,7 @@ static void test_volumes_count_without_their_app(void **state) {
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct task *one = tenancy_run_task(f, "acme@shop", 1);
-    assert_int_equal(stay_settle(&f->state, one), 0);
+    assert_int_equal(locality_record_task(&f->state, one), 0);
     assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
@@ -69,7 +69,7 @@ static void test_a_volume_that_is_wanted_again_during_its_removal_counts(void **
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct task *one = tenancy_run_task(f, "acme@shop", 1);
-    assert_int_equal(stay_settle(&f->state, one), 0);
+    assert_int_equal(locality_record_task(&f->state, one), 0);
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     tenancy_end(f, one);
@@ -118,7 +118,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
 
     /* `down` leaves the volume, which has its room until somebody removes it. */
     struct task *one = tenancy_run_task(f, "acme@shop", 1);
-    assert_int_equal(stay_settle(&f->state, one), 0);
+    assert_int_equal(locality_record_task(&f->state, one), 0);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     tenancy_end(f, one);
     assert_int_equal(quota_all(&f->state, "acme", &u), 0);
@@ -135,14 +135,14 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     size_t len;
     struct state restored;
     state_init(&restored);
-    assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
+    assert_int_equal(state_encode(&f->state, &bytes, &len), 0);
     why = (struct err){0};
-    if (snapshot_decode(&restored, bytes, len, &why) < 0) fail_msg("%s", why.text);
+    if (state_decode(&restored, bytes, len, &why) < 0) fail_msg("%s", why.text);
     assert_int_equal(quota_all(&restored, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, gib);
     mem_free(bytes);
     state_fini(&restored);
-    stay_forget(&f->state, "acme@shop_data");
+    locality_forget(&f->state, "acme@shop_data");
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
@@ -357,7 +357,7 @@ static void use_volume(struct fixture *f, uint32_t slot, const char *node) {
         assert_int_equal(state__add_node(&f->state, node, &t->node), 0);
         assert_int_equal(state__take_inventory(t->node, NULL), 0);
     }
-    assert_int_equal(stay_settle(&f->state, t), 0);
+    assert_int_equal(locality_record_task(&f->state, t), 0);
     t->node = was;
     tenancy_end(f, t);
 }
@@ -491,25 +491,25 @@ static void test_a_stale_plan_makes_no_volume(void **state) {
 static void test_each_copy_of_a_volume_counts(void **state) {
     struct fixture *f = *state;
     struct shop s;
-    char key[STAY_COPY_MAX];
+    char key[LOCALITY_COPY_MAX];
     limit_disk(f, &s);
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
     s.web.replicas = 1;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     use_volume(f, 1, "node");
     use_volume(f, 2, "other");
-    assert_null(stay_node(&f->state, "acme@shop_data")); /* it ties nobody */
+    assert_null(locality_node(&f->state, "acme@shop_data")); /* it ties nobody */
     expect_use(f, 1, 8);
     s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     use_volume(f, 1, "other");
-    assert_string_equal(stay_node(&f->state, "acme@shop_data"), "other");
+    assert_string_equal(locality_node(&f->state, "acme@shop_data"), "other");
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     expect_use(f, 1, 8);
-    stay_forget(&f->state, "acme@shop_data"); /* `volume rm` on one node */
+    locality_forget(&f->state, "acme@shop_data"); /* `volume rm` on one node */
     expect_use(f, 1, 4);
-    assert_non_null(stay_node(&f->state, stay_copy("acme@shop_data", "node", key)));
-    stay_forget_everywhere(&f->state, "acme@shop_data"); /* `down -v` */
+    assert_non_null(locality_node(&f->state, locality_copy_key("acme@shop_data", "node", key)));
+    locality_forget_everywhere(&f->state, "acme@shop_data"); /* `down -v` */
     expect_use(f, 0, 0);
 }
 
@@ -518,7 +518,7 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
     struct fixture *f = *state;
     struct shop s;
     struct err why = {0};
-    char key[STAY_COPY_MAX];
+    char key[LOCALITY_COPY_MAX];
     limit_disk(f, &s);
     s.web.n_networks = 0;
     assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -531,7 +531,7 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
     s.app.volumes = (Orlop__Volume *[]){&first, &s.volume};
     s.web.mounts = (Orlop__Mount *[]){&at, &s.mount};
     s.app.n_volumes = s.web.n_mounts = 2;
-    assert_int_equal(stay_remember(&f->state, "acme@first", "node", first.size_bytes), 0);
+    assert_int_equal(locality_remember(&f->state, "acme@first", "node", first.size_bytes), 0);
     assert_int_equal(tenancy_up(f, &s).code, 0);
     assert_int_equal(tenancy_create_task(f, "acme@shop"), 0);
     const struct task *t = state_task_named(&f->state, "acme@shop-web-1");
@@ -541,8 +541,8 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
     assert_string_equal(why.text,
                         "volume shop_data is on node other; volume first is on node node: "
                         "use `orlop move` to migrate it");
-    stay_copy("acme@shop_data", "node", key); /* one that is there counts already */
-    assert_int_equal(stay_remember(&f->state, key, "node", 4 * GIB), 0);
+    locality_copy_key("acme@shop_data", "node", key); /* one that is there counts already */
+    assert_int_equal(locality_remember(&f->state, key, "node", 4 * GIB), 0);
     assert_int_equal(rule_may_assign(&f->state, t, n, NULL, 0, NULL), 0);
 }
 
@@ -554,7 +554,7 @@ static void test_a_global_service_goes_back_with_a_copy_on_each_node(void **stat
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
     s.web.replicas = 1;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(stay_settle(&f->state, tenancy_run_task(f, "acme@shop", 1)), 0);
+    assert_int_equal(locality_record_task(&f->state, tenancy_run_task(f, "acme@shop", 1)), 0);
     assert_int_equal(state__add_node(&f->state, "second", &n), 0);
     assert_int_equal(state__add_node(&f->state, "third", &n), 0);
     s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
@@ -570,8 +570,8 @@ static void test_a_rollback_counts_a_copy_where_there_is_none(void **state) {
     Orlop__Swap w = ORLOP__SWAP__INIT;
     struct shop s;
     limit_disk(f, &s);
-    assert_int_equal(stay_remember(&f->state, "acme@data", "a", 4 * GIB), 0);
-    assert_int_equal(stay_remember(&f->state, "acme@data/b", "b", 4 * GIB), 0);
+    assert_int_equal(locality_remember(&f->state, "acme@data", "a", 4 * GIB), 0);
+    assert_int_equal(locality_remember(&f->state, "acme@data/b", "b", 4 * GIB), 0);
     place.volume = "acme@data";
     fill.place = &place;
     fill.tree = "1";

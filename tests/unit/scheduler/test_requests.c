@@ -248,7 +248,7 @@ static void test_who_follows_logs_forgets_tasks_that_are_gone(void **state) {
     api__logs(&sched, client, &q.base);
     for (size_t i = 0; i < N; i++) assert_int_equal(state__delete_task(&sched.state, tasks[i]), 0);
     size_t before = heap_bytes();
-    turns_look(&sched);
+    fairness_run_waiters(&sched);
     size_t after = heap_bytes();
     seen.ops->closed(seen.ctx, client, &(struct err){0});
     assert_true(after + N / 2 * STATE_NAME_MAX < before);

@@ -9,7 +9,7 @@
 #include "scheduler/session/session.h"
 #include "session_rig.h"
 
-enum { MANY = 2 * ROUNDS_SETS };
+enum { MANY = 2 * PUSH_SETS };
 static struct bus_stream many[MANY];
 
 /* N nodes that have all there is; from now on each entry is news for them. */
@@ -34,13 +34,13 @@ static void pass_entries(unsigned n) {
     }
 }
 
-static void say_applied(struct bus_stream *s) {
+static void session_send_applied(struct bus_stream *s) {
     Orlop__Applied m = ORLOP__APPLIED__INIT;
     m.idx = ((struct session *) s->ctx)->sent_idx;
     say(s, ORLOP__AGENT_UP__WHAT_APPLIED, &m);
 }
 
-static void say_heartbeat(struct bus_stream *s) {
+static void session_send_heartbeat(struct bus_stream *s) {
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
     say(s, ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
     if (f.confirms) f.confirmed(f.confirmed_ctx, 0);
@@ -79,32 +79,32 @@ static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
     begin_sessions(1);
     pass_entries(100);
     assert_int_equal(many[0].sets, 1);
-    say_applied(&many[0]);
+    session_send_applied(&many[0]);
     assert_int_equal(agents_acked_idx(f.agents), f.sched.state.applied_idx - 99);
     agents_push(f.agents, false);
     assert_int_equal(many[0].sets, 2);
     assert_int_equal(((struct session *) many[0].ctx)->sent_idx, f.sched.state.applied_idx);
     f.own = state_node(&f.sched.state, "n0");
     pass_entries(100);
-    assert_int_equal(many[0].sets, 1 + ROUNDS_AHEAD);
+    assert_int_equal(many[0].sets, 1 + PUSH_AHEAD);
     f.own = NULL;
-    say_heartbeat(&many[0]); /* it lives, and cannot apply them */
+    session_send_heartbeat(&many[0]); /* it lives, and cannot apply them */
     pass_entries(100);
-    assert_int_equal(many[0].sets, 2 + ROUNDS_AHEAD);
+    assert_int_equal(many[0].sets, 2 + PUSH_AHEAD);
     end_sessions(1);
 }
 
 static void test_nodes_take_turns_and_own_news_is_first(void **state) {
     (void) state;
     begin_sessions(MANY);
-    f.set_bytes = ROUNDS_SHORT_BYTES + 1;
+    f.set_bytes = PUSH_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n127");
     pass_entries(1);
-    assert_int_equal(count_sets(), ROUNDS_SETS);
+    assert_int_equal(count_sets(), PUSH_SETS);
     assert_int_equal(many[MANY - 1].sets, 1);
     assert_true(uv_is_active((uv_handle_t *) &f.agents->rounds));
     f.own = NULL;
-    for (size_t i = 0; i < MANY; i++) say_applied(&many[i]);
+    for (size_t i = 0; i < MANY; i++) session_send_applied(&many[i]);
     pass_entries(1);
     for (size_t i = 0; i < MANY; i++) assert_int_equal(many[i].sets, 1);
     end_sessions(MANY);
@@ -113,7 +113,7 @@ static void test_nodes_take_turns_and_own_news_is_first(void **state) {
 static void test_short_sets_go_in_one_turn(void **state) {
     (void) state;
     begin_sessions(MANY);
-    f.set_bytes = ROUNDS_SHORT_BYTES / 2;
+    f.set_bytes = PUSH_SHORT_BYTES / 2;
     pass_entries(1);
     assert_int_equal(count_sets(), MANY);
     end_sessions(MANY);
@@ -122,14 +122,14 @@ static void test_short_sets_go_in_one_turn(void **state) {
 static void test_sets_wait_until_those_before_have_left(void **state) {
     (void) state;
     begin_sessions(MANY);
-    f.set_bytes = ROUNDS_UNSENT_BYTES / 4;
+    f.set_bytes = PUSH_UNSENT_BYTES / 4;
     f.sched.state.applied_idx++;
-    assert_true(rounds_serve(f.agents, 0, false) && rounds_serve(f.agents, 1, false));
+    assert_true(push_serve(f.agents, 0, false) && push_serve(f.agents, 1, false));
     assert_int_equal(count_sets(), 4);
     many[0].conn.queued = 0;
-    assert_true(rounds_serve(f.agents, 1, false));
+    assert_true(push_serve(f.agents, 1, false));
     assert_int_equal(count_sets(), 5);
-    assert_true(rounds_serve(f.agents, 1 + ROUNDS_UNSENT_MS, false)); /* these do not read */
+    assert_true(push_serve(f.agents, 1 + PUSH_UNSENT_MS, false)); /* these do not read */
     assert_int_equal(count_sets(), 9);
     end_sessions(MANY);
 }
@@ -137,13 +137,13 @@ static void test_sets_wait_until_those_before_have_left(void **state) {
 static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
     (void) state;
     begin_sessions(MANY);
-    f.set_bytes = ROUNDS_SHORT_BYTES + 1;
+    f.set_bytes = PUSH_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n7");
     f.sched.state.applied_idx++;
-    assert_true(rounds_serve(f.agents, 1, true) && rounds_serve(f.agents, ROUNDS_PLANS_MS, true));
+    assert_true(push_serve(f.agents, 1, true) && push_serve(f.agents, PUSH_PLANS_MS, true));
     assert_true(count_sets() == 1 && many[7].sets == 1);
-    assert_true(rounds_serve(f.agents, 1 + ROUNDS_PLANS_MS, true));
-    assert_false(rounds_serve(f.agents, 1 + ROUNDS_PLANS_MS, true));
+    assert_true(push_serve(f.agents, 1 + PUSH_PLANS_MS, true));
+    assert_false(push_serve(f.agents, 1 + PUSH_PLANS_MS, true));
     assert_int_equal(count_sets(), MANY);
     end_sessions(MANY);
 }
@@ -154,12 +154,12 @@ static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
     begin_sessions(1);
     f.confirms = s->full = true;
     pass_entries(1);
-    for (int i = 0; i < 100; i++) say_heartbeat(s);
+    for (int i = 0; i < 100; i++) session_send_heartbeat(s);
     s->full = false;
     s->ops->writable(s->ctx, s);
     assert_true(s->answers == 1 && s->sets_at_answer == 0 && s->sets == 1);
     assert_true(s->last_idx < f.sched.state.applied_idx); /* else it would ask for a full set */
-    say_heartbeat(s);
+    session_send_heartbeat(s);
     assert_int_equal(s->last_idx, f.sched.state.applied_idx);
     end_sessions(1);
 }

@@ -120,29 +120,29 @@ static void test_when_a_certificate_is_due(void **state) {
     const struct state *s = &f->state;
     char turn[TENANT_NAME_MAX] = "";
     assert_int_equal(up_with(f, "", "a", "a.test", false).code, 0);
-    assert_null(routing_next_due(s, NOW_MS, turn));
+    assert_null(ingress_next_due(s, NOW_MS, turn));
     assert_int_equal(set_server(f, "http://acme.test", "first"), -EINVAL);
     assert_int_equal(set_server(f, "https://acme.test", "first"), 0);
-    assert_string_equal(routing_next_due(s, NOW_MS, turn), "a.test");
+    assert_string_equal(ingress_next_due(s, NOW_MS, turn), "a.test");
     hear(f, "a.test", "");
-    assert_null(routing_next_due(s, NOW_MS, turn));
-    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
+    assert_null(ingress_next_due(s, NOW_MS, turn));
+    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
     hear(f, "a.test", "no");
     hear(f, "a.test", "no");
-    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + 2 * (int64_t) ROUTING_PAUSE_MS);
+    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + 2 * (int64_t) INGRESS_PAUSE_MS);
     for (int i = 0; i < 70; i++) hear(f, "a.test", "no");
-    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + ROUTING_PAUSE_MAX_MS);
+    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + INGRESS_PAUSE_MAX_MS);
     assert_int_equal(set_server(f, "https://other.test", "second"), 0);
-    assert_string_equal(routing_next_due(s, NOW_MS, turn), "a.test");
+    assert_string_equal(ingress_next_due(s, NOW_MS, turn), "a.test");
 
     static struct state again;
     auto_free uint8_t *bytes = NULL;
     size_t len;
     state_init(&again);
-    assert_int_equal(snapshot_encode(s, &bytes, &len), 0);
-    assert_int_equal(snapshot_decode(&again, bytes, len, NULL), 0);
-    assert_string_equal(routing_settings(&again)->thumbprint, "first");
-    assert_memory_equal(routing_certificate(&again, "a.test")->last->pem.data, "pem", 3);
+    assert_int_equal(state_encode(s, &bytes, &len), 0);
+    assert_int_equal(state_decode(&again, bytes, len, NULL), 0);
+    assert_string_equal(ingress_settings(&again)->thumbprint, "first");
+    assert_memory_equal(ingress_certificate(&again, "a.test")->last->pem.data, "pem", 3);
     state_fini(&again);
 }
 
@@ -151,13 +151,13 @@ static void test_certificates_without_a_route_make_room(void **state) {
     char host[32];
     assert_int_equal(up_with(f, "", "a", "h0.test", false).code, 0);
     assert_int_equal(set_server(f, "https://acme.test", "key"), 0);
-    for (int i = 0; i <= ROUTING_CERTIFICATES_MAX; i++) {
+    for (int i = 0; i <= INGRESS_CERTIFICATES_MAX; i++) {
         snprintf(host, sizeof host, "h%d.test", i);
         hear(f, host, "");
     }
-    assert_non_null(routing_certificate(&f->state, "h0.test"));
-    assert_null(routing_certificate(&f->state, "h1.test"));
-    assert_non_null(routing_certificate(&f->state, "h2.test"));
+    assert_non_null(ingress_certificate(&f->state, "h0.test"));
+    assert_null(ingress_certificate(&f->state, "h1.test"));
+    assert_non_null(ingress_certificate(&f->state, "h2.test"));
 }
 
 static void give_hosts(struct fixture *f, char *tenant) {
@@ -175,12 +175,12 @@ static void test_tenants_take_turns_with_the_acme_server(void **state) {
     assert_int_equal(set_server(f, "https://acme.test", "key"), 0);
     assert_int_equal(up_with(f, "acme", "a", "a1.test", false).code, 0);
     assert_int_equal(up_with(f, "beta", "a", "b.test", false).code, 0);
-    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "a1.test");
+    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "a1.test");
     assert_int_equal(up_with(f, "acme", "a", "a2.test", false).code, 0);
-    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "b.test");
-    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "a2.test");
+    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "b.test");
+    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "a2.test");
     assert_int_equal(up_with(f, "", "a", "own.test", false).code, 0);
-    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "own.test");
+    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "own.test");
 }
 
 static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
@@ -195,7 +195,7 @@ static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
     wanted.https_port = 8443;
     stored.routing = &wanted;
     m.routing = &stored;
-    assert_int_equal(routing_restore(&f->state, &m, NULL), 0);
+    assert_int_equal(ingress_restore(&f->state, &m, NULL), 0);
     give_hosts(f, "acme");
     tenancy_shop_init(&s, "acme");
     s.web.ports = s.ports;

@@ -616,12 +616,12 @@ static void test_large_request_to_join_is_not_decoded(void **state) {
     struct arena a;
     struct err err = {0};
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
-    auto_free char *name = mem_zalloc(API_STRANGER_BYTES + 1);
+    auto_free char *name = mem_zalloc(API_ANONYMOUS_BYTES + 1);
     arena_init(&a, 1 << 20);
     assert_null(
         rig_call(r, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a, &err));
     assert_non_null(strstr(err.text, "the secret must be"));
-    memset(name, 'x', API_STRANGER_BYTES);
+    memset(name, 'x', API_ANONYMOUS_BYTES);
     q.name = name;
     assert_null(
         rig_call(r, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a, &err));

@@ -103,7 +103,7 @@ static void test_nobody_writes_as_the_planner_or_waits_with_a_long_name(void **s
     arena_fini(&a);
 }
 
-enum { BURST = TIMES_CHANGES_MAX + 1 };
+enum { BURST = CPU_BUDGET_CHANGES_MAX + 1 };
 static unsigned n_done, n_put_off;
 
 static void count_answer(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -160,7 +160,7 @@ static void test_few_changes_of_a_tenant_are_on_their_way(void **state) {
     arena_fini(&a);
     for (int i = 0; i < 2; i++) { /* their places are free again */
         send_burst(*state);
-        assert_int_equal(n_done, TIMES_CHANGES_MAX);
+        assert_int_equal(n_done, CPU_BUDGET_CHANGES_MAX);
     }
 }
 

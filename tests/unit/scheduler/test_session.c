@@ -53,7 +53,7 @@ static void test_a_follower_tells_who_the_schedulers_are(void **state) {
     agents_know_members(f.agents, one_member, NULL);
     hello(&s, "n1", NULL);
     assert_int_equal(s.members, 1);
-    agents_tell_members(f.agents);
+    agents_send_members(f.agents);
     assert_int_equal(s.members, 2);
     close_stream(&s);
 }
@@ -128,7 +128,7 @@ static int come(struct bus_stream s) {
 }
 
 static uint64_t permille_of(const struct node *n) {
-    struct filling full = place__filling(n);
+    struct utilization full = place__utilization(n);
     return full.has.memory_bytes * 1000 / full.memory_bytes;
 }
 
@@ -294,8 +294,8 @@ static void test_a_volume_is_found_once(void **state) {
     begin_session(&s);
     sync_is_applied();
     v.name = "data";
-    assert_int_equal(stay_remember(&f.sched.state, v.name, "n1", 0), 0);
-    stay_set_lost(&f.sched.state, v.name, true);
+    assert_int_equal(locality_remember(&f.sched.state, v.name, "n1", 0), 0);
+    locality_set_lost(&f.sched.state, v.name, true);
     session_find_volumes(s.ctx);
     m.volumes = list;
     m.n_volumes = array_len(list);
@@ -341,14 +341,15 @@ static void test_unknown_fields_of_a_node_are_not_kept(void **state) {
 
 /* Each is a note for people, and is held against each subnet that is free. */
 static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
-    static Orlop__Reach all = ORLOP__REACH__INIT, *list[REACH_MAX + 1];
+    static Orlop__Reach all = ORLOP__REACH__INIT, *list[HOST_SUBNETS_MAX + 1];
     (void) state;
     for (size_t i = 0; i < array_len(list); i++) list[i] = &all;
     f.says.reaches = list;
-    for (f.says.n_reaches = REACH_MAX; f.says.n_reaches <= REACH_MAX + 1; f.says.n_reaches++) {
+    for (f.says.n_reaches = HOST_SUBNETS_MAX; f.says.n_reaches <= HOST_SUBNETS_MAX + 1;
+         f.says.n_reaches++) {
         struct bus_stream s = {0};
         hello(&s, "n1", NULL);
-        assert_int_equal(s.failed, f.says.n_reaches > REACH_MAX ? -EINVAL : 0);
+        assert_int_equal(s.failed, f.says.n_reaches > HOST_SUBNETS_MAX ? -EINVAL : 0);
         close_stream(&s);
     }
 }
@@ -384,9 +385,9 @@ static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **state) {
     const struct bus_peer plain = of_plain_node("n1").conn.peer, own = {.uid = 0};
     for (enum agents_share what = AGENTS_SHARE_MESSAGES; what < AGENTS_SHARE__COUNT; what++) {
         int n = 0;
-        while (agents_afford(f.agents, &plain, what, BUS_FRAME_MAX)) assert_true(++n < 1000);
+        while (agents_within_rate(f.agents, &plain, what, BUS_FRAME_MAX)) assert_true(++n < 1000);
         assert_true(n > 0); /* the largest that there may be has room */
-        assert_true(agents_afford(f.agents, &own, what, BUS_FRAME_MAX));
+        assert_true(agents_within_rate(f.agents, &own, what, BUS_FRAME_MAX));
     }
 }
 

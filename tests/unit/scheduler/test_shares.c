@@ -80,14 +80,15 @@ static void test_requests_are_paced(void **state) {
     const int64_t s = 1000000000, start = 100 * s;
     struct shares_requests r = {0};
     (void) state;
-    for (int i = 0; i < 10 * SHARES_SAVED_S; i++) assert_true(shares_ask(&r, 10, 1, start));
-    assert_false(shares_ask(&r, 10, 1, start)); /* what it had saved is gone */
-    assert_false(shares_ask(&r, 10, 1, start + s / 10 - 1));
-    assert_true(shares_ask(&r, 10, 1, start + s / 10));
-    assert_false(shares_ask(&r, 10, 10, start + s)); /* who is refused pays nothing */
-    assert_true(shares_ask(&r, 10, 9, start + s));
-    assert_true(shares_ask(&r, 1, 10, start + 1000 * s)); /* a change, by the smallest limit */
-    assert_false(shares_ask(&r, 1, 1, start + 1000 * s));
+    for (int i = 0; i < 10 * SHARES_SAVED_S; i++) assert_true(shares_take_tokens(&r, 10, 1, start));
+    assert_false(shares_take_tokens(&r, 10, 1, start)); /* what it had saved is gone */
+    assert_false(shares_take_tokens(&r, 10, 1, start + s / 10 - 1));
+    assert_true(shares_take_tokens(&r, 10, 1, start + s / 10));
+    assert_false(shares_take_tokens(&r, 10, 10, start + s)); /* who is refused pays nothing */
+    assert_true(shares_take_tokens(&r, 10, 9, start + s));
+    assert_true(
+        shares_take_tokens(&r, 1, 10, start + 1000 * s)); /* a change, by the smallest limit */
+    assert_false(shares_take_tokens(&r, 1, 1, start + 1000 * s));
     assert_int_equal(shares_count(&r, 3, start), 0);
     assert_int_equal(shares_count(&r, 1, start), 0);
     assert_int_equal(shares_count(&r, 0, start + s), 4);
@@ -292,10 +293,10 @@ static void test_a_tenant_cancels_no_removal_of_others(void **state) {
     state_fini(&restored);
 
     /* Nor its own, by names that were never made: what no node is told to remove goes on counting. */
-    assert_int_equal(stay_remember(&f->state, "a@real-999", "node", 0), 0);
+    assert_int_equal(locality_remember(&f->state, "a@real-999", "node", 0), 0);
     state_observe(&f->state, keep_text, kept);
     remove_volumes(f, "a", "real", 999);
-    assert_non_null(stay_node(&f->state, "a@real-999"));
+    assert_non_null(locality_node(&f->state, "a@real-999"));
     assert_non_null(strstr(kept, "run `orlop down -v` again"));
 }
 
@@ -340,10 +341,10 @@ static void test_a_volume_is_removed_once_for_all_its_replicas(void **state) {
     s.volume.name = "data-{{.Task.Slot}}";
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
     for (s.web.replicas = 0; s.web.replicas < 2; s.web.replicas++) {
-        assert_int_equal(stay_remember(&f->state, "acme@data-15000/last", "last", 0), 0);
+        assert_int_equal(locality_remember(&f->state, "acme@data-15000/last", "last", 0), 0);
         come_and_go(f, &s);
         assert_int_equal(asked, 1);
-        assert_null(stay_node(&f->state, "acme@data-15000/last"));
+        assert_null(locality_node(&f->state, "acme@data-15000/last"));
     }
 }
 

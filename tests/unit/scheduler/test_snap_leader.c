@@ -114,7 +114,7 @@ static void lead(const struct fixture *f) {
     x = (struct snapshots){.sched = &sched};
     arena_fini(&seen.arena);
     memset(&seen, 0, sizeof seen);
-    arena_init(&seen.arena, LISTS_BUDGET_BYTES);
+    arena_init(&seen.arena, PB_LIST_BUDGET_BYTES);
 }
 
 /* "shop" runs on "node". */
@@ -134,17 +134,17 @@ static int capture_as(bool machine) {
     Orlop__CapturedTree tree = ORLOP__CAPTURED_TREE__INIT;
     Orlop__CaptureNews m = ORLOP__CAPTURE_NEWS__INIT;
     struct choice c;
-    struct taking *t;
+    struct snap_capture *t;
     int result = 1;
-    assert_int_equal(choice_make(&c, state_app(&sched.state, "shop"), NULL, 0, 0, NULL), 0);
-    assert_int_equal(taking_begin(&sched, &c, UINT64_MAX, on_taken, &result, &t, NULL), 0);
+    assert_int_equal(selection_make(&c, state_app(&sched.state, "shop"), NULL, 0, 0, NULL), 0);
+    assert_int_equal(snap_capture_begin(&sched, &c, UINT64_MAX, on_taken, &result, &t, NULL), 0);
     tree.tree = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
     tree.machine = machine;
     m.trees = (Orlop__CapturedTree *[]){&tree, &tree, &tree};
     m.n_trees = 3;
     for (m.step = ORLOP__CAPTURE_NEWS__STEP__WARM; result == 1; m.step++) node_says(&m.base);
     node_ends();
-    choice_fini(&c);
+    selection_fini(&c);
     return result;
 }
 
@@ -172,7 +172,7 @@ static void test_a_silent_node_fails_the_snapshot_of_a_schedule(void **state) {
     assert_non_null(strstr(seen.event, "node node timed out"));
     node_ends();
     map_fini(&x.creations);
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 static void test_a_tenants_schedules_keep_to_its_share_of_time(void **state) {
@@ -186,15 +186,15 @@ static void test_a_tenants_schedules_keep_to_its_share_of_time(void **state) {
     s.web.snapshot = &policy;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     lead(f);
-    times_take(&sched, "acme@", TIMES_REQUESTS, INT64_C(3600000000000));
-    timetable_tick(&x);
+    cpu_budget_charge(&sched, "acme@", CPU_BUDGET_REQUESTS, INT64_C(3600000000000));
+    snap_schedule_tick(&x);
     assert_non_null(strstr(seen.event, "its requests are throttled"));
-    times_fini(&sched);
-    timetable_tick(&x);
+    cpu_budget_fini(&sched);
+    snap_schedule_tick(&x);
     assert_non_null(strstr(seen.event, "nothing to snapshot"));
     assert_int_equal(map_len(&sched.tenants_times), 1);
-    times_fini(&sched);
-    timetable_fini(&x);
+    cpu_budget_fini(&sched);
+    snap_schedule_fini(&x);
 }
 
 static void test_a_tenants_swaps_keep_to_its_share_of_time(void **state) {
@@ -205,17 +205,17 @@ static void test_a_tenants_swaps_keep_to_its_share_of_time(void **state) {
     w.phase = ORLOP__SWAP__PHASE__STARTING;
     assert_int_equal(snaps__set_swap(&f->state, &w), 0);
     lead(f);
-    times_take(&sched, "acme@", TIMES_SWAPS, INT64_C(3600000000000));
-    swapper_look(&x);
+    cpu_budget_charge(&sched, "acme@", CPU_BUDGET_SWAPS, INT64_C(3600000000000));
+    swapper_poll(&x);
     assert_string_equal(swapper_waiting(&x, w.app), "");
-    times_fini(&sched);
-    swapper_look(&x);
+    cpu_budget_fini(&sched);
+    swapper_poll(&x);
     assert_string_equal(swapper_waiting(&x, w.app), "the app was removed before it ran");
     assert_int_equal(map_len(&sched.tenants_times), 1);
     sched.ready = false;
-    swapper_look(&x);
+    swapper_poll(&x);
     map_fini(&x.swaps);
-    times_fini(&sched);
+    cpu_budget_fini(&sched);
 }
 
 static void add_node(struct fixture *f, const char *name, bool of_scheduler) {
@@ -270,7 +270,7 @@ static void test_a_silent_node_keeps_no_app_of_other_nodes_from_its_snapshot(voi
         node_ends();
     }
     map_fini(&x.creations);
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 static void test_no_node_draws_the_parts_of_others(void **state) {
@@ -293,15 +293,15 @@ static void test_no_node_draws_the_parts_of_others(void **state) {
     m.app = m.name = "shop";
     m.parts = (Orlop__SnapPart *[]){&db, &web};
     m.n_parts = 2;
-    copying_begin(&x, &m, "s3:offsite", NULL);
+    replication_begin(&x, &m, "s3:offsite", NULL);
     const Orlop__PackOrder *offer = seen.request;
     assert_string_equal(seen.node, "db");
     assert_string_equal(offer->node, "lead");
     assert_true(offer->n_most_bytes == 1 && offer->most_bytes[0] == db.bytes);
-    copying_end(&x);
+    replication_end(&x);
     node_ends();
     map_fini(&x.copies);
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 /* Of APP on NODE, and to be copied to the node "spare". */
@@ -340,20 +340,20 @@ static void test_a_silent_node_keeps_no_other_app_from_being_copied(void **state
     add_snapshot_to_copy(&f->state, "bank", "fourth", "db");
     lead(f);
     const int64_t before_ms = clock_mono_ms();
-    copying_tick(&x, before_ms);
-    copying_tick(&x, before_ms + COPYING_TURN_MS - 1);
-    assert_int_equal(seen.n, COPYING_AT_ONCE);
-    copying_tick(&x, clock_mono_ms() + COPYING_TURN_MS);
-    assert_int_equal(seen.n, COPYING_AT_ONCE + 1);
+    replication_tick(&x, before_ms);
+    replication_tick(&x, before_ms + REPLICATION_TURN_MS - 1);
+    assert_int_equal(seen.n, REPLICATION_AT_ONCE);
+    replication_tick(&x, clock_mono_ms() + REPLICATION_TURN_MS);
+    assert_int_equal(seen.n, REPLICATION_AT_ONCE + 1);
     assert_string_equal(seen.node, "db");
     sched.ready = false;
-    copying_end(&x);
+    replication_end(&x);
     for (unsigned i = 0; i < seen.n; i++) {
         seen.ctx = seen.first_ctx[i];
         node_ends();
     }
     map_fini(&x.copies);
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 static void test_an_import_goes_where_all_its_services_may(void **state) {
@@ -401,13 +401,13 @@ static void test_a_tenant_that_keeps_a_sweep_away_moves_few_times(void **state) 
     q.app = "acme@shop";
     q.service = "web";
     q.node = "to";
-    sweeps_hold(&x, "to", "acme@slow-import");
-    sweeps_hold(&x, "to", q.app);
-    sweeps_release(&x, "to", q.app, true);
-    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++) api__service_move(&sched, NULL, &q.base);
-    assert_int_equal(seen.writes, SWEEPS_BEGUN_MAX);
+    snap_gc_hold(&x, "to", "acme@slow-import");
+    snap_gc_hold(&x, "to", q.app);
+    snap_gc_release(&x, "to", q.app, true);
+    for (int i = 0; i <= SNAP_GC_BEGUN_MAX; i++) api__service_move(&sched, NULL, &q.base);
+    assert_int_equal(seen.writes, SNAP_GC_BEGUN_MAX);
     assert_int_equal(seen.failure, -EBUSY);
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 enum { SNAPS = 32, TREES = SNAPS * SNAPS_PARTS_MAX };
@@ -436,7 +436,7 @@ static void add_snapshots(struct state *s, char *app) {
 }
 
 static void expect_sweep(const char *of, const char *not_of) {
-    sweeps_tick(&x);
+    snap_gc_tick(&x);
     const Orlop__NodeSweepRequest *q = seen.request;
     assert_in_range(protobuf_c_message_get_packed_size(&q->base), 0, BUS_FRAME_MAX);
     assert_true(q->n_stores == 1 && q->stores[0]->n_trees == TREES && q->n_busy == 1);
@@ -454,9 +454,9 @@ static void test_tenants_with_many_trees_keep_no_node_from_being_swept(void **st
     assert_int_equal(snaps__stale(&f->state, "n"), 0);
     expect_sweep("acme", "other");
     expect_sweep("other", "acme");
-    sweeps_tick(&x);
+    snap_gc_tick(&x);
     assert_true(seen.n == 2 && !map_len(&x.sweeps));
-    sweeps_fini(&x);
+    snap_gc_fini(&x);
 }
 
 int main(void) {

@@ -252,17 +252,17 @@ static void test_a_tenant_begins_few_while_a_sweep_is_due(void **state) {
     assert_int_equal(tenancy_set(f, acme, true).code, 0);
     assert_int_equal(tenancy_set(f, other, true).code, 0);
     s.state.tenants = f->state.tenants;
-    sweeps_hold(&x, "n", "acme@shop");
-    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++)
-        assert_int_equal(sweeps_admit(&x, "n", "acme@shop", NULL), 0);
-    sweeps_release(&x, "n", "acme@shop", true);
-    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++) {
-        assert_int_equal(sweeps_admit(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
-                         i < SWEEPS_BEGUN_MAX ? 0 : -EBUSY);
-        assert_int_equal(sweeps_admit(&x, "n", "shop", NULL), 0);
+    snap_gc_hold(&x, "n", "acme@shop");
+    for (int i = 0; i <= SNAP_GC_BEGUN_MAX; i++)
+        assert_int_equal(snap_gc_admit(&x, "n", "acme@shop", NULL), 0);
+    snap_gc_release(&x, "n", "acme@shop", true);
+    for (int i = 0; i <= SNAP_GC_BEGUN_MAX; i++) {
+        assert_int_equal(snap_gc_admit(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
+                         i < SNAP_GC_BEGUN_MAX ? 0 : -EBUSY);
+        assert_int_equal(snap_gc_admit(&x, "n", "shop", NULL), 0);
     }
-    assert_int_equal(sweeps_admit(&x, "n", "other@shop", NULL), 0);
-    sweeps_fini(&x);
+    assert_int_equal(snap_gc_admit(&x, "n", "other@shop", NULL), 0);
+    snap_gc_fini(&x);
 }
 
 static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
@@ -339,7 +339,7 @@ static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) 
     s.volume.size_bytes = 16 << 20;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     (void) tenancy_run_task(f, "shop", 1);
-    assert_int_equal(stay_remember(&f->state, "shop_data", "node", 64 << 20), 0);
+    assert_int_equal(locality_remember(&f->state, "shop_data", "node", 64 << 20), 0);
     assert_int_equal(add(f, (struct order){"", .hour = 1, .manifest = &s.app}).code, 0);
     arena_init(&a, 1 << 20);
     (void) !rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &err);
@@ -386,7 +386,7 @@ static uint64_t begin_rollback(struct fixture *f, uint64_t size_bytes) {
     s.volume.name = "acme@shop_data";
     s.volume.size_bytes = size_bytes;
     s.volume.external = !size_bytes;
-    assert_int_equal(stay_remember(&f->state, s.volume.name, "node", 16 << 20), 0);
+    assert_int_equal(locality_remember(&f->state, s.volume.name, "node", 16 << 20), 0);
     assert_int_equal(add(f, (struct order){"acme", .hour = 1, .manifest = &s.app}).code, 0);
     arena_init(&a, 1 << 20);
     assert_int_equal(rollback_plan(&a, &f->state, snaps_find(&f->state, "acme@s1"), &r, NULL), 0);
@@ -505,9 +505,9 @@ static void test_a_plan_ends_as_soon_as_it_is_too_large(void **state) {
     assert_int_equal(add(f, (struct order){"", .hour = 1}).code, 0);
     for (uint32_t slot = 1; slot <= REPLICAS; slot++) tenancy_run_task(f, "shop", slot);
 
-    assert_int_equal(choice_make(&c, state_app(&f->state, "shop"), NULL, 0, 0, &why), -E2BIG);
+    assert_int_equal(selection_make(&c, state_app(&f->state, "shop"), NULL, 0, 0, &why), -E2BIG);
     assert_true(((Orlop__CaptureRequest *) map_get(&c.nodes, "node"))->n_places < REPLICAS);
-    choice_fini(&c);
+    selection_fini(&c);
     arena_init(&a, 1 << 28);
     assert_int_equal(rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &why), -E2BIG);
     arena_fini(&a);

@@ -95,10 +95,10 @@ void bus_end(struct bus_stream *s) {
 bool roles_speaks_for(const struct bus_peer *p, const char *node) {
     return p && node;
 }
-bool needs_image(const struct sched *s, const char *node, const char *digest) {
+bool image_authz_node(const struct sched *s, const char *node, const char *digest) {
     return s && node && digest;
 }
-bool needs_task_has(const struct task *t, const char *digest) {
+bool image_authz_task_uses(const struct task *t, const char *digest) {
     return t && digest;
 }
 struct node *state_node(const struct state *s, const char *name) {
@@ -129,7 +129,7 @@ static struct bus_stream *want(void) {
     struct bus_stream *s = open_stream(&f.conns[ASKER], ORLOP__IMAGES_METHOD__IMAGE_SOURCE);
     m.digest = digest;
     m.node = names[ASKER];
-    spread_request(&f.sched, s, &m.base);
+    distribute_request(&f.sched, s, &m.base);
     settle();
     return s;
 }
@@ -159,7 +159,7 @@ static int setup(void **state) {
 
 static int teardown(void **state) {
     (void) state;
-    spread_close(&f.cluster);
+    distribute_close(&f.cluster);
     settle();
     map_fini(&f.sched.state.nodes);
     map_fini(&f.sched.state.tasks);

@@ -71,8 +71,8 @@ static void test_contents_are_kept_and_filled_in_by_name(void **state) {
 
     uint8_t *bytes;
     size_t len;
-    assert_int_equal(snapshot_encode(&s, &bytes, &len), 0);
-    assert_int_equal(snapshot_decode(&restored, bytes, len, &err), 0);
+    assert_int_equal(state_encode(&s, &bytes, &len), 0);
+    assert_int_equal(state_decode(&restored, bytes, len, &err), 0);
     free(bytes);
 
     Orlop__Content use = ORLOP__CONTENT__INIT, *uses[] = {&use};
@@ -80,13 +80,13 @@ static void test_contents_are_kept_and_filled_in_by_name(void **state) {
     use.external = name;
     app.secrets = uses;
     app.n_secrets = 1;
-    assert_int_equal(contents_fill(&restored, &a, &app, &err), 0);
+    assert_int_equal(secret_store_fill(&restored, &a, &app, &err), 0);
     assert_int_equal(app.secrets[0]->data.len, sizeof text - 1);
     assert_memory_equal(app.secrets[0]->data.data, text, sizeof text - 1);
     assert_int_equal(use.data.len, 0);
     app.configs = uses; /* a secret is no config */
     app.n_configs = 1;
-    assert_int_equal(contents_fill(&restored, &a, &app, &err), -ENOENT);
+    assert_int_equal(secret_store_fill(&restored, &a, &app, &err), -ENOENT);
 
     Orlop__ContentRemoveRequest gone = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
     gone.name = name;
@@ -298,8 +298,8 @@ static void test_a_new_login_is_no_new_revision(void **state) {
 
     write_app(&s, &r, 4); /* as a rollback has it: without one */
     assert_string_equal(a->logins.v[0]->identity_token, "second");
-    assert_int_equal(snapshot_encode(&s, &data, &len), 0);
-    if (snapshot_decode(&copy, data, len, &err) < 0) fail_msg("%s", err.text);
+    assert_int_equal(state_encode(&s, &data, &len), 0);
+    if (state_decode(&copy, data, len, &err) < 0) fail_msg("%s", err.text);
     assert_string_equal(state_app(&copy, "shop")->logins.v[0]->identity_token, "second");
     mem_free(data);
     state_fini(&copy);
@@ -308,21 +308,21 @@ static void test_a_new_login_is_no_new_revision(void **state) {
 
 static void test_the_newest_logins_are_kept(void **state) {
     (void) state;
-    struct logins l = {0};
+    struct credentials l = {0};
     Orlop__RegistryLogin one = ORLOP__REGISTRY_LOGIN__INIT, *list = &one;
     char name[32];
     one.registry = name;
     for (int i = 0; i < CHECK_LOGINS_MAX + 3; i++) {
         snprintf(name, sizeof name, "reg%d", i);
-        struct logins merged;
-        assert_int_equal(logins_merge(&l, &list, 1, &merged, NULL), 0);
-        logins_take(&l, &merged);
+        struct credentials merged;
+        assert_int_equal(credentials_merge(&l, &list, 1, &merged, NULL), 0);
+        credentials_take(&l, &merged);
     }
     assert_int_equal(l.n, CHECK_LOGINS_MAX);
     assert_string_equal(l.v[0]->registry, "reg3");
-    assert_ptr_equal(logins_find(l.v, l.n, name), l.v[l.n - 1]);
-    assert_null(logins_find(l.v, l.n, "reg2"));
-    logins_fini(&l);
+    assert_ptr_equal(credentials_find(l.v, l.n, name), l.v[l.n - 1]);
+    assert_null(credentials_find(l.v, l.n, "reg2"));
+    credentials_fini(&l);
 }
 
 static const char *digest_of(const struct state *s, const char *name) {
@@ -359,8 +359,8 @@ static void test_names_of_images_are_bounded_and_outlive_a_start(void **state) {
     assert_int_equal(images_take(&s, &m, &err), 0);
     m.digest = "sha256:1";
     assert_int_equal(images_take(&s, &m, &err), -EINVAL);
-    assert_int_equal(snapshot_encode(&s, &data, &len), 0);
-    if (snapshot_decode(&copy, data, len, &err) < 0) fail_msg("%s", err.text);
+    assert_int_equal(state_encode(&s, &data, &len), 0);
+    if (state_decode(&copy, data, len, &err) < 0) fail_msg("%s", err.text);
     assert_string_equal(digest_of(&copy, "docker.io/library/app:0"), two);
     assert_string_equal(digest_of(&copy, "docker.io/library/app:1"), "never heard of");
     assert_string_equal(digest_of(&copy, "docker.io/library/app:2"), one);

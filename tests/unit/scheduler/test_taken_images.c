@@ -69,7 +69,7 @@ static bool says_untagged(struct bus_stream *s, uint32_t method) {
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = names;
     m.n_untagged = array_len(names);
-    if (method == ORLOP__METHOD__IMAGE_PRUNE) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__IMAGE_PRUNE) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_PRUNE;
 }
 
@@ -130,7 +130,7 @@ static bool says_config(struct bus_stream *s, uint32_t method) {
     m.digest = two.taken.digest;
     m.config_json = said_config;
     m.manifest = (ProtobufCBinaryData){strlen(said_manifest), (uint8_t *) said_manifest};
-    if (method == ORLOP__METHOD__IMAGE_INSPECT) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__IMAGE_INSPECT) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_INSPECT;
 }
 
@@ -170,7 +170,7 @@ static bool says_saved(struct bus_stream *s, uint32_t method) {
     m.os = has_named ? "fetched and named" : "fetched";
     if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP) has_fetched = true;
     if (method == ORLOP__METHOD__IMAGE_NAME) has_named = has_fetched;
-    if (has_fetched) bus_answer_pb(s, &m.base);
+    if (has_fetched) bus_respond_pb(s, &m.base);
     return has_fetched;
 }
 
@@ -238,7 +238,7 @@ static void test_taken_node_has_one_place_for_an_image(void **state) {
         assert_int_equal(bus_request_pb(client_conn(c), ORLOP__IMAGES_METHOD__IMAGE_SOURCE, &m.base,
                                         &ops, i ? &second : &first, &s),
                          0);
-    while (!second) client_turn(c);
+    while (!second) client_run_once(c);
     assert_int_equal(second, -EAGAIN);
     client_close(c);
 }
@@ -256,7 +256,7 @@ static bool says_imported_often(struct bus_stream *s, uint32_t method) {
         for (int i = 0; i < N; i++)
             snprintf(names[i] = texts[i], sizeof *texts, "a%d:%d", i, round);
         if (round)
-            bus_answer_pb(s, &m.base);
+            bus_respond_pb(s, &m.base);
         else
             (void) !bus_send_pb(s, &m.base);
     }
@@ -293,7 +293,7 @@ static bool says_imported_as_a_digest(struct bus_stream *s, uint32_t method) {
     m.digest = evil;
     m.names = (char *[]){good};
     m.n_names = 1;
-    if (method == ORLOP__METHOD__IMAGE_IMPORT) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__IMAGE_IMPORT) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_IMPORT;
 }
 
@@ -333,7 +333,7 @@ static bool lists_good(struct bus_stream *s, uint32_t method, char *label, int64
     one.created_unix_ms = created_ms;
     m.images = all;
     m.n_images = 1;
-    if (method == ORLOP__METHOD__IMAGE_LIST) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__IMAGE_LIST) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_LIST;
 }
 

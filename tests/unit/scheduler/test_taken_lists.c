@@ -38,7 +38,7 @@ static bool says_usage(struct bus_stream *s, uint32_t method) {
     usage.task = "1.2.3";
     m.tasks = all;
     m.n_tasks = 1;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__TASK_USAGE;
 }
 
@@ -82,7 +82,7 @@ static bool says_long_path(struct bus_stream *s, uint32_t method) {
     v.path = memset(path, 'x', sizeof path - 1);
     m.volumes = all;
     m.n_volumes = 1;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -93,7 +93,7 @@ static bool says_unnamed_volume(struct bus_stream *s, uint32_t method) {
     v.unnamed = true;
     m.volumes = all;
     m.n_volumes = method == ORLOP__METHOD__VOLUME_LIST;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -135,7 +135,7 @@ static bool says_much_at_first(struct bus_stream *s, uint32_t method) {
     Orlop__ImageUsageAnswer m = ORLOP__IMAGE_USAGE_ANSWER__INIT;
     if (stays-- > 0) return says_much_and_stays(s, method);
     m.bytes = 1;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -181,7 +181,7 @@ static bool says_history(struct bus_stream *s, uint32_t method) {
     m.step_ms = said_step_ms;
     m.series = all;
     m.n_series = SERIES_MAX;
-    if (method == ORLOP__METHOD__USAGE_HISTORY) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__USAGE_HISTORY) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__USAGE_HISTORY;
 }
 
@@ -217,7 +217,7 @@ static bool says_escape(struct bus_stream *s, uint32_t method) {
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = m.deleted = names;
     m.n_untagged = m.n_deleted = method == ORLOP__METHOD__IMAGE_REMOVE;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -284,7 +284,7 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
     for (flood.open = 0; flood.open < 32; flood.open++)
         assert_int_equal(
             bus_request(client_conn(c), ORLOP__METHOD__VOLUME_LIST, NULL, 0, &ops, &heard, &s), 0);
-    while (flood.open == 32) client_turn(c);
+    while (flood.open == 32) client_run_once(c);
     assert_int_equal(flood.refused.code, -EAGAIN);
     assert_non_null(strstr(flood.refused.text, "list requests"));
     client_close(c);
@@ -299,7 +299,7 @@ static bool says_no_usage(struct bus_stream *s, uint32_t method) {
 static void ask_too_much_as_viewer(struct members *w, struct fake_node *own) {
     static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed},
                                        nobody = {0};
-    static char text[API_ONLOOKER_BYTES + 1];
+    static char text[API_VIEWER_BYTES + 1];
     static int heard;
     struct who eve = members_join(w, "viewer", "eve");
     struct client *c = members_dial(&eve);
@@ -313,7 +313,7 @@ static void ask_too_much_as_viewer(struct members *w, struct fake_node *own) {
                                  &orlop__empty__descriptor, &answer, &err),
                      -EBADMSG);
     own->says = says_no_usage;
-    for (int i = 0; i < ROUTE_ONLOOKERS_SLOW; i++) {
+    for (int i = 0; i < FANOUT_VIEWER_SLOW; i++) {
         assert_int_equal(
             bus_request(client_conn(c), ORLOP__METHOD__IMAGE_USAGE, NULL, 0, &nobody, NULL, &s), 0);
         bus_cancel(s);
@@ -325,7 +325,7 @@ static void ask_too_much_as_viewer(struct members *w, struct fake_node *own) {
     own->says = says_nothing_is_there; /* it has heard those before */
     assert_int_equal(
         bus_request(client_conn(c), ORLOP__METHOD__IMAGE_USAGE, NULL, 0, &ops, &heard, &s), 0);
-    for (flood = (struct flood){.open = 1}; flood.open;) client_turn(c);
+    for (flood = (struct flood){.open = 1}; flood.open;) client_run_once(c);
     assert_int_equal(flood.refused.code, -EAGAIN);
     members_must(w, ORLOP__METHOD__IMAGE_USAGE, &list.base, &orlop__empty__descriptor, &answer);
     client_close(c);
@@ -412,10 +412,10 @@ static void test_a_viewer_takes_no_place_of_a_tenant(void **state) {
         uint32_t method;
         const ProtobufCMessage *q;
         size_t share;
-    } kinds[] = {{ORLOP__METHOD__VOLUME_LIST, &none.base, ROUTE_LISTS_OF_ONE},
+    } kinds[] = {{ORLOP__METHOD__VOLUME_LIST, &none.base, FANOUT_TENANT_LISTS},
                  {ORLOP__METHOD__USAGE_HISTORY, &none.base, shares_one(GATHERINGS_MAX)},
                  {ORLOP__METHOD__EVENTS, &events.base, shares_one(API_EVENTS_MAX)},
-                 {ORLOP__METHOD__TASK_INSPECT, &held.base, shares_one(API_HELD_MAX)}};
+                 {ORLOP__METHOD__TASK_INSPECT, &held.base, shares_one(API_WATCHES_MAX)}};
     struct bus_stream *s;
     const void *answer;
     struct err err;
@@ -452,7 +452,7 @@ static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
     usage.task = said_task;
     m.tasks = all;
     m.n_tasks = 1;
-    if (method == ORLOP__METHOD__TASK_USAGE) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__TASK_USAGE) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__TASK_USAGE;
 }
 
@@ -560,7 +560,7 @@ static bool many_names(struct bus_stream *s, uint32_t method, char *digest) {
     one.n_names = N;
     m.images = all;
     m.n_images = method == ORLOP__METHOD__IMAGE_LIST;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -604,7 +604,7 @@ static bool labelled_image(struct bus_stream *s, char *digest, size_t bytes) {
     one.n_labels = 1;
     m.images = all;
     m.n_images = 1;
-    bus_answer_pb(s, &m.base);
+    bus_respond_pb(s, &m.base);
     return true;
 }
 
@@ -646,14 +646,14 @@ static bool says_any_word(struct bus_stream *s, uint32_t method) {
     of_volumes.volumes = volumes;
     of_images.images = images;
     of_volumes.n_volumes = of_images.n_images = array_len(words);
-    bus_answer_pb(s, method == ORLOP__METHOD__IMAGE_LIST ? &of_images.base : &of_volumes.base);
+    bus_respond_pb(s, method == ORLOP__METHOD__IMAGE_LIST ? &of_images.base : &of_volumes.base);
     return true;
 }
 
 static bool says_empty_list(struct bus_stream *s, uint32_t method) {
     static const Orlop__Empty none = ORLOP__EMPTY__INIT;
     (void) method;
-    bus_answer_pb(s, &none.base);
+    bus_respond_pb(s, &none.base);
     return true;
 }
 

@@ -138,7 +138,7 @@ static int follow_to_its_end(struct members *w, char *task) {
     assert_int_equal(
         bus_request_pb(client_conn(w->root), ORLOP__METHOD__FOR_TASK, &q.base, &ops, &heard, &s),
         0);
-    while (!heard) client_turn(w->root);
+    while (!heard) client_run_once(w->root);
     assert_int_equal(heard, 1);
     client_request_id(w->root, &id);
     rm.request = &id;
@@ -254,7 +254,7 @@ static void test_a_tenants_socket_takes_nothing_of_the_others(void **state) {
             assert_int_equal(
                 bus_request_pb(client_conn(c), ORLOP__METHOD__FOR_TASK, &q.base, &ops, &heard, &s),
                 0);
-        while (flood.open) client_turn(c);
+        while (flood.open) client_run_once(c);
     }
     assert_non_null(strstr(flood.refused.text, "tenant acme exceeded its rate limit"));
     client_close(his);
@@ -311,7 +311,7 @@ static void test_a_viewers_request_counts_before_it_is_decoded(void **state) {
         code = 0;
         assert_int_equal(
             bus_request(client_conn(c), ORLOP__METHOD__TASK_LIST, "\xff", 1, &ops, &code, &s), 0);
-        while (!code) client_turn(c);
+        while (!code) client_run_once(c);
     }
     assert_int_equal(code, -EAGAIN);
     client_close(c);
@@ -348,7 +348,7 @@ static void leave_unread(struct members *w, char *tenant, size_t len, int *code)
                                     tenant ? &q.base : &login.base, &ops, code, &s),
                      0);
     for (size_t i = 0; i < array_len(sizes); i++) {
-        while (!*code && !bus_may_send(s, sizes[i])) client_turn(w->root);
+        while (!*code && !bus_may_send(s, sizes[i])) client_run_once(w->root);
         assert_int_equal(*code, 0);
         assert_int_equal(bus_send(s, input, sizes[i]), 0);
     }

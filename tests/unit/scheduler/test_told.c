@@ -66,9 +66,9 @@ static void test_a_node_that_is_told_enough_gets_no_more(void **unused) {
     struct node n = {.name = "n1", .told_bytes = 2 * LIMIT_NODE_TASKS_BYTES - def.task_bytes};
     struct err why = {0};
     web.name = "web";
-    assert_int_equal(rule_hears(&n, &def, &why), 0);
+    assert_int_equal(rule_spec_fits(&n, &def, &why), 0);
     n.told_bytes++;
-    assert_int_equal(rule_hears(&n, &def, &why), -ENOSPC);
+    assert_int_equal(rule_spec_fits(&n, &def, &why), -ENOSPC);
     assert_string_equal(why.text,
                         "web needs 1024 KiB for its definition, secrets and configs; node n1 "
                         "allows 40 MiB, and 39 are in use");
@@ -140,8 +140,8 @@ static int up_with(struct large *l, Orlop__RegistryLogin *login, bool obeys) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, 0);
     tenant_full(r.tenant, l->app.name, app);
     for (int quiet = 0; quiet < 2;) {
-        int planned = foresee_plan(&state, app, state.now_ms + DEFAULT_MONITOR_MS, &apps, NULL);
-        int said = obeys ? foresee_report(&state, app, state.now_ms) : 0;
+        int planned = predict_plan(&state, app, state.now_ms + DEFAULT_MONITOR_MS, &apps, NULL);
+        int said = obeys ? predict_report(&state, app, state.now_ms) : 0;
         assert_true(planned >= 0 && said >= 0);
         quiet = planned || said ? 0 : quiet + 1;
     }

@@ -57,19 +57,19 @@ static void test_a_viewer_asks_at_no_tenants_cost(void **state) {
 
 static void test_requests_wait_when_their_time_is_used(void **state) {
     struct scope acme = {.tenant = "acme", .own = true}, globex = {.tenant = "globex", .own = true};
-    struct times_work w;
+    struct cpu_budget_work w;
     struct err why = {0};
     start(*state, 2);
-    times_take(&sched, "acme@shop", TIMES_PLANS, HOUR_NS); /* it can still say `down` */
-    assert_int_equal(requests_begin(&sched, &acme, &w, &why), 0);
+    cpu_budget_charge(&sched, "acme@shop", CPU_BUDGET_PLANS, HOUR_NS); /* it can still say `down` */
+    assert_int_equal(request_limit_begin(&sched, &acme, &w, &why), 0);
     w.began_ns -= HOUR_NS;
-    times_end(&sched, &w, TIMES_REQUESTS);
-    assert_int_equal(requests_begin(&sched, &acme, &w, &why), -EAGAIN);
+    cpu_budget_end(&sched, &w, CPU_BUDGET_REQUESTS);
+    assert_int_equal(request_limit_begin(&sched, &acme, &w, &why), -EAGAIN);
     assert_non_null(strstr(why.text, "tenant acme exceeded their share of scheduler CPU time"));
     assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "scheduler CPU time"));
-    assert_int_equal(requests_begin(&sched, &globex, &w, NULL), 0);
+    assert_int_equal(request_limit_begin(&sched, &globex, &w, NULL), 0);
     acme.own = false; /* an administrator acts for it */
-    assert_int_equal(requests_begin(&sched, &acme, &w, NULL), 0);
+    assert_int_equal(request_limit_begin(&sched, &acme, &w, NULL), 0);
 }
 
 static void test_a_large_request_counts_for_more(void **state) {
@@ -78,23 +78,25 @@ static void test_a_large_request_counts_for_more(void **state) {
     start(*state, 2);
     t.requests = 1; /* it gets through at all, and takes all that was saved */
     assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
-    assert_int_equal(requests_admit(&sched, &q, false, NULL), 0);
-    assert_int_equal(requests_admit(&sched, &q, false, NULL), -EAGAIN);
+    assert_int_equal(request_limit_admit(&sched, &q, false, NULL), 0);
+    assert_int_equal(request_limit_admit(&sched, &q, false, NULL), -EAGAIN);
 }
 
 static void test_tenants_together_leave_time(void **state) {
     start(*state, 2);
-    times_take(&sched, "acme@", TIMES_PLANS, HOUR_NS);
-    assert_in_range(times_wait_ms(&sched, "acme@", TIMES_PLANS), 7 * HOUR_MS, 8 * HOUR_MS);
-    times_take(&sched, "globex@", TIMES_PLANS, 1);
+    cpu_budget_charge(&sched, "acme@", CPU_BUDGET_PLANS, HOUR_NS);
+    assert_in_range(cpu_budget_wait_ms(&sched, "acme@", CPU_BUDGET_PLANS), 7 * HOUR_MS,
+                    8 * HOUR_MS);
+    cpu_budget_charge(&sched, "globex@", CPU_BUDGET_PLANS, 1);
     for (char name[] = "a"; *name < 'e'; ++*name) { /* six tenants: 32 parts */
         Orlop__Tenant t = tenancy_tenant(name);
         char of[] = {*name, '@', 0};
         assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
-        times_take(&sched, of, TIMES_PLANS, 1);
+        cpu_budget_charge(&sched, of, CPU_BUDGET_PLANS, 1);
     }
-    times_take(&sched, "globex@", TIMES_PLANS, HOUR_NS);
-    assert_in_range(times_wait_ms(&sched, "globex@", TIMES_PLANS), 31 * HOUR_MS, 32 * HOUR_MS);
+    cpu_budget_charge(&sched, "globex@", CPU_BUDGET_PLANS, HOUR_NS);
+    assert_in_range(cpu_budget_wait_ms(&sched, "globex@", CPU_BUDGET_PLANS), 31 * HOUR_MS,
+                    32 * HOUR_MS);
 }
 
 static void test_applying_counts_for_whose_app_it_is(void **state) {
@@ -133,7 +135,7 @@ static void count_turn(struct sched_waiter *w) {
 
 static void long_turn(struct sched_waiter *w) {
     count_turn(w);
-    times_take(&sched, w->app, TIMES_WAITERS, HOUR_NS);
+    cpu_budget_charge(&sched, w->app, CPU_BUDGET_WAITERS, HOUR_NS);
 }
 
 static void test_waiters_are_put_off_and_come_first_then(void **state) {
@@ -143,17 +145,17 @@ static void test_waiters_are_put_off_and_come_first_then(void **state) {
                           {.waiter = {.turn = count_turn}}};
     start(*state, 2);
     for (size_t i = 0; i < array_len(w); i++) sched_add_waiter(&sched, &w[i].waiter);
-    turns_look(&sched);
-    turns_look_at(&sched, &w[1].waiter);
+    fairness_run_waiters(&sched);
+    fairness_run_waiter(&sched, &w[1].waiter);
     assert_int_equal(w[1].turns, 0);
     assert_true(w[0].turns == 1 && w[2].turns == 1 && w[3].turns == 1);
     assert_in_range(sched.look_ms - sched_now_ms(&sched), 7 * HOUR_MS, 9 * HOUR_MS);
     assert_non_null(map_get(&sched.tenants_times, "globex")); /* each turn is measured */
-    times_fini(&sched);                                       /* the time has passed */
-    turns_look(&sched);
+    cpu_budget_fini(&sched);                                  /* the time has passed */
+    fairness_run_waiters(&sched);
     assert_true(w[0].turns == 1 && w[1].turns == 1);
     sched.ready = false; /* all are to ask the next leader */
-    turns_look(&sched);
+    fairness_run_waiters(&sched);
     assert_true(w[0].turns == 2 && w[1].turns == 2);
     assert_true(sched.look_ms == INT64_MAX);
 }
@@ -182,7 +184,7 @@ static size_t planned_for(const char *app) {
     size_t n = 0;
     sched_plan_all(&sched);
     plan_init(p, &sched.state, sched_now_ms(&sched), UINT64_MAX);
-    turns_plan(&sched, p);
+    fairness_plan(&sched, p);
     for (size_t i = 0; i < p->n; i++)
         n += p->entries[i]->what_case == ORLOP__ENTRY__WHAT_TASK_CREATE &&
              str_eq(p->entries[i]->task_create->app, app);
@@ -201,7 +203,7 @@ static void test_plans_are_put_off(void **state) {
     start(*state, 2);
     assert_int_equal(planned_for("acme@shop"), 2);
     assert_non_null(map_get(&sched.tenants_times, "acme"));
-    times_take(&sched, "acme@", TIMES_PLANS, HOUR_NS);
+    cpu_budget_charge(&sched, "acme@", CPU_BUDGET_PLANS, HOUR_NS);
     assert_int_equal(planned_for("acme@shop"), 0);
     assert_int_equal(planned_for("shop"), 2);
     assert_in_range(sched__work_of(&sched, "acme@shop")->wake_ms - sched_now_ms(&sched),
@@ -260,7 +262,7 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
     assert_non_null(strstr(events_limit(sched.events, "cron@", 0), "its jobs cannot run"));
     *taken = before;
 
-    times_take(&sched, "cron@", TIMES_REQUESTS, HOUR_NS);
+    cpu_budget_charge(&sched, "cron@", CPU_BUDGET_REQUESTS, HOUR_NS);
     assert_int_equal(runs_for("cron@jobs"), 0);
     assert_int_equal(runs_for("jobs"), QUOTA_PERIODIC_MAX);
 }
@@ -306,7 +308,7 @@ static void test_warnings_count_for_who_has_asked(void **state) {
     api__write_app(&sched, client, &r, warn_for_an_hour);
     seen.applied(seen.ctx, 0, sched.state.applied_idx);
     close_client();
-    assert_true(times_wait_ms(&sched, "acme@", TIMES_REQUESTS) > HOUR_MS);
+    assert_true(cpu_budget_wait_ms(&sched, "acme@", CPU_BUDGET_REQUESTS) > HOUR_MS);
 }
 
 int main(void) {

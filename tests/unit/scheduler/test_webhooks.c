@@ -41,8 +41,8 @@ static void test_they_are_few_from_rules_7_on_and_in_the_snapshot(void **state) 
         snprintf(name, sizeof name, "w%d", i);
         assert_int_equal(apply__webhook_add(&s, &add, &why), i < WEBHOOKS_MAX ? 0 : -ENOSPC);
     }
-    assert_int_equal(snapshot_encode(&s, &bytes, &len), 0);
-    assert_int_equal(snapshot_decode(&restored, bytes, len, &why), 0);
+    assert_int_equal(state_encode(&s, &bytes, &len), 0);
+    assert_int_equal(state_decode(&restored, bytes, len, &why), 0);
     assert_int_equal(map_len(&restored.webhooks), WEBHOOKS_MAX);
     assert_memory_equal(webhooks_find(&restored, "w3")->secret.data, m.secret.data, m.secret.len);
     mem_free(bytes);
@@ -82,8 +82,8 @@ static void test_a_letter_is_json_and_signed(void **state) {
     e.text = "a\"\\\n\xc3";
     e.exited = true;
     e.exit_code = 3;
-    auto_free struct letter *l = letter_new(&e, "msg_1");
-    assert_true(letter_post(l, &m, 1700000000, &post));
+    auto_free struct webhook_payload *l = payload_new(&e, "msg_1");
+    assert_true(payload_post(l, &m, 1700000000, &post));
     assert_string_equal(
         post.body,
         "{\"type\":\"task.failed\",\"timestamp\":\"2023-11-14T22:13:20.007Z\",\"data\":{"
@@ -96,16 +96,16 @@ static void test_a_letter_is_json_and_signed(void **state) {
 static void test_pauses_grow_and_end(void **state) {
     struct webhook_result r = {.status = 503};
     (void) state;
-    assert_int_equal(letter_pause_ms(1, &r), 1000);
-    for (unsigned i = 2; i < LETTER_TRIES; i++)
-        assert_true(letter_pause_ms(i, &r) > letter_pause_ms(i - 1, &r));
-    assert_int_equal(letter_pause_ms(LETTER_TRIES, &r), -1);
+    assert_int_equal(payload_pause_ms(1, &r), 1000);
+    for (unsigned i = 2; i < PAYLOAD_TRIES; i++)
+        assert_true(payload_pause_ms(i, &r) > payload_pause_ms(i - 1, &r));
+    assert_int_equal(payload_pause_ms(PAYLOAD_TRIES, &r), -1);
     r.retry_after_s = 120;
-    assert_int_equal(letter_pause_ms(1, &r), 120000);
+    assert_int_equal(payload_pause_ms(1, &r), 120000);
     r.retry_after_s = INT64_MAX;
-    assert_int_equal(letter_pause_ms(1, &r), LETTER_PAUSE_MAX_MS);
+    assert_int_equal(payload_pause_ms(1, &r), PAYLOAD_PAUSE_MAX_MS);
     r.status = 410;
-    assert_int_equal(letter_pause_ms(1, &r), -1);
+    assert_int_equal(payload_pause_ms(1, &r), -1);
 }
 
 /* It is closed before its loop has a turn: nothing is sent. */
@@ -116,13 +116,13 @@ static void test_the_queue_is_bounded(void **state) {
     uv_loop_t loop;
     (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
-    struct courier *c = courier_new(&loop, &m);
-    for (int i = 0; i < COURIER_QUEUE_MAX + 5; i++) courier_add(c, letter_new(&e, "msg_1"));
-    courier_tell(c, &info);
-    courier_close(c);
+    struct delivery_queue *c = delivery_new(&loop, &m);
+    for (int i = 0; i < DELIVERY_QUEUE_MAX + 5; i++) delivery_add(c, payload_new(&e, "msg_1"));
+    delivery_stats(c, &info);
+    delivery_close(c);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
-    assert_int_equal(info.waiting, COURIER_QUEUE_MAX);
+    assert_int_equal(info.waiting, DELIVERY_QUEUE_MAX);
     assert_int_equal(info.dropped, 5);
 }
 
@@ -132,14 +132,14 @@ static void test_tenants_push_out_no_event_of_the_cluster(void **state) {
     uv_loop_t loop;
     (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
-    struct courier *c = courier_new(&loop, &m);
-    struct letter *tried = letter_new(&e, "msg_1");
-    courier_add(c, tried);
-    courier_add(c, letter_new(&e, "down"));
+    struct delivery_queue *c = delivery_new(&loop, &m);
+    struct webhook_payload *tried = payload_new(&e, "msg_1");
+    delivery_add(c, tried);
+    delivery_add(c, payload_new(&e, "down"));
     e.app = "acme@shop";
-    for (int i = 0; i < COURIER_QUEUE_MAX; i++) courier_add(c, letter_new(&e, "msg_2"));
-    assert_string_equal(list_entry(tried->link.next, struct letter, link)->id, "down");
-    courier_close(c);
+    for (int i = 0; i < DELIVERY_QUEUE_MAX; i++) delivery_add(c, payload_new(&e, "msg_2"));
+    assert_string_equal(list_entry(tried->link.next, struct webhook_payload, link)->id, "down");
+    delivery_close(c);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
 }

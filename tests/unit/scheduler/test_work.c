@@ -191,7 +191,7 @@ static void test_a_clone_does_not_hold_each_mount_against_each_volume(void **sta
     q.name = "copy";
     arena_init(&a, 64 << 20);
     compared = 0;
-    assert_int_equal(clone_foresee(&a, &f->state, &q, NULL), 0);
+    assert_int_equal(clone_precheck(&a, &f->state, &q, NULL), 0);
     assert_in_range(compared, 0, 2 * SERVICES * MOUNTS * MOUNTS); /* its own, in clone_app */
     arena_fini(&a);
 }
@@ -297,7 +297,7 @@ static void test_a_dry_run_does_not_hold_each_service_against_each(void **state)
     struct fixture *f = *state;
     up_chain(f);
     compared = 0;
-    assert_int_equal(foresee_report(&f->state, "acme@shop", f->state.now_ms), 0);
+    assert_int_equal(predict_report(&f->state, "acme@shop", f->state.now_ms), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
 }
 
@@ -366,7 +366,7 @@ static size_t plan_many(struct fixture *f) {
     assert_string_equal(tenancy_up(f, &other).text, "");
     for (uint32_t slot = 1; slot <= CHAIN; slot++) tenancy_run_task(f, "shop", slot);
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
-    assert_int_equal(foresee_plan(&f->state, "acme@shop", f->state.now_ms, &apps, NULL), 1);
+    assert_int_equal(predict_plan(&f->state, "acme@shop", f->state.now_ms, &apps, NULL), 1);
     plan_init(&p, &f->state, f->state.now_ms, 0);
     compared = ranked = 0;
     assert_int_equal(plan_app(&p, state_app(&f->state, "acme@shop")), 0);
@@ -528,10 +528,10 @@ static void test_a_snapshot_does_not_go_through_its_services_for_each_mount(void
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
     const struct app *a = state_app(&f->state, "acme@shop");
     compared = 0;
-    assert_int_equal(choice_make(&c, a, names, array_len(names), 0, NULL), 0);
+    assert_int_equal(selection_make(&c, a, names, array_len(names), 0, NULL), 0);
     assert_in_range(compared, 0, CHAIN * CHAIN); /* their list is made once */
     assert_int_equal(c.snap.n_left_out, 0);
-    choice_fini(&c);
+    selection_fini(&c);
 }
 
 static void test_services_without_copies_are_not_looked_for_each_second(void **state) {
@@ -553,7 +553,7 @@ static void test_services_without_copies_are_not_looked_for_each_second(void **s
     assert_int_equal(snaps__set(&f->state, &m), 0);
     s.state.snaps = f->state.snaps;
     compared = 0;
-    copying_tick(&(struct snapshots){.sched = &s}, 0);
+    replication_tick(&(struct snapshots){.sched = &s}, 0);
     assert_in_range(compared, 0, CHAIN);
 }
 
@@ -605,9 +605,9 @@ static void test_no_task_is_held_against_each_length_of_an_id(void **state) {
         ids[i][13 + i] = '\0';
     }
     assert_int_equal(names_init(&names, said, array_len(said)), 0);
-    assert_true(names_mean(&f->state, "acme@", &names, meant));
+    assert_true(names_match(&f->state, "acme@", &names, meant));
     looked_up = 0;
-    assert_false(names_mean(&f->state, "acme@", &names, other));
+    assert_false(names_match(&f->state, "acme@", &names, other));
     assert_in_range(looked_up, 0, 10);
     names_fini(&names);
 }
@@ -656,10 +656,10 @@ static void test_a_swap_does_not_hold_each_mount_against_each_fill(void **state)
     w.fills = fills;
     w.n_fills = CHAIN;
     compared = 0;
-    assert_int_equal(swaps_may_go_on(&f->state, &w, 0, NULL), 0);
+    assert_int_equal(swaps_may_advance(&f->state, &w, 0, NULL), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
     place.volume = "acme@v7";
-    assert_int_equal(swaps_may_go_on(&f->state, &w, 0, NULL), -EAGAIN);
+    assert_int_equal(swaps_may_advance(&f->state, &w, 0, NULL), -EAGAIN);
 }
 
 static void add_nodes(struct fixture *f, size_t count) {
@@ -685,7 +685,7 @@ static void test_a_move_does_not_hold_each_service_against_each(void **state) {
         services[i].n_mounts = i % 2 == 0;
     }
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
-    assert_int_equal(stay_remember(&f->state, "acme@shop_data", "n0", 0), 0);
+    assert_int_equal(locality_remember(&f->state, "acme@shop_data", "n0", 0), 0);
     q.app = "acme@shop";
     q.service = "s0";
     q.node = "n1";
@@ -757,7 +757,7 @@ static void plan_global_in_vain(struct fixture *f, Orlop__Service *services) {
     add_nodes(f, 3);
     for (size_t i = 0; i < CHAIN; i++) services[i].mode = ORLOP__SERVICE__MODE__GLOBAL;
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
-    while ((r = foresee_plan(&f->state, "acme@shop", f->state.now_ms, &apps, NULL)) > 0) continue;
+    while ((r = predict_plan(&f->state, "acme@shop", f->state.now_ms, &apps, NULL)) > 0) continue;
     assert_int_equal(r, 0);
     assert_int_equal(map_len(&f->state.tasks), 3 * CHAIN);
     plan_init(&p, &f->state, f->state.now_ms, 0);

@@ -28,7 +28,7 @@ void start(struct fixture *f, uint32_t acmes_replicas) {
     }
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(sched_init(&sched, &loop, &paths, NULL), 0);
-    assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
+    assert_int_equal(state_encode(&f->state, &bytes, &len), 0);
     assert_int_equal(sched_store_ops.restore(&sched, f->state.applied_idx, bytes, len), 0);
     mem_free(bytes);
     sched.ready = true;
@@ -61,11 +61,11 @@ struct bus_stream *const client = (void *) &seen;
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
 int __wrap_bus_send(struct bus_stream *s, const void *body, size_t len);
 void __wrap_bus_end(struct bus_stream *s);
-void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
+void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m);
 bool __wrap_rule_current(const struct task *t);
 bool __real_rule_current(const struct task *t);
 __typeof__(bus_fail) __wrap_bus_fail;
-__typeof__(route_here) __wrap_route_here;
+__typeof__(forward_local_node) __wrap_forward_local_node;
 __typeof__(sched_propose) __wrap_sched_propose;
 __typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
@@ -86,7 +86,7 @@ void __wrap_bus_end(struct bus_stream *s) {
     seen.answers++;
 }
 
-void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     (void) m;
     __wrap_bus_end(s);
 }
@@ -96,7 +96,7 @@ void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     seen.code = code;
 }
 
-const char *__wrap_route_here(const struct sched *s, struct bus_stream *stream) {
+const char *__wrap_forward_local_node(const struct sched *s, struct bus_stream *stream) {
     (void) s, (void) stream;
     return NULL;
 }

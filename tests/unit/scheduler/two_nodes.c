@@ -51,7 +51,7 @@ bool says_pulled(struct bus_stream *s, uint32_t method) {
     info.n_names = 1;
     m.what_case = ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE;
     m.image = &info;
-    if (method == ORLOP__METHOD__IMAGE_PULL) bus_answer_pb(s, &m.base);
+    if (method == ORLOP__METHOD__IMAGE_PULL) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_PULL;
 }
 
@@ -64,7 +64,7 @@ bool says_nothing(struct bus_stream *s, uint32_t method) {
 
 bool says_nothing_is_there(struct bus_stream *s, uint32_t method) {
     const Orlop__Empty none = ORLOP__EMPTY__INIT;
-    if (method != ORLOP__METHOD__IMAGE_RESOLVE) bus_answer_pb(s, &none.base);
+    if (method != ORLOP__METHOD__IMAGE_RESOLVE) bus_respond_pb(s, &none.base);
     return method != ORLOP__METHOD__IMAGE_RESOLVE;
 }
 

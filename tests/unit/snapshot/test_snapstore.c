@@ -260,7 +260,7 @@ static void it_costs_what_has_changed(void **state) {
     folders_write("data/hot", MIB, 10);
     uint64_t before = bytes_read();
     struct snapstore_capture *c = warmed();
-    assert_in_range(snapstore_room(c), 1, MIB);
+    assert_in_range(snapstore_estimate(c), 1, MIB);
     folders_write("data/hot", MIB, 10);
     ok(snapstore_settle(c, &err));
     again = sealed(c);
@@ -268,7 +268,7 @@ static void it_costs_what_has_changed(void **state) {
     if (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC)
         assert_in_range(bytes_read() - before, 0, 7 * MIB);
     assert_int_equal(again.new_bytes, CHUNK_BYTES);
-    ok(snapstore_look(&store, &again.id, &look, &err));
+    ok(snapstore_stat(&store, &again.id, &look, &err));
     assert_true(look.files == 3 && look.bytes == 10 * MIB && again.bytes == look.bytes);
     assert_in_range(on_disk("stores/one/chunks/*.data"), 10 * MIB, 10 * MIB + 2 * CHUNK_BYTES);
 }
@@ -348,7 +348,7 @@ static void a_sweep_gives_room_back(void **state) {
     ok(snapstore_sweep(&store, &young, &swept, &err));
     assert_true(swept.spared == 1 && swept.freed_bytes == 2 * MIB && swept.kept_bytes == 4 * MIB);
     assert_in_range(on_disk("stores/one/chunks/*.data"), 4 * MIB, 4 * MIB + CHUNK_BYTES);
-    assert_int_equal(snapstore_look(&store, &old.id, &old, &err), -ENOENT);
+    assert_int_equal(snapstore_stat(&store, &old.id, &old, &err), -ENOENT);
     restores_as_data(&store, &t.id);
     sweep(NULL, 0);
     assert_int_equal(on_disk("stores/one/*/*"), 0);
@@ -498,20 +498,20 @@ static void a_pack_is_believed_in_nothing(void **state) {
         flip("pack", places[i]);
         ok(lseek(fd, 0, SEEK_SET));
         assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -EBADMSG);
-        assert_int_equal(snapstore_look(&other, &ids[1], &t, &err), -ENOENT);
+        assert_int_equal(snapstore_stat(&other, &ids[1], &t, &err), -ENOENT);
         flip("pack", places[i]);
     }
     most[1]--;
     ok(lseek(fd, 0, SEEK_SET));
     assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -EBADMSG);
     most[1]++;
-    ok(snapstore_look(&store, &ids[0], &t, &err));
+    ok(snapstore_stat(&store, &ids[0], &t, &err));
     pack.most_listing_bytes = t.listing_bytes - 1;
     ok(lseek(fd, 0, SEEK_SET));
     assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -EBADMSG);
     assert_int_equal(lseek(fd, 0, SEEK_CUR),
                      sizeof(uint64_t)); /* nothing but its length was taken */
-    ok(snapstore_look(&store, &ids[1], &t, &err));
+    ok(snapstore_stat(&store, &ids[1], &t, &err));
     pack.most_listing_bytes = t.listing_bytes;
     ok(lseek(fd, 0, SEEK_SET));
     ok(snapstore_receive(&other, &pack, &bytes, &err));
@@ -664,7 +664,7 @@ static void die_at_any_moment(bool power) {
         while (read(told[0], &t.id, sizeof t.id) > 0) continue;
         close(told[0]);
         if (power) power_back();
-        ok(snapstore_look(&store, &t.id, &t, &err));
+        ok(snapstore_stat(&store, &t.id, &t, &err));
         every_tree_is_whole();
     }
     assert_int_equal(sweep(&t.id, 1).kept_bytes, t.bytes);

@@ -270,7 +270,7 @@ static void on_changed(void *ctx, int status) {
 /* By the last attempt, whose leader has lost its place before it knew. */
 static bool is_changed(const struct member *leader, enum store_change what, uint64_t id) {
     struct store_view v;
-    store_look(leader->store, &v);
+    store_get_view(leader->store, &v);
     for (size_t i = 0; i < v.n && !v.changing; i++)
         if (v.members[i].id == id)
             return v.members[i].role >= (what == STORE_ADD     ? STORE_NEW

@@ -239,11 +239,11 @@ static int open_in_child(const struct sample *s) {
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-/* What carry_over says of it: -1: nothing. */
+/* What convert_old_log says of it: -1: nothing. */
 static int verdict(const char *file, const char *how, size_t where) {
     struct strv said = {0};
     struct err err = {0};
-    int r = carry_over(disk, false, &said, &err);
+    int r = convert_old_log(disk, false, &said, &err);
     if (r < 0 && (r != -EBADMSG || !strstr(err.text, file)))
         fail_msg("%s %s %zu: refused with %d, %s", file, how, where, r, err.text);
     bool named = false;
@@ -255,7 +255,7 @@ static int verdict(const char *file, const char *how, size_t where) {
 static void hurt(struct damage *d, const struct sample *s, const struct damaged_file *f, bool flip,
                  size_t at) {
     for (int round = 0; round < 2;
-         round++) { /* carry_over changes the directory: the same again for the store */
+         round++) { /* convert_old_log changes the directory: the same again for the store */
         if (flip)
             damage_flip(d, f->name, at * 8 + at % 8);
         else

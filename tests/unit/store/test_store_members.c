@@ -42,7 +42,7 @@ static void test_members_join_one_that_began_alone(void **state) {
     member_join(&c, 3, false);
     cluster_write(&c, 7);
     cluster_same(&c, 12);
-    store_look(cluster_leader(&c)->store, &v);
+    store_get_view(cluster_leader(&c)->store, &v);
     assert_int_equal(v.n, 3);
     for (size_t i = 0; i < v.n; i++) {
         assert_int_equal(v.members[i].role, STORE_VOTER);

@@ -270,15 +270,15 @@ static void test_what_was_packed_passes_in_any_pieces(void **state) {
         const struct tree_pack how = {.top = top, .name = paths[i][1], .out = out};
         assert_int_equal(tree_pack(&how, &left_out, &err), 0);
         assert_int_equal(fd_read_file(AT_FDCWD, "tar", 1 << 20, &tar, &len), 0);
-        struct tree_sieve *s = tree_sieve_new(paths[i][0]);
+        struct tree_filter *s = tree_filter_new(paths[i][0]);
         buf_init(&passed, len);
         for (size_t at = 0; at < len; at++)
-            assert_int_equal(tree_sieve_add(s, tar + at, 1, &passed, &err),
+            assert_int_equal(tree_filter_add(s, tar + at, 1, &passed, &err),
                              at + 1 >= len - TAR_BLOCK);
         assert_int_equal(passed.len, len);
         assert_memory_equal(passed.data, tar, len);
         buf_fini(&passed);
-        tree_sieve_free(s);
+        tree_filter_free(s);
     }
 }
 
@@ -417,7 +417,7 @@ static void test_numbers_and_names_survive(void **state) {
     const uint8_t *at = (const uint8_t *) b.data;
     assert_int_equal(tar_get(at, back, &err), 1);
     assert_int_equal(back->type, 'x');
-    assert_int_equal(tar_learn(x, 'x', b.data + TAR_BLOCK, back->size, &err), 0);
+    assert_int_equal(tar_parse_extra(x, 'x', b.data + TAR_BLOCK, back->size, &err), 0);
     at += TAR_BLOCK + back->size + tar_padding(back->size);
     assert_int_equal(tar_get(at, back, &err), 1);
     tar_apply(x, back);

@@ -33,7 +33,7 @@ static struct arena arena;
 static int control, monitor, console;
 
 static void flush(void) {
-    while (guest_channel_rest(&channel)) {
+    while (guest_channel_pending(&channel)) {
         struct pollfd p = {control, POLLOUT, 0};
         poll(&p, 1, -1);
         if (guest_channel_flush(&channel) < 0) _exit(0);

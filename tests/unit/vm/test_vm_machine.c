@@ -63,7 +63,7 @@ static int fake_go_on(struct vmm_monitor *m, struct err *err) {
 static struct vmm_ops fake = {.program = FAKE_VMM,
                               .boot_ms = 60000,
                               .arguments = fake_arguments,
-                              .hear = qmp_hear,
+                              .hear = qmp_receive,
                               .save = fake_save,
                               .load = fake_load,
                               .go_on = fake_go_on};
@@ -283,8 +283,8 @@ static void test_a_machine_that_runs_keeps_no_template(void **state) {
     assert_null(strstr(link, "template"));
 }
 
-static struct vm_save_answer await_answer(int socket) {
-    struct vm_save_answer a;
+static struct vm_save_response await_answer(int socket) {
+    struct vm_save_response a;
     assert_int_equal(poll(&(struct pollfd){socket, POLLIN, 0}, 1, -1), 1);
     assert_int_equal(recv(socket, &a, sizeof a, 0), sizeof a);
     return a;
@@ -518,7 +518,7 @@ static pid_t start_exec(const char *word, int *ret_out) {
         size_t n = orlop__keeper_exec__pack(&x, bytes);
         int fd = memfd_create("exec", 0);
         if (fd < 0 || write(fd, bytes, n) != (ssize_t) n || dup2(out[1], 1) < 0) _exit(99);
-        if (fd != ORDER_FD && dup2(fd, ORDER_FD) < 0) _exit(99);
+        if (fd != VM_SPEC_FD && dup2(fd, VM_SPEC_FD) < 0) _exit(99);
         _exit(client_run(socket_path));
     }
     close(out[1]);

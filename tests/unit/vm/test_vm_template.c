@@ -153,7 +153,7 @@ static void save_machine(struct saving *s) {
     s->f.order.n_disks = 2;
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) s->files[i] = memfd_create("saved", MFD_CLOEXEC);
     const struct saved_machine m = {&stub, &s->monitor, &s->f.order, s->f.memory};
-    assert_int_equal(saved_write(&m, s->files, -1, NULL), 0);
+    assert_int_equal(vm_checkpoint_write(&m, s->files, -1, NULL), 0);
     assert_int_equal(lseek(s->files[VM_SAVED_STATE], 0, SEEK_SET), 0);
     s->saved.fd_facts = s->files[VM_SAVED_FACTS];
     s->saved.fd_state = s->files[VM_SAVED_STATE];
@@ -189,7 +189,7 @@ static void test_it_goes_on_only_where_all_is_the_same(void **state) {
         memset(loaded, 0, sizeof loaded);
         assert_int_equal(template_memory(&s.f.order, &s.f.memory, NULL), 0);
         const struct saved_machine m = {&stub, &s.monitor, &s.f.order, s.f.memory};
-        assert_int_equal(saved_load(&m, &err), i ? -ESTALE : 0);
+        assert_int_equal(vm_checkpoint_load(&m, &err), i ? -ESTALE : 0);
         assert_non_null(strstr(err.text, said[i]));
         assert_int_equal(went_on, !i);
         assert_string_equal(loaded, i ? "" : "state");

@@ -28,7 +28,7 @@ struct routing {
 
 /* --- settings -------------------------------------------------------------------------------- */
 
-const Orlop__StoredRouting *routing_settings(const struct state *s) {
+const Orlop__StoredRouting *ingress_settings(const struct state *s) {
     static char none[] = "";
     static Orlop__Routing usual = {PROTOBUF_C_MESSAGE_INIT(&orlop__routing__descriptor),
                                    .http_port = ROUTE_HTTP_PORT,
@@ -42,12 +42,12 @@ const Orlop__StoredRouting *routing_settings(const struct state *s) {
     return s->routing ? s->routing->m : &unsaid;
 }
 
-uint64_t routing_ver(const struct state *s) {
+uint64_t ingress_ver(const struct state *s) {
     return s->routing ? s->routing->ver : 0;
 }
 
-bool routing_is_proxy(const struct state *s, const char *node) {
-    const Orlop__Routing *r = routing_settings(s)->routing;
+bool ingress_is_proxy(const struct state *s, const char *node) {
+    const Orlop__Routing *r = ingress_settings(s)->routing;
     for (size_t i = 0; i < r->n_nodes; i++)
         if (str_eq(r->nodes[i], node)) return true;
     return false;
@@ -77,13 +77,13 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
     if (strlen(r->acme_root) >= ACME_ROOT_MAX)
         return err_say(why, -EINVAL, "the ACME server's root certificate exceeds %d KiB",
                        ACME_ROOT_MAX >> 10);
-    if (m->account_key.len >= ACME_KEY_MAX || strlen(m->thumbprint) >= SITE_THUMBPRINT_MAX)
+    if (m->account_key.len >= ACME_KEY_MAX || strlen(m->thumbprint) >= ROUTE_CERT_THUMBPRINT_MAX)
         return err_say(why, -EINVAL, "invalid ACME account key");
     return 0;
 }
 
 static Orlop__StoredRouting settings_of(const struct state *s, const Orlop__RouteSetRequest *r) {
-    Orlop__StoredRouting m = *routing_settings(s);
+    Orlop__StoredRouting m = *ingress_settings(s);
     m.routing = r->wanted;
     if (m.account_key.len) return m;
     m.account_key = r->account_key;
@@ -98,7 +98,7 @@ static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, st
     int e = check_settings(m, why);
     for (size_t i = 0; !e && i < m->routing->n_nodes; i++) {
         const char *node = m->routing->nodes[i];
-        if (!state_node(s, node) && !routing_is_proxy(s, node))
+        if (!state_node(s, node) && !ingress_is_proxy(s, node))
             e = err_say(why, -ENOENT, "there is no node %.64s", node);
         for (size_t k = 0; !e && k < i; k++)
             if (str_eq(node, m->routing->nodes[k]))
@@ -107,12 +107,12 @@ static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, st
     return e;
 }
 
-int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
+int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
     const Orlop__StoredRouting m = settings_of(s, r);
     if (r->wanted) pb_forget_unknown(&r->wanted->base);
     int e = check_wanted(s, &m, why);
     if (e < 0 || !*m.routing->acme_root) return e;
-    e = site_check_root(m.routing->acme_root, why);
+    e = route_cert_check_root(m.routing->acme_root, why);
     return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
 }
 
@@ -154,20 +154,20 @@ int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct er
 
 /* --- certificates ---------------------------------------------------------------------------- */
 
-const Orlop__StoredCertificate *routing_certificate(const struct state *s, const char *host) {
+const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host) {
     const struct kept_certificate *c = s->routing ? map_get(&s->routing->certificates, host) : NULL;
     return c ? c->m : NULL;
 }
 
-int64_t routing_due_ms(const struct state *s, const char *host) {
-    const Orlop__StoredCertificate *c = routing_certificate(s, host);
+int64_t ingress_due_ms(const struct state *s, const char *host) {
+    const Orlop__StoredCertificate *c = ingress_certificate(s, host);
     if (!c) return 0;
     const Orlop__EntryCertificate *last = c->last;
     if (c->refusals) {
-        int64_t pause = (int64_t) ROUTING_PAUSE_MS << (c->refusals < 16 ? c->refusals - 1 : 15);
-        return c->refused_unix_ms + (pause < ROUTING_PAUSE_MAX_MS ? pause : ROUTING_PAUSE_MAX_MS);
+        int64_t pause = (int64_t) INGRESS_PAUSE_MS << (c->refusals < 16 ? c->refusals - 1 : 15);
+        return c->refused_unix_ms + (pause < INGRESS_PAUSE_MAX_MS ? pause : INGRESS_PAUSE_MAX_MS);
     }
-    if (!last->pem.len || !str_eq(last->server, routing_settings(s)->routing->acme_server))
+    if (!last->pem.len || !str_eq(last->server, ingress_settings(s)->routing->acme_server))
         return 0;
     return last->until_unix_s * 1000 - (last->until_unix_s - last->from_unix_s) * 1000 / 3;
 }
@@ -190,7 +190,7 @@ static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
     if (r->plain || *r->certificate || !routes_is_allowed(d->s, tenant, r->host)) return false;
-    int64_t ms = routing_due_ms(d->s, r->host);
+    int64_t ms = ingress_due_ms(d->s, r->host);
     if (!ms && *tenant) ms = d->now_ms; /* what serves already is renewed first */
     int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
     if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
@@ -200,10 +200,10 @@ static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
     return false;
 }
 
-const char *routing_next_due(const struct state *s, int64_t now_ms,
+const char *ingress_next_due(const struct state *s, int64_t now_ms,
                              char turn[static TENANT_NAME_MAX]) {
     struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
-    if (*routing_settings(s)->routing->acme_server) (void) routes_each(s, note_due, &d);
+    if (*ingress_settings(s)->routing->acme_server) (void) routes_each(s, note_due, &d);
     if (*d.tenant) snprintf(turn, TENANT_NAME_MAX, "%s", d.tenant);
     return d.host;
 }
@@ -267,7 +267,7 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
     if (!s->routing) return err_say(why, -ECANCELED, "no ACME server is configured");
     int r = check_certificate(e, why);
     if (r < 0) return r;
-    const Orlop__StoredCertificate *old = routing_certificate(s, e->host);
+    const Orlop__StoredCertificate *old = ingress_certificate(s, e->host);
     Orlop__StoredCertificate m = ORLOP__STORED_CERTIFICATE__INIT;
     Orlop__EntryCertificate last = !e->pem.len && old ? *old->last : *e;
     m.last = &last;
@@ -276,7 +276,7 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
         m.refusals = old ? old->refusals + 1 : 1;
         m.refused_unix_ms = s->now_ms;
     }
-    if (!old && map_len(&s->routing->certificates) >= ROUTING_CERTIFICATES_MAX)
+    if (!old && map_len(&s->routing->certificates) >= INGRESS_CERTIFICATES_MAX)
         r = drop_unused_certificate(s);
     if (!r) r = keep_certificate(s->routing, &m, why);
     if (r < 0) return r;
@@ -287,7 +287,7 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
 
 /* --- snapshots ------------------------------------------------------------------------------- */
 
-int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     void *value;
     if (!s->routing) return 0;
     out->routing = s->routing->m;
@@ -298,7 +298,7 @@ int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     return 0;
 }
 
-int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     if (!m->routing) return 0;
     int e = check_settings(m->routing, why);
     if (!e) e = keep_settings(s, m->routing, why);
@@ -311,7 +311,7 @@ int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) 
     return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "ingress settings") : e;
 }
 
-void routing_clamp_times(struct state *s) {
+void ingress_clamp_times(struct state *s) {
     void *value;
     for (size_t i = 0; s->routing && map_next(&s->routing->certificates, &i, NULL, &value);) {
         Orlop__StoredCertificate *c = ((struct kept_certificate *) value)->m;
@@ -319,7 +319,7 @@ void routing_clamp_times(struct state *s) {
     }
 }
 
-void routing_fini(struct state *s) {
+void ingress_fini(struct state *s) {
     void *value;
     if (!s->routing) return;
     for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)

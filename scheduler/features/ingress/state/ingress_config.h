@@ -11,36 +11,36 @@
 #include "scheduler/state/state.h"
 
 enum {
-    ROUTING_CERTIFICATES_MAX = ROUTES_MAX + 200,
+    INGRESS_CERTIFICATES_MAX = ROUTES_MAX + 200,
     /* Exponential back-off after a failure: Let's Encrypt allows five an hour. */
-    ROUTING_PAUSE_MS = 120000,
-    ROUTING_PAUSE_MAX_MS = 4 * 3600000,
+    INGRESS_PAUSE_MS = 120000,
+    INGRESS_PAUSE_MAX_MS = 4 * 3600000,
 };
 
 /* Never NULL, nor is its `routing`, whose ports are never 0. */
-const Orlop__StoredRouting *routing_settings(const struct state *s);
-uint64_t routing_ver(const struct state *s); /* idx of their last change */
-bool routing_is_proxy(const struct state *s, const char *node);
+const Orlop__StoredRouting *ingress_settings(const struct state *s);
+uint64_t ingress_ver(const struct state *s); /* idx of their last change */
+bool ingress_is_proxy(const struct state *s, const char *node);
 
 /* NULL if none was ever requested. Its `last` is never NULL. */
-const Orlop__StoredCertificate *routing_certificate(const struct state *s, const char *host);
+const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host);
 /* When to request or renew HOST's certificate, in Unix ms. */
-int64_t routing_due_ms(const struct state *s, const char *host);
+int64_t ingress_due_ms(const struct state *s, const char *host);
 /* A host that is due at NOW_MS (borrowed), or NULL. TURN (in and out) is the tenant served last. */
-const char *routing_next_due(const struct state *s, int64_t now_ms,
+const char *ingress_next_due(const struct state *s, int64_t now_ms,
                              char turn[static TENANT_NAME_MAX]);
 
 /* Admission check. */
-must_use int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r,
+must_use int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r,
                             struct err *why);
 must_use int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why);
 must_use int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why);
 
 /* For Raft snapshots. OUT borrows from the state. */
-must_use int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
-must_use int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
-void routing_fini(struct state *s);
+must_use int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
+void ingress_fini(struct state *s);
 /* For clock_set.h: the back-off after a refused certificate. */
-void routing_clamp_times(struct state *s);
+void ingress_clamp_times(struct state *s);
 
 #endif

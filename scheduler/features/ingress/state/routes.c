@@ -144,7 +144,7 @@ static int check_given(const struct claims *c, const Orlop__Route *r, struct err
     struct arena a;
     arena_init(&a, SPEC_BUDGET_BYTES);
     int e = routes_given_pem(c->spec, r, &a, &pem, why);
-    if (!e && pem.len) e = site_read(pem.data, pem.len, r->host, &times, NULL, why);
+    if (!e && pem.len) e = route_cert_read(pem.data, pem.len, r->host, &times, NULL, why);
     if (pem.len) explicit_bzero(pem.data, pem.len);
     arena_fini(&a);
     return e < 0 && e != -ENOMEM ? err_wrap(why, e, "secret %.60s", r->certificate) : e;

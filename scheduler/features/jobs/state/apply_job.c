@@ -62,7 +62,7 @@ static int make_room(struct state *s, const struct service *job, struct runs *ru
     uint64_t excess = 0;
     int e = quota_disk_excess(s, job->app->spec->app->tenant, &excess);
     for (size_t i = runs->n; !e && excess && i--;) {
-        uint64_t bytes = quota_left_files(runs->v[i]);
+        uint64_t bytes = quota_lingering_files(runs->v[i]);
         if (!bytes) continue;
         excess -= bytes < excess ? bytes : excess;
         e = apply__drop_oneoff(s, runs->v[i]);
@@ -235,6 +235,6 @@ int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
     return e;
 }
 
-void apply__jobs_begin_anew(struct state *s) {
+void apply__reset_schedules(struct state *s) {
     list_each (it, &s->services_changed) list_entry(it, struct service, changed)->job.last_s = 0;
 }

@@ -50,7 +50,7 @@ static bool is_late(const struct look *l, int64_t at_s) {
 
 static void next_moment(struct look *l) {
     int64_t last_s = l->job->job.last_s;
-    if (!last_s || last_s > l->wall_s + DUE_CORRECTION_S) {
+    if (!last_s || last_s > l->wall_s + CRON_CORRECTION_S) {
         add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
         return;
     }
@@ -136,7 +136,7 @@ static void look_at_runs(struct look *l) {
     }
 }
 
-int due_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
+int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
     struct look l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
     struct runs all;
     if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
@@ -153,6 +153,6 @@ int due_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t m
     return p->error;
 }
 
-int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
-    return due_plan_some(p, a, wall_ms, SIZE_MAX);
+int cron_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
+    return cron_plan_some(p, a, wall_ms, SIZE_MAX);
 }

@@ -44,7 +44,7 @@ bool jobs_is_lost(const struct service *run, int64_t now_ms) {
     const struct task *t = jobs_task(run);
     return t && !rule_final(t) && t->node && !t->node->up && !t->node->returning_idx &&
            now_ms - t->node->down_ms >= JOBS_LOST_MS && map_len(&run->app->state->nodes) > 1 &&
-           !stay_ties(t, NULL) &&
+           !locality_is_pinned(t, NULL) &&
            (t->node->leased || t->def->def->on_partition != ORLOP__SERVICE__ON_PARTITION__STOP);
 }
 

@@ -9,7 +9,7 @@
 #include "scheduler/state/apply_internal.h"
 #include "snaps_quota.h"
 
-void apply__tell_of_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
+void apply__emit_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
     char tenant[TENANT_NAME_MAX];
     snprintf(tenant, sizeof tenant, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
     const struct change c = {.kind = kind,
@@ -30,7 +30,7 @@ int apply__check_manifest(const Orlop__App *manifest, const char *app, struct er
 
 static int remove_snap(struct state *s, const Orlop__Snap *m) {
     char key[TENANT_FULL_MAX];
-    apply__tell_of_app(s, CHANGE_SNAP_REMOVED, m->app, m->name);
+    apply__emit_app(s, CHANGE_SNAP_REMOVED, m->app, m->name);
     return snaps__delete(s, tenant_beside(m->app, m->name, key));
 }
 
@@ -52,15 +52,15 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     if (!r) r = apply__check_manifest(e->manifest, e->snap->app, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
         r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
-    if (!r) r = snaps_room_check(s, e, NULL, why);
+    if (!r) r = snaps_quota_check(s, e, NULL, why);
     for (size_t i = 0; !r && (old = snaps_next(s, &i));)
-        if (snaps_room_outdated(s, e, old)) r = remove_snap(s, old);
+        if (snaps_quota_outdated(s, e, old)) r = remove_snap(s, old);
     if (!r) r = snaps__keep_manifest(s, e->manifest, digest);
     if (r < 0) return r;
     Orlop__Snap m = *e->snap;
     m.manifest = digest;
     r = snaps__set(s, &m);
-    if (!r) apply__tell_of_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
+    if (!r) apply__emit_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
     return r;
 }
 

@@ -67,7 +67,7 @@ static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
         next.manifest = next.before = none;
     }
     int r = snaps__set_swap(s, &next);
-    if (!r) apply__tell_of_app(s, CHANGE_SWAP, app, text);
+    if (!r) apply__emit_app(s, CHANGE_SWAP, app, text);
     return r;
 }
 
@@ -86,17 +86,17 @@ static int turn_back(struct state *s, Orlop__Swap next, const char *why) {
 
 /* An undo has left the volume of F as it was: nobody starts on an empty one in its place. */
 static int await_again(struct state *s, const Orlop__SwapFill *f) {
-    stay_forget(s, f->place->volume);
+    locality_forget(s, f->place->volume);
     if (!state_node(s, f->awaited)) return 0;
-    int r = stay_remember(s, f->place->volume, f->awaited, f->limit_bytes);
-    if (!r) stay_set_lost(s, f->place->volume, f->was_lost);
+    int r = locality_remember(s, f->place->volume, f->awaited, f->limit_bytes);
+    if (!r) locality_set_lost(s, f->place->volume, f->was_lost);
     return r;
 }
 
 /* The home of a volume is the one node that has it now; each node has its own of a global service's. */
 static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
     const Orlop__SwapFill *at = NULL;
-    const char *home = stay_node(s, volume);
+    const char *home = locality_node(s, volume);
     bool is_touched = false;
     size_t n = 0;
     for (size_t i = 0; i < w->n_fills; i++) {
@@ -107,27 +107,28 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
         at = f;
         n++;
     }
-    if (!w->back && n) stay_set_lost(s, volume, false);
+    if (!w->back && n) locality_set_lost(s, volume, false);
     if (n > 1 || (at ? home && str_eq(home, at->node) : !is_touched)) return 0;
-    stay_forget(s, volume);
-    return at ? stay_remember(s, volume, at->node, at->limit_bytes) : 0;
+    locality_forget(s, volume);
+    return at ? locality_remember(s, volume, at->node, at->limit_bytes) : 0;
 }
 
 /* A tenant's quota counts each node's copy, also where no container ever comes. */
 static int remember_copies(struct state *s, const Orlop__Swap *w) {
-    char key[STAY_COPY_MAX];
+    char key[LOCALITY_COPY_MAX];
     int r = 0;
     for (size_t i = 0; !r && tenant_len(w->app) && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const char *volume = f->place->volume;
         if (w->kind == ORLOP__SWAP__KIND__MOVE || !*volume) continue;
-        const char *home = stay_node(s, volume), *copy = stay_copy(volume, f->node, key);
-        uint64_t had = stay_size_on(s, volume, f->node);
+        const char *home = locality_node(s, volume),
+                   *copy = locality_copy_key(volume, f->node, key);
+        uint64_t had = locality_size_on(s, volume, f->node);
         if (!w->back)
-            r = stay_remember(s, home && str_eq(home, f->node) ? volume : copy, f->node,
-                              had > f->limit_bytes ? had : f->limit_bytes);
+            r = locality_remember(s, home && str_eq(home, f->node) ? volume : copy, f->node,
+                                  had > f->limit_bytes ? had : f->limit_bytes);
         else if (w->kind == ORLOP__SWAP__KIND__CLONE)
-            stay_forget(s, copy);
+            locality_forget(s, copy);
     }
     return r;
 }
@@ -220,7 +221,7 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
         next.n_fills = e->n_fills;
     }
     int r = snaps_check_swap(&next, why);
-    if (!r) r = swaps_may_go_on(s, w, s->now_ms, why);
+    if (!r) r = swaps_may_advance(s, w, s->now_ms, why);
     if (r < 0) return r;
     bool is_back = w->back && w->phase == ORLOP__SWAP__PHASE__STARTING;
     return enter(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
@@ -242,7 +243,7 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
 
 static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *why) {
     int r = swaps_check_none(s, w->app, why);
-    if (r < 0 || snaps_swap_is_over(w) || swaps_may_go_on(s, w, INT64_MAX, NULL) == 0) return r;
+    if (r < 0 || snaps_swap_is_over(w) || swaps_may_advance(s, w, INT64_MAX, NULL) == 0) return r;
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
@@ -258,7 +259,7 @@ static int check_volumes(const struct state *s, const Orlop__Swap *next, struct 
         const Orlop__Swap *other = snaps_swap_of_volume(s, volume);
         bool is_new = next->kind != ORLOP__SWAP__KIND__MOVE && !f->was_here && !*f->awaited;
         if (other && !str_eq(other->app, next->app)) return swaps_check_volume(s, volume, why);
-        if (is_new && stay_node(s, volume))
+        if (is_new && locality_node(s, volume))
             return err_say(why, -EBUSY, "volume %s was created in the meantime; retry",
                            tenant_bare(volume));
     }
@@ -279,7 +280,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && w) e = may_follow(s, w, why);
     if (!e) e = check_volumes(s, r->swap, why);
     if (!e) e = quota_check_swap(s, r->swap, why);
-    return e < 0 ? e : snaps_room_check_swap(s, r, why);
+    return e < 0 ? e : snaps_quota_check_swap(s, r, why);
 }
 
 static int end_as_it_is(struct state *s, const Orlop__Swap *w) {
@@ -317,7 +318,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.before = next.text = none;
     next.back = false;
     next.revision = 0;
-    next.aside_bytes = snaps_room_aside(s, &next);
+    next.aside_bytes = snaps_quota_aside(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
 

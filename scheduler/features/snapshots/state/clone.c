@@ -54,24 +54,24 @@ static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
     if (!snap_holder(c->s, p, NULL))
         return snap_refuse_unreachable(c->s, snap_place_name(c->snap->app, p->place, name),
                                        p->nodes, p->n_nodes, why);
-    int r = landing_node(c->s, target_node(c, def, p->node), &n, why);
+    int r = target_fit_node(c->s, target_node(c, def, p->node), &n, why);
     if (r < 0)
         return err_wrap(why, r, "cannot place %s (--node selects another node)", def->def->name);
-    Orlop__SwapFill *f = *ret = lists_new(c->arena, &orlop__swap_fill__descriptor);
+    Orlop__SwapFill *f = *ret = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = arena_copy(c->arena, &p->place->base))) return -ENOMEM;
     f->node = n->name;
     f->tree = p->tree;
     f->bytes = p->bytes;
     f->from = p->nodes;
     f->n_from = p->n_nodes;
-    LISTS_ADD(c->arena, c->swap, fills, f);
+    PB_LIST_ADD(c->arena, c->swap, fills, f);
     return 0;
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
 static int check_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
-    if (!stay_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
+    if (!locality_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
     return err_say(why, -EEXIST, "volume %s already exists, and the clone would overwrite it",
                    tenant_bare(volume));
 }
@@ -114,17 +114,17 @@ static int check_node_takes(const struct node *n, const struct spec_service *def
 static int check_clone_lands(struct cloning *c, const struct spec_service *def,
                              const struct node *n, const char *was, uint32_t more,
                              struct err *why) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     const char *name = def->def->name;
     uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
-    if (was && !str_eq(was, n->name) && stay_is_bound(def->def, what))
+    if (was && !str_eq(was, n->name) && locality_is_bound(def->def, what))
         return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
     int r = check_node_takes(n, def, why);
     if (r < 0) return r;
     if (rule_has_host_port(def)) most = 1;
     if (most && more >= most)
         return err_say(why, -ENOSPC, "a node can run at most %u of the replicas of %s", most, name);
-    return landing_take(c->arena, &c->taken, n, def, why);
+    return target_fit_reserve(c->arena, &c->taken, n, def, why);
 }
 
 static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
@@ -132,7 +132,7 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
     static const char anew[] = "a clone starts from the snapshot's files; memory is not restored";
     Orlop__SwapFill *f = NULL;
     if (snap_is_memory(p->place)) { /* two would have the same keys and random numbers */
-        LISTS_ADD_WORD(c->arena, c->swap, notes, anew);
+        PB_LIST_ADD_WORD(c->arena, c->swap, notes, anew);
         return 0;
     }
     if (p->place->machine != microvm_wanted(def->def))
@@ -147,13 +147,13 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
 
 /* One that has no files is still told its node. */
 static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
-    Orlop__SwapFill *f = lists_new(c->arena, &orlop__swap_fill__descriptor);
-    if (!f || !(f->place = lists_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
+    Orlop__SwapFill *f = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = pb_list_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
     f->node = c->asked->node;
     f->place->kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     f->place->slot = slot;
     f->place->service = arena_strdup(c->arena, def->def->name);
-    LISTS_ADD(c->arena, c->swap, fills, f);
+    PB_LIST_ADD(c->arena, c->swap, fills, f);
     return 0;
 }
 
@@ -169,8 +169,8 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
         const Orlop__SnapPart *p = c->snap->parts[i];
         if (p->place->slot != slot || !str_eq(p->place->service, def->def->name)) continue;
         if (snap_part_is_omitted(c->s, p)) {
-            LISTS_ADD_WORD(c->arena, c->swap, notes,
-                           "containers whose files the snapshot has lost start from their image");
+            PB_LIST_ADD_WORD(c->arena, c->swap, notes,
+                             "containers whose files the snapshot has lost start from their image");
             continue;
         }
         r = clone_files(c, def, p, why);
@@ -210,7 +210,7 @@ static int clone_service(struct cloning *c, const struct spec_service *def, stru
     bool each = needs_each_slot(c, def);
     size_t had = c->swap->n_fills;
     int r = 0;
-    LISTS_ADD_WORD(c->arena, c->swap, services, def->def->name);
+    PB_LIST_ADD_WORD(c->arena, c->swap, services, def->def->name);
     for (uint32_t slot = 1; !r && slot <= replicas; slot++)
         if (each || slot == 1 || slots_has(&taken, slot)) r = clone_container(c, def, slot, why);
     for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
@@ -230,7 +230,7 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
     q.tenant = manifest->tenant;
     if (leftovers_visible_app(c->s, c->swap->app))
         return err_say(why, -EEXIST, "app %s already exists", manifest->name);
-    int r = *c->asked->node ? landing_node(c->s, c->asked->node, &n, why) : 0;
+    int r = *c->asked->node ? target_fit_node(c->s, c->asked->node, &n, why) : 0;
     if (!r) r = tenants_isolate(c->s, manifest, why);
     if (!r) r = apply_admits_app(c->s, &q, why);
     if (!r) r = spec_copy(manifest, 1, &c->spec);
@@ -242,7 +242,7 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
 static int plan_clone_of(struct cloning *c, const Orlop__App *original,
                          Orlop__SwapBeginRequest *ret, struct err *why) {
     char key[TENANT_FULL_MAX];
-    c->swap = ret->swap = lists_new(c->arena, &orlop__swap__descriptor);
+    c->swap = ret->swap = pb_list_new(c->arena, &orlop__swap__descriptor);
     ret->manifest = arena_copy(c->arena, &original->base);
     if (!c->swap || !ret->manifest) return err_set(why, -ENOMEM, "clone");
     c->swap->kind = ORLOP__SWAP__KIND__CLONE;
@@ -278,29 +278,29 @@ static void foresee_parts(struct choice *c) {
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
         const Orlop__CaptureRequest *q = value;
         for (size_t k = 0; k < q->n_places; k++) {
-            Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+            Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
             if (!p) return;
             p->place = q->places[k]->place;
             const struct spec_service *def = spec_find(c->spec, p->place->service);
             p->place->machine = def && microvm_wanted(def->def);
             p->node = arena_strdup(&c->arena, node);
-            LISTS_ADD(&c->arena, p, nodes, p->node);
-            LISTS_ADD(&c->arena, &c->snap, parts, p);
+            PB_LIST_ADD(&c->arena, p, nodes, p->node);
+            PB_LIST_ADD(&c->arena, &c->snap, parts, p);
         }
     }
 }
 
-int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
-                  struct err *why) {
+int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                   struct err *why) {
     Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     const struct app *app = state_app(s, q->app);
     struct choice choice;
     struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
     if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
-    int r = choice_make(&choice, app, NULL, 0, 0, why);
+    int r = selection_make(&choice, app, NULL, 0, 0, why);
     if (!r) foresee_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
     if (!r) r = plan_clone_of(&c, app->spec->app, &unused, why);
-    choice_fini(&choice);
+    selection_fini(&choice);
     return r;
 }

@@ -13,7 +13,7 @@ must_use int clone_plan(struct arena *a, const struct state *s, const Orlop__Sna
                         const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret,
                         struct err *why);
 /* Runs the same checks before the snapshot is taken. */
-must_use int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
-                           struct err *why);
+must_use int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                            struct err *why);
 
 #endif

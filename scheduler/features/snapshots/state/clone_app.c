@@ -27,7 +27,7 @@ static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, .
     va_start(args, fmt);
     if (c->swap->n_notes < CLONE_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
-    LISTS_ADD_WORD(c->arena, c->swap, notes, text);
+    PB_LIST_ADD_WORD(c->arena, c->swap, notes, text);
 }
 
 static char *behind_app_name(struct renaming *c, char between, const char *rest) {
@@ -78,10 +78,10 @@ static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct er
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
-    if (join_any_container(d))
+    if (shared_ns_any_container(d))
         return err_say(why, -EINVAL, "%s shares a namespace with another app's container", d->name);
     for (size_t i = 0; i < d->n_devices; i++)
-        if (!stay_is_common_device(d->devices[i]->source))
+        if (!locality_is_common_device(d->devices[i]->source))
             return err_say(why, -EINVAL, "%s uses device %.100s, which cannot be cloned", d->name,
                            d->devices[i]->source);
     return check_mounts(c, d, why);
@@ -118,7 +118,7 @@ static void drop_routes(struct renaming *c, Orlop__Service *d) {
 }
 
 static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, char *alias) {
-    if (lists_has(n->aliases, n->n_aliases, alias)) return;
+    if (pb_list_has(n->aliases, n->n_aliases, alias)) return;
     char **all = arena_alloc(c->arena, (n->n_aliases + 1) * sizeof *all);
     if (!all) return;
     for (size_t i = 0; i < n->n_aliases; i++) all[i] = n->aliases[i];

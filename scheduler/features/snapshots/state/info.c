@@ -55,7 +55,7 @@ bool snap_is_lost(const struct state *s, const Orlop__Snap *m) {
 bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node) {
     bool any = !m->n_parts;
     for (size_t i = 0; i < m->n_parts; i++) {
-        if (lists_has(m->parts[i]->nodes, m->parts[i]->n_nodes, node))
+        if (pb_list_has(m->parts[i]->nodes, m->parts[i]->n_nodes, node))
             any = true;
         else if (!snap_part_is_omitted(s, m->parts[i]))
             return false;
@@ -111,33 +111,33 @@ int snap_refuse_unreachable(const struct state *s, const char *what, char *const
 static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,
                           const Orlop__SnapPart *p) {
     char owner[STATE_NAME_MAX];
-    Orlop__SnapPartInfo *one = lists_new(a, &orlop__snap_part_info__descriptor);
+    Orlop__SnapPartInfo *one = pb_list_new(a, &orlop__snap_part_info__descriptor);
     if (!one) return;
     one->kind = as_field(kind_of_place(p->place));
     one->of = arena_strdup(a, owner_of_place(m->app, p->place, owner));
     one->tree = p->tree;
     one->bytes = p->bytes;
     for (size_t i = 0; i < p->n_nodes; i++)
-        if (!snaps_is_former_disk(p->nodes[i])) LISTS_ADD(a, one, nodes, p->nodes[i]);
-    LISTS_ADD(a, to, parts, one);
+        if (!snaps_is_former_disk(p->nodes[i])) PB_LIST_ADD(a, one, nodes, p->nodes[i]);
+    PB_LIST_ADD(a, to, parts, one);
 }
 
 static void add_image_infos(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,
                             const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *def = app->services[i];
-        if (m->n_services && !lists_has(m->services, m->n_services, def->name)) continue;
-        Orlop__KeyValue *one = lists_new(a, &orlop__key_value__descriptor);
+        if (m->n_services && !pb_list_has(m->services, m->n_services, def->name)) continue;
+        Orlop__KeyValue *one = pb_list_new(a, &orlop__key_value__descriptor);
         if (!one) return;
         one->key = def->name;
         one->value = def->image_digest;
-        LISTS_ADD(a, to, images, one);
+        PB_LIST_ADD(a, to, images, one);
     }
 }
 
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole) {
-    Orlop__SnapInfo *out = lists_new(a, &orlop__snap_info__descriptor);
+    Orlop__SnapInfo *out = pb_list_new(a, &orlop__snap_info__descriptor);
     bool away = false, partial = false;
     if (!out) return NULL;
     out->name = m->name;
@@ -161,7 +161,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
         out->memory |= snap_is_memory(p->place);
         for (size_t k = 0; k < p->n_nodes; k++) {
             if (!state_node(s, p->nodes[k])) continue;
-            LISTS_ADD_WORD(a, out, nodes, p->nodes[k]);
+            PB_LIST_ADD_WORD(a, out, nodes, p->nodes[k]);
             anywhere = true;
         }
         partial |= !anywhere;

@@ -37,11 +37,11 @@ static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place
                                  const struct node *from) {
     Orlop__SwapFill *f = NULL;
     for (int i = 0; i < 2; i++) {
-        f = lists_new(m->arena, &orlop__swap_fill__descriptor);
+        f = pb_list_new(m->arena, &orlop__swap_fill__descriptor);
         if (!f || !(f->place = arena_copy(m->arena, &place->base))) return NULL;
         f->was_here = i == 0;
         f->node = f->was_here ? from->name : m->to->name;
-        LISTS_ADD(m->arena, m->swap, fills, f);
+        PB_LIST_ADD(m->arena, m->swap, fills, f);
     }
     return f;
 }
@@ -72,15 +72,16 @@ static int tie_services(struct moving *m, const struct service *svc, const char 
 
 static int note_ties_of(struct moving *m, const struct service *svc, const Orlop__Service *def) {
     char name[TEMPLATE_VOLUME_MAX];
-    const char *joined[JOIN_MAX];
+    const char *joined[SHARED_NS_MAX];
     int r = 0;
-    for (size_t n = join_services(def, joined); !r && n > 0; n--)
+    for (size_t n = shared_ns_services(def, joined); !r && n > 0; n--)
         r = tie_services(m, svc, joined[n - 1]);
     for (size_t i = 0; !r && i < def->n_mounts; i++) {
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
         r = tie_services(m, svc, def->mounts[i]->of_service);
         for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
-            if (stay_node(m->s, volname_of(v, def, slot, name))) r = tie(m, &m->mounted, name, svc);
+            if (locality_node(m->s, volname_of(v, def, slot, name)))
+                r = tie(m, &m->mounted, name, svc);
     }
     return r;
 }
@@ -100,7 +101,7 @@ static int take_along(struct moving *m, const struct tie *t) {
     for (; t; t = t->next) {
         if (map_get(&m->going, t->svc->name)) continue;
         if (map_set(&m->going, t->svc->name, m) < 0) return -ENOMEM;
-        LISTS_ADD(m->arena, m->swap, services, t->svc->name);
+        PB_LIST_ADD(m->arena, m->swap, services, t->svc->name);
     }
     return 0;
 }
@@ -111,8 +112,8 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
                        struct err *why) {
     const struct home *home = map_get(&m->s->homes, name);
     const struct node *from = home ? state_node(m->s, home->node) : NULL;
-    if (home && home->lost) return stay_check_volume(m->s, name, why);
-    if (!from || from == m->to || stay_is_remote(v) || map_get(&m->volumes, name)) return 0;
+    if (home && home->lost) return locality_check_volume(m->s, name, why);
+    if (!from || from == m->to || locality_is_remote(v) || map_get(&m->volumes, name)) return 0;
     const struct app *other = volname_user(m->s, name, m->app);
     if (v->n_options)
         return err_say(why, -EINVAL, "volume %s cannot move: driver_opts stores it elsewhere",
@@ -175,12 +176,12 @@ static int move_containers(struct moving *m, const struct service *svc,
                            const struct spec_service *def, struct err *why) {
     uint32_t coming = 0;
     int r = 0;
-    LISTS_ADD(m->arena, m->swap, only, svc->name);
+    PB_LIST_ADD(m->arena, m->swap, only, svc->name);
     for (uint32_t slot = 1; !r && slot <= rule_replicas(svc); slot++) {
         const struct task *t = swaps_placed(svc, slot);
         if (t && t->node == m->to) continue;
         r = rule_belongs(m->to, svc, def, coming++, why);
-        if (!r) r = landing_take(m->arena, &m->taken, m->to, def, why);
+        if (!r) r = target_fit_reserve(m->arena, &m->taken, m->to, def, why);
         if (!r && t) r = move_files(m, t, def, why);
     }
     return r;
@@ -200,12 +201,12 @@ static bool has_ended(const struct service *svc) {
 
 static int check_may_leave(const struct moving *m, const struct spec_service *def,
                            struct err *why) {
-    char what[STAY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX];
     if (spec_is_global(def))
         return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
-    if (stay_is_bound(def->def, what))
+    if (locality_is_bound(def->def, what))
         return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
-    if (join_any_container(def->def))
+    if (shared_ns_any_container(def->def))
         return err_say(why, -EINVAL,
                        "%s cannot move: it shares a namespace with another app's container",
                        def->def->name);
@@ -228,7 +229,7 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
                     : "%s is not running, and will follow its volumes",
              svc->name);
     if (!is_asked && m->swap->n_notes < MOVE_NOTES_MAX)
-        LISTS_ADD_WORD(m->arena, m->swap, notes, note);
+        PB_LIST_ADD_WORD(m->arena, m->swap, notes, note);
     return r;
 }
 
@@ -259,9 +260,9 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
         return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
                        q->service);
     int r = swaps_check_none(s, q->app, why);
-    if (!r) r = landing_node(s, q->node, &m.to, why);
+    if (!r) r = target_fit_node(s, q->node, &m.to, why);
     if (r < 0) return r;
-    m.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    m.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
     r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
     map_fini(&m.volumes);
     map_fini(&m.taken);
@@ -272,8 +273,8 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
 }
 
 const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
-    char what[STAY_TEXT_MAX];
-    if (t->service->oneoff || stay_is_bound(t->def->def, what)) return "";
+    char what[LOCALITY_TEXT_MAX];
+    if (t->service->oneoff || locality_is_bound(t->def->def, what)) return "";
     const char *app = t->service->app->name;
     size_t n =
         tenant_len(app); /* without --tenant, an app of that name would be the reader's own */

@@ -9,35 +9,35 @@
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 
-enum { LISTS_BUDGET_BYTES = 256 << 20 };
+enum { PB_LIST_BUDGET_BYTES = 256 << 20 };
 
 /* NULL: out of memory. */
-static inline void *lists_new(struct arena *a, const ProtobufCMessageDescriptor *desc) {
+static inline void *pb_list_new(struct arena *a, const ProtobufCMessageDescriptor *desc) {
     ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
     if (m) protobuf_c_message_init(desc, m);
     return m;
 }
 
 /* Appends ITEM, unless NULL, to V, an array of *N pointers that only this function has grown. */
-static inline void *lists_with(struct arena *a, void *v, size_t *n, const void *item) {
+static inline void *pb_list_with(struct arena *a, void *v, size_t *n, const void *item) {
     const void **to = *n & (*n - 1) ? v : arena_alloc(a, (*n ? 2 * *n : 1) * sizeof *to);
     if (!to || !item) return v;
     if (*n && to != v) memcpy(to, v, *n * sizeof *to);
     to[(*n)++] = item;
     return to;
 }
-#define LISTS_ADD(a, m, field, item)                                                               \
-    ((m)->field = lists_with((a), (m)->field, &(m)->n_##field, (item)))
+#define PB_LIST_ADD(a, m, field, item)                                                             \
+    ((m)->field = pb_list_with((a), (m)->field, &(m)->n_##field, (item)))
 
-static inline bool lists_has(char *const *v, size_t n, const char *word) {
+static inline bool pb_list_has(char *const *v, size_t n, const char *word) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(v[i], word)) return true;
     return false;
 }
 /* Appends a copy of WORD unless it is already present. */
-#define LISTS_ADD_WORD(a, m, field, word)                                                          \
-    (lists_has((m)->field, (m)->n_##field, (word))                                                 \
+#define PB_LIST_ADD_WORD(a, m, field, word)                                                        \
+    (pb_list_has((m)->field, (m)->n_##field, (word))                                               \
          ? (void) 0                                                                                \
-         : (void) LISTS_ADD(a, m, field, arena_strdup((a), (word))))
+         : (void) PB_LIST_ADD(a, m, field, arena_strdup((a), (word))))
 
 #endif

@@ -34,7 +34,7 @@ struct rollback {
 /* P NULL: it is only put aside. NULL: no memory. */
 static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *place,
                                  const struct node *n, const Orlop__SnapPart *p) {
-    Orlop__SwapFill *f = lists_new(b->arena, &orlop__swap_fill__descriptor);
+    Orlop__SwapFill *f = pb_list_new(b->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
     f->node = n->name;
     if (p) {
@@ -43,7 +43,7 @@ static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *pla
         f->from = p->nodes;
         f->n_from = p->n_nodes;
     }
-    LISTS_ADD(b->arena, b->swap, fills, f);
+    PB_LIST_ADD(b->arena, b->swap, fills, f);
     return f;
 }
 
@@ -74,7 +74,7 @@ static bool is_on_each_node(const struct rollback *b, const Orlop__SnapPart *p) 
 
 static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const char *name = p->place->volume,
-               *at = is_on_each_node(b, p) ? p->node : stay_node(b->s, name);
+               *at = is_on_each_node(b, p) ? p->node : locality_node(b->s, name);
     const struct node *home = at ? state_node(b->s, at) : NULL,
                       *holder = snap_holder(b->s, p, state_node(b->s, p->node));
     const struct app *other = volname_user(b->s, name, b->app);
@@ -85,14 +85,14 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
     Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
     if (!f) return -ENOMEM;
     f->was_here = home && home->up;
-    f->was_lost = !is_on_each_node(b, p) && stay_is_lost(b->s, name);
+    f->was_lost = !is_on_each_node(b, p) && locality_is_lost(b->s, name);
     if (home && (!home->up || f->was_lost)) f->awaited = home->name;
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_is(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
     /* A smaller `size` removes no data. One that is `external`, or of before the quota, says none. */
-    uint64_t had = stay_size_on(b->s, name, f->node),
-             usual = quota_disk_usual(b->s, b->spec->app->tenant);
+    uint64_t had = locality_size_on(b->s, name, f->node),
+             usual = quota_disk_default(b->s, b->spec->app->tenant);
     if ((f->limit_bytes || usual) && had > f->limit_bytes) f->limit_bytes = had;
     if (!f->limit_bytes) f->limit_bytes = usual;
     return map_set(&b->volumes, name, f);
@@ -115,9 +115,10 @@ static bool accepts(const struct node *n, const struct spec_service *def) {
 
 /* Host paths, devices and shared namespaces decide the node of a container. */
 static bool may_relocate(const struct spec_service *def) {
-    char what[STAY_TEXT_MAX];
-    const char *joined[JOIN_MAX];
-    return !stay_is_bound(def->def, what) && !def->sharers && !join_services(def->def, joined);
+    char what[LOCALITY_TEXT_MAX];
+    const char *joined[SHARED_NS_MAX];
+    return !locality_is_bound(def->def, what) && !def->sharers &&
+           !shared_ns_services(def->def, joined);
 }
 
 /* The next node that can run DEF, in round-robin order so that replicas spread. NULL: none can. */
@@ -163,7 +164,7 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     if (!n) {
         snprintf(note, sizeof note, "%s cannot be restored: no available node has them",
                  snap_place_name(b->snap->app, p->place, name));
-        if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+        if (b->swap->n_notes < ROLLBACK_NOTES_MAX) PB_LIST_ADD_WORD(b->arena, b->swap, notes, note);
         return 0;
     }
     Orlop__SwapFill *f = add_fill(b, p->place, n, p);
@@ -202,7 +203,7 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
              : gone    ? "it needs the former disk of node "
                        : "it is valid only on node ",
              is_there ? p->node : "");
-    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) PB_LIST_ADD_WORD(b->arena, b->swap, notes, note);
     return 0;
 }
 
@@ -227,7 +228,7 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
 /* --- services -------------------------------------------------------------------------------- */
 
 static bool is_of_snapshot(const struct rollback *b, const char *service) {
-    return !b->snap->n_services || lists_has(b->snap->services, b->snap->n_services, service);
+    return !b->snap->n_services || pb_list_has(b->snap->services, b->snap->n_services, service);
 }
 
 static bool shares_files(const struct rollback *b, const struct service *svc) {
@@ -248,7 +249,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
     int r = 0;
     if (svc->oneoff) return 0;
     if (is_of_snapshot(b, svc->name) || shares_files(b, svc))
-        LISTS_ADD_WORD(b->arena, b->swap, services, svc->name);
+        PB_LIST_ADD_WORD(b->arena, b->swap, services, svc->name);
     for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
          slot++) {
         const struct task *t = swaps_placed(svc, slot);
@@ -292,14 +293,14 @@ static int plan_fills(struct rollback *b, struct err *why) {
         r = hold_service(b, svc, why);
     for (size_t i = 0; i < b->spec->app->n_services; i++)
         if (is_of_snapshot(b, b->spec->app->services[i]->name))
-            LISTS_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);
+            PB_LIST_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);
     return r;
 }
 
 int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                   Orlop__SwapBeginRequest *ret, struct err *why) {
     struct rollback b = {.arena = a, .s = s, .snap = m, .app = leftovers_visible_app(s, m->app)};
-    b.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    b.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
     ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
     if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
     b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;
@@ -348,11 +349,11 @@ static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task
         snprintf(text, sizeof text, "it is not known whether %s resumed from saved memory", name);
     else
         return;
-    LISTS_ADD_WORD(a, ret, memories, text);
+    PB_LIST_ADD_WORD(a, ret, memories, text);
 }
 
-void rollback_tell_memories(struct arena *a, const struct state *s, const Orlop__Swap *w,
-                            Orlop__SwapStatusAnswer *ret) {
+void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop__Swap *w,
+                             Orlop__SwapStatusAnswer *ret) {
     const struct app *app = w->kind == ORLOP__SWAP__KIND__ROLLBACK ? state_app(s, w->app) : NULL;
     void *svc;
     for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)

@@ -13,7 +13,7 @@ must_use int rollback_plan(struct arena *a, const struct state *s, const Orlop__
                            Orlop__SwapBeginRequest *ret, struct err *why);
 
 /* Reports which containers resumed from saved memory, and why others did not. The texts are in A. */
-void rollback_tell_memories(struct arena *a, const struct state *s, const Orlop__Swap *w,
-                            Orlop__SwapStatusAnswer *ret);
+void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop__Swap *w,
+                             Orlop__SwapStatusAnswer *ret);
 
 #endif

@@ -13,14 +13,14 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
 
-void choice_note(struct choice *c, const char *fmt, ...) {
+void selection_note(struct choice *c, const char *fmt, ...) {
     char text[ERR_TEXT_MAX] = "and more";
     va_list args;
     va_start(args, fmt);
-    if (c->snap.n_left_out < CHOICE_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
+    if (c->snap.n_left_out < SELECTION_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     str_make_printable(text, "");
-    LISTS_ADD_WORD(&c->arena, &c->snap, left_out, text);
+    PB_LIST_ADD_WORD(&c->arena, &c->snap, left_out, text);
 }
 
 static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
@@ -31,7 +31,7 @@ static bool is_chosen(const struct choice *c, const char *service, uint32_t slot
 /* NULL: no memory. */
 static Orlop__CaptureRequest *request_to(struct choice *c, const struct node *n) {
     Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
-    if (q || !(q = lists_new(&c->arena, &orlop__capture_request__descriptor))) return q;
+    if (q || !(q = pb_list_new(&c->arena, &orlop__capture_request__descriptor))) return q;
     q->app = c->snap.app;
     return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
 }
@@ -40,11 +40,11 @@ static Orlop__CaptureRequest *request_to(struct choice *c, const struct node *n)
 static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
                      const char *task) {
     Orlop__CaptureRequest *q = request_to(c, n);
-    Orlop__CapturePlace *p = lists_new(&c->arena, &orlop__capture_place__descriptor);
+    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
     if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
         !(p->task = arena_strdup(&c->arena, task)))
         return -ENOMEM;
-    LISTS_ADD(&c->arena, q, places, p);
+    PB_LIST_ADD(&c->arena, q, places, p);
     c->n_places++;
     return 0;
 }
@@ -58,22 +58,22 @@ static int refuse_down(const struct node *n, const char *what, const char *name,
 static int add_volume(struct choice *c, const struct service *svc, const struct spec_service *def,
                       const Orlop__Volume *v, uint32_t slot, struct err *why) {
     const struct state *s = svc->app->state;
-    char buf[TEMPLATE_VOLUME_MAX], key[STAY_COPY_MAX];
+    char buf[TEMPLATE_VOLUME_MAX], key[LOCALITY_COPY_MAX];
     const char *name = volname_of(v, def->def, slot, buf),
-               *home = spec_is_global(def) ? NULL : stay_node(s, name);
+               *home = spec_is_global(def) ? NULL : locality_node(s, name);
     const struct task *t = swaps_placed(svc, slot);
     const struct node *n = home ? state_node(s, home) : t ? t->node : NULL;
     if (v->n_options)
-        choice_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(name));
-    if (v->n_options || !n || map_get(&c->volumes, stay_copy(name, n->name, key))) return 0;
+        selection_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(name));
+    if (v->n_options || !n || map_get(&c->volumes, locality_copy_key(name, n->name, key))) return 0;
     if (map_set(&c->volumes, key, c) < 0) return -ENOMEM;
     const struct app *other = volname_user(s, name, svc->app);
     if (other)
-        choice_note(c, "volume %s, which app %s also uses", tenant_bare(name),
-                    tenant_bare(other->name));
+        selection_note(c, "volume %s, which app %s also uses", tenant_bare(name),
+                       tenant_bare(other->name));
     if (other) return 0;
     if (!n->up) return refuse_down(n, "volume", tenant_bare(name), why);
-    if (home && stay_is_lost(s, name)) return stay_check_volume(s, name, why);
+    if (home && locality_is_lost(s, name)) return locality_check_volume(s, name, why);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = (char *) (uintptr_t) name;
@@ -90,12 +90,12 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
         if (v)
             r = add_volume(c, svc, def, v, slot, why);
         else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !c->memory)
-            choice_note(c, "%s: the tmpfs at %s", svc->name, m->target);
+            selection_note(c, "%s: the tmpfs at %s", svc->name, m->target);
         else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
                  !docker_socket_is(def->def, m))
-            choice_note(c, "%s: the bind mount at %s", svc->name, m->target);
+            selection_note(c, "%s: the bind mount at %s", svc->name, m->target);
         else if (*m->of_service && !is_chosen(c, m->of_service, 1))
-            choice_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
+            selection_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
     }
     return r;
 }
@@ -110,7 +110,8 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     state_task_name(t, name);
     if (!t->node->up && swaps_has_anonymous(t))
         return refuse_down(t->node, "anonymous volumes of", name, why);
-    if (!t->node->up) choice_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
+    if (!t->node->up)
+        selection_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
     if (!t->node->up) return 0;
     place.service = t->service->name;
     place.slot = t->slot;
@@ -118,8 +119,8 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     int r = add_place(c, t->node, place, t->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!str_eq(t->def->hash, def->hash)) {
-        choice_note(c, "%s of %s, which is still at revision %llu", what, name,
-                    (unsigned long long) t->spec->revision);
+        selection_note(c, "%s of %s, which is still at revision %llu", what, name,
+                       (unsigned long long) t->spec->revision);
         return r;
     }
     if (r == 0) r = add_place(c, t->node, place, t->id);
@@ -165,13 +166,13 @@ static int add_still(struct choice *c, const struct task *t) {
     const struct spec_service *def =
         t->service->oneoff ? NULL : spec_find(c->spec, t->service->name);
     Orlop__CaptureRequest *q = request_to(c, t->node);
-    Orlop__CaptureTask *m = lists_new(&c->arena, &orlop__capture_task__descriptor);
+    Orlop__CaptureTask *m = pb_list_new(&c->arena, &orlop__capture_task__descriptor);
     if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
     if (def && def->def->snapshot) {
         m->before = def->def->snapshot->before;
         m->after = def->def->snapshot->after;
     }
-    LISTS_ADD(&c->arena, q, tasks, m);
+    PB_LIST_ADD(&c->arena, q, tasks, m);
     return map_set(&c->tasks, t->id, c);
 }
 
@@ -194,12 +195,12 @@ static int choose(struct choice *c, const struct app *a, char *const *services, 
                   uint32_t slot, struct err *why) {
     void *svc;
     c->spec = spec_pin(a->spec);
-    arena_init(&c->arena, LISTS_BUDGET_BYTES);
+    arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
     c->snap.revision = a->spec->revision;
     c->snap.slot = slot;
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
-        LISTS_ADD_WORD(&c->arena, &c->snap, services, services[i]);
+        PB_LIST_ADD_WORD(&c->arena, &c->snap, services, services[i]);
     int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
     for (size_t i = 0; !r && i < c->snap.n_services; i++)
         r = map_set(&c->services, c->snap.services[i], c);
@@ -211,19 +212,19 @@ static int choose(struct choice *c, const struct app *a, char *const *services, 
     return r;
 }
 
-int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
-                uint32_t slot, struct err *why) {
+int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+                   uint32_t slot, struct err *why) {
     *c = (struct choice){.snap = ORLOP__SNAP__INIT};
     return choose(c, a, services, n, slot, why);
 }
 
-int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services, size_t n,
-                            uint32_t slot, struct err *why) {
+int selection_make_with_memory(struct choice *c, const struct app *a, char *const *services,
+                               size_t n, uint32_t slot, struct err *why) {
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .memory = true};
     return choose(c, a, services, n, slot, why);
 }
 
-void choice_fini(struct choice *c) {
+void selection_fini(struct choice *c) {
     map_fini(&c->services);
     map_fini(&c->nodes);
     map_fini(&c->volumes);
@@ -232,7 +233,7 @@ void choice_fini(struct choice *c) {
     arena_fini(&c->arena);
 }
 
-int choice_check(const struct choice *c, const struct state *s, struct err *why) {
+int selection_check(const struct choice *c, const struct state *s, struct err *why) {
     char name[STATE_NAME_MAX];
     void *svc;
     int r = check_app_is_quiet(s, c->snap.app, why);
@@ -246,9 +247,9 @@ int choice_check(const struct choice *c, const struct state *s, struct err *why)
     return r;
 }
 
-int choice_subject(const struct state *s, const char *app, const char *subject,
-                   const struct app **ret, char **ret_service, uint32_t *ret_slot,
-                   struct err *why) {
+int selection_subject(const struct state *s, const char *app, const char *subject,
+                      const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                      struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *here = state_app(s, app);
     const struct spec_service *def = here ? spec_find(here->spec, subject) : NULL;

@@ -7,7 +7,7 @@
 #include "scheduler/state/state.h"
 #include "snapshot_api.pb-c.h"
 
-enum { CHOICE_NOTES_MAX = 32 };
+enum { SELECTION_NOTES_MAX = 32 };
 
 struct choice {
     struct arena arena;
@@ -22,21 +22,22 @@ struct choice {
     bool memory;         /* also capture each container's memory */
 };
 
-/* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call choice_fini even after a failure. */
-must_use int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
-                         uint32_t slot, struct err *why);
-must_use int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services,
-                                     size_t n, uint32_t slot, struct err *why);
-void choice_fini(struct choice *c);
+/* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call selection_fini even after a failure. */
+must_use int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+                            uint32_t slot, struct err *why);
+must_use int selection_make_with_memory(struct choice *c, const struct app *a,
+                                        char *const *services, size_t n, uint32_t slot,
+                                        struct err *why);
+void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
-void choice_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);
+void selection_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);
 /* -EBUSY: a task that would need freezing has started since the selection. */
-must_use int choice_check(const struct choice *c, const struct state *s, struct err *why);
+must_use int selection_check(const struct choice *c, const struct state *s, struct err *why);
 
 /* Resolves SUBJECT to a service, app or container, relative to APP, which carries the tenant. Either may be "".
  * *RET_SERVICE NULL: the whole app. */
-must_use int choice_subject(const struct state *s, const char *app, const char *subject,
-                            const struct app **ret, char **ret_service, uint32_t *ret_slot,
-                            struct err *why);
+must_use int selection_subject(const struct state *s, const char *app, const char *subject,
+                               const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                               struct err *why);
 
 #endif

@@ -14,8 +14,8 @@ static bool is_of_series(const Orlop__Snap *a, const Orlop__Snap *b) {
     return *a->schedule && str_eq(a->schedule, b->schedule) && str_eq(a->app, b->app);
 }
 
-bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
-                         const Orlop__Snap *old) {
+bool snaps_quota_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
+                          const Orlop__Snap *old) {
     const Orlop__Snap *m;
     uint32_t newer = 1;
     for (size_t i = 0; i < e->n_expired_ids; i++)
@@ -59,8 +59,8 @@ static int check_owner(const struct state *s, const char *app, const Orlop__Tena
     return *ret || !tenant_len(app) ? 0 : err_say(why, -ENOENT, "there is no tenant %s", name);
 }
 
-int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
-                     struct err *why) {
+int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
+                      struct err *why) {
     const char *app = e->snap->app;
     const Orlop__Tenant *tenant;
     const Orlop__Snap *old;
@@ -72,7 +72,7 @@ int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64
     struct snaps_uses u = snaps_count(s, app);
     size_t going = 0;
     for (size_t i = 0; (old = snaps_next(s, &i));) {
-        if (!snaps_room_outdated(s, e, old)) continue;
+        if (!snaps_quota_outdated(s, e, old)) continue;
         going++;
         u.own.file_bytes -= snaps_file_bytes(old);
     }
@@ -109,7 +109,7 @@ static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlo
 }
 
 /* A move has each place twice. */
-uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w) {
+uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w) {
     uint64_t bytes = 0;
     for (size_t i = 0; tenant_len(w->app) && i < w->n_fills; i++) {
         if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
@@ -122,7 +122,7 @@ uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w) {
 static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
                        struct err *why) {
     const Orlop__Swap *w;
-    uint64_t bytes = snaps_room_aside(s, next);
+    uint64_t bytes = snaps_quota_aside(s, next);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
         if (snaps_swap_is_over(w) || !tenant_same(w->app, next->app) || str_eq(w->app, next->app))
             continue;
@@ -136,8 +136,8 @@ static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlo
 }
 
 /* The snapshot has the manifest already, and who has no room left can still go back. */
-int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
-                          struct err *why) {
+int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
+                           struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_owner(s, r->swap->app, &tenant, why);
     if (!e && tenant && tenant->disk_bytes) e = check_aside(s, tenant, r->swap, why);

@@ -8,15 +8,15 @@
 #include "snaps.h"
 
 /* Whether adding E's snapshot prunes OLD. */
-bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
-                         const Orlop__Snap *old);
+bool snaps_quota_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
+                          const Orlop__Snap *old);
 /* RET_BYTES (may be NULL) gets the remaining allowance; UINT64_MAX: unlimited. */
-must_use int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e,
-                              uint64_t *ret_bytes, struct err *why);
-must_use int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
-                                   struct err *why);
+must_use int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e,
+                               uint64_t *ret_bytes, struct err *why);
+must_use int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
+                                    struct err *why);
 
 /* Computes Swap.aside_bytes for the new swap W. */
-uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w);
+uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w);
 
 #endif

@@ -105,16 +105,16 @@ static bool has_arrived(const Orlop__Swap *w, const struct task *t, int64_t now_
     if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
     if (w->back) return rule_started(t) || (rule_final(t) && t->status.attempt);
     if (rule_serving(t)) return now_ms - t->ready_ms >= SWAPS_PROVEN_MS;
-    return rule_ready(t) || rule_ended_well(t);
+    return rule_ready(t) || rule_exited_ok(t);
 }
 
 static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_t now_ms,
                          struct err *why) {
-    const struct wish wish = rule_wish(svc);
+    const struct wish wish = rule_desired(svc);
     uint32_t replicas = rule_replicas(svc);
     for (uint32_t slot = 1; slot <= replicas; slot++) {
         const struct task *t = rule_container(svc->app->state, svc, slot);
-        if (!rule_wishes(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
+        if (!rule_desires(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
         if (!t || !has_arrived(w, t, now_ms))
             return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
     }
@@ -128,7 +128,8 @@ static bool is_started_by(const Orlop__Swap *w, const char *service) {
     return false;
 }
 
-int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms, struct err *why) {
+int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
+                      struct err *why) {
     const struct app *a = state_app(s, w->app);
     bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
     struct map filled = {0}; /* volumes */

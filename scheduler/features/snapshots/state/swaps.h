@@ -9,8 +9,8 @@
 enum { SWAPS_PROVEN_MS = 5000 }; /* how long the app must run before the old data is deleted */
 
 /* Returns 0 if the tasks allow W to enter its next phase; otherwise -EAGAIN or -ENOMEM. */
-must_use int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
-                             struct err *why);
+must_use int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
+                               struct err *why);
 /* Whether W (may be NULL) is being undone and waits for containers to stop. That is irrevocable, so they may be
  * killed. */
 bool swaps_undo_stops(const Orlop__Swap *w);

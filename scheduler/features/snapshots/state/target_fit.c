@@ -5,15 +5,15 @@
 
 #include "scheduler/state/rules_place.h"
 
-int landing_node(const struct state *s, const char *name, const struct node **ret,
-                 struct err *why) {
+int target_fit_node(const struct state *s, const char *name, const struct node **ret,
+                    struct err *why) {
     const struct node *n = *ret = state_node(s, name);
     if (!n) return err_say(why, -ENOENT, "no such node: %.100s", name);
     return n->up ? 0 : err_say(why, -EHOSTDOWN, "node %s is down", name);
 }
 
-int landing_take(struct arena *a, struct map *taken, const struct node *n,
-                 const struct spec_service *def, struct err *why) {
+int target_fit_reserve(struct arena *a, struct map *taken, const struct node *n,
+                       const struct spec_service *def, struct err *why) {
     struct node *seen = map_get(taken, n->name);
     if (!seen) {
         seen = arena_alloc(a, sizeof *seen);
@@ -21,7 +21,7 @@ int landing_take(struct arena *a, struct map *taken, const struct node *n,
         *seen = rule_node_for(n, NULL);
     }
     int r = rule_fits(seen, def, why);
-    if (!r) r = rule_hears(seen, def, why);
+    if (!r) r = rule_spec_fits(seen, def, why);
     seen->cpu_reserved_millis += rule_room(def).cpu_millis;
     seen->memory_reserved_bytes += rule_room(def).memory_bytes;
     seen->told_bytes += def->task_bytes;

@@ -314,7 +314,7 @@ static int sum_all(const struct state *s, const char *tenant, struct balance *b)
     quota_sum(s, tenant, NULL, &b->has);
     quota_left(s, tenant, NULL, false, &b->left);
     add_left(&b->has, &b->left);
-    b->has.ports += quota_left_ports(s, tenant, NULL);
+    b->has.ports += quota_lingering_ports(s, tenant, NULL);
     return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
 }
 
@@ -357,7 +357,7 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     const struct quota_change next = {.app = app};
     bool more = grows(s, old, app);
     b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
-    uint64_t kept_ports = publishes_more(old, app) ? quota_left_ports(s, t->name, app) : 0;
+    uint64_t kept_ports = publishes_more(old, app) ? quota_lingering_ports(s, t->name, app) : 0;
     b.wants.ports += kept_ports;
     /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */
     if (!more && !kept_ports && s->rules >= RULES_LESS_IS_ALLOWED) {
@@ -375,7 +375,7 @@ static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
     void *svc;
     for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
         if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
-            add(&bytes, quota_left_files(svc), 1);
+            add(&bytes, quota_lingering_files(svc), 1);
     return bytes;
 }
 
@@ -405,7 +405,7 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
     add_oneoff(&b.wants, a, p, service);
-    if (d->n_ports) b.wants.ports += quota_left_ports(s, t->name, NULL);
+    if (d->n_ports) b.wants.ports += quota_lingering_ports(s, t->name, NULL);
     b.yielded_bytes = history_bytes(a, d->oneoff);
     return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
 }

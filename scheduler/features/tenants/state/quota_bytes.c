@@ -105,11 +105,11 @@ int quota_bytes_check(const struct state *s, const struct app *a, const struct s
 }
 
 int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    const struct logins *old = q->app ? &q->app->logins : NULL;
+    const struct credentials *old = q->app ? &q->app->logins : NULL;
     size_t more = 0, room = 0;
     for (size_t i = 0; counts_all(s, q->spec) && i < q->n_logins; i++) {
         more += packed_login(q->logins[i]);
-        if (old) room += packed_login(logins_find(old->v, old->n, q->logins[i]->registry));
+        if (old) room += packed_login(credentials_find(old->v, old->n, q->logins[i]->registry));
     }
     return check(s, q->spec->app->tenant, more, room, why);
 }

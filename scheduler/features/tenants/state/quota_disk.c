@@ -12,14 +12,14 @@
 #include "scheduler/state/volname.h"
 #include "tenants.h"
 
-uint64_t quota_disk_usual(const struct state *s, const char *tenant) {
+uint64_t quota_disk_default(const struct state *s, const char *tenant) {
     const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
     bool has_quota = t && t->disk_bytes && s->rules >= RULES_SHARES;
     return has_quota ? (uint64_t) DEFAULT_TENANT_DISK_MIB << 20 : 0;
 }
 
 int quota_disk_limit(const struct state *s, struct spec *p) {
-    const uint64_t usual = quota_disk_usual(s, p->app->tenant);
+    const uint64_t usual = quota_disk_default(s, p->app->tenant);
     if (!usual) return 0;
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *d = p->app->services[i];

@@ -8,7 +8,7 @@
 #include "scheduler/state/state.h"
 
 /* TENANT's default size for a root file system or volume; 0 without a disk quota. */
-uint64_t quota_disk_usual(const struct state *s, const char *tenant);
+uint64_t quota_disk_default(const struct state *s, const char *tenant);
 /* Adds default sizes to the unsealed revision P, if its tenant has a disk quota. -ENOMEM. */
 must_use int quota_disk_limit(const struct state *s, struct spec *p);
 

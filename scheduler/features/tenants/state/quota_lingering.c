@@ -35,7 +35,8 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
     const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
     p.each_node = w && rule_slots_are_nodes(svc);
     if (w) widen(&p, s, w->def, p.each_node ? 0 : rule_replicas(svc));
-    if (rule_gone_back(svc)) widen(&p, s, rule_gone_back(svc)->def, 0); /* add_back counts that */
+    if (rule_reverted_def(svc))
+        widen(&p, s, rule_reverted_def(svc)->def, 0); /* add_back counts that */
     for (size_t i = 0; next && i < next->n_services; i++) {
         const Orlop__Service *d = next->services[i];
         if (!str_eq(d->name, svc->name)) continue;
@@ -68,7 +69,7 @@ static bool is_there(const struct task *t) {
     return (!rule_final(t) || t->holds) && (!t->node || t->node->up);
 }
 
-bool quota_left_no_place(const struct task *t) {
+bool quota_lingering_no_place(const struct task *t) {
     enum { PLACES = 3 };
     size_t n = 0;
     for (const struct task *o = t->older; o; o = o->older) n += o->holds && is_there(o);
@@ -99,9 +100,10 @@ static void add_back(struct quota_left *l, const struct service *svc, const Orlo
     }
 }
 
-uint64_t quota_left_files(const struct service *svc) {
+uint64_t quota_lingering_files(const struct service *svc) {
     const struct task *t = rule_oneoff_over(svc) ? state_newest(svc, 1) : NULL;
-    if (!t || !t->node || !t->node->up || is_there(t) || !rules_are(svc, RULES_ENDED_COUNT))
+    if (!t || !t->node || !t->node->up || is_there(t) ||
+        !state_version_at_least(svc, RULES_ENDED_COUNT))
         return 0;
     return quota_disk_of_task(svc->app->state, t->def->def);
 }
@@ -131,7 +133,7 @@ static void add_slot(struct quota_left *l, const struct task *t, struct places p
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const bool is_wanted =
         t->slot <= p.last || (p.each_node && state_node_numbered(t->service->app->state, t->slot));
-    const bool largest = rules_are(t->service, RULES_LARGEST_COUNTS);
+    const bool largest = state_version_at_least(t->service, RULES_LARGEST_COUNTS);
     bool has_newest = false, has_ending = false, has_larger = false;
     for (; t; t = t->older) {
         const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;
@@ -151,9 +153,9 @@ static void add_slot(struct quota_left *l, const struct task *t, struct places p
 static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
                         bool piles) {
     const struct places p = places_of(svc, next);
-    if (!piles && rule_gone_back(svc)) add_back(l, svc, rule_gone_back(svc)->def, next);
-    if (!piles && quota_left_files(svc)) {
-        add_times(&l->disk_bytes, quota_left_files(svc), 1);
+    if (!piles && rule_reverted_def(svc)) add_back(l, svc, rule_reverted_def(svc)->def, next);
+    if (!piles && quota_lingering_files(svc)) {
+        add_times(&l->disk_bytes, quota_lingering_files(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
     }
     list_each (it, &svc->tasks) {
@@ -187,7 +189,7 @@ static uint64_t kept_ports(const struct app *a, const Orlop__App *app) {
     return n;
 }
 
-uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next) {
+uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const Orlop__App *next) {
     uint64_t n = 0;
     void *value;
     if (s->rules < RULES_BACK_IN_QUOTA) return 0;

@@ -23,12 +23,12 @@ void quota_left(const struct state *s, const char *tenant, const Orlop__App *nex
                 struct quota_left *ret);
 
 /* Whether T belongs to a tenant, and older containers use up its replica's allowance. */
-bool quota_left_no_place(const struct task *t);
+bool quota_lingering_no_place(const struct task *t);
 
 /* Counts the extra ports that TENANT's updates reserve for a rollback. NEXT as above. */
-uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next);
+uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const Orlop__App *next);
 
 /* The disk usage of SVC, if it is an exited one-off. */
-uint64_t quota_left_files(const struct service *svc);
+uint64_t quota_lingering_files(const struct service *svc);
 
 #endif

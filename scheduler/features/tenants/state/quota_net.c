@@ -13,7 +13,7 @@ static const struct network *staying(const struct state *s, const struct spec *p
                                      const Orlop__Network *def) {
     const struct network *n = state_network_named(s, p->app->tenant, def->name);
     if (!n || n->retired) return NULL;
-    return def->external || (str_eq(n->key, def->key) && net_goes_on(s, n, def)) ? n : NULL;
+    return def->external || (str_eq(n->key, def->key) && net_is_compatible(s, n, def)) ? n : NULL;
 }
 
 /* The virtual addresses that SVC (NULL: a new one) lacks to be as D of P says. */
@@ -37,7 +37,7 @@ static bool makes_anew(const struct state *s, const struct spec *p, const char *
 
 /* A service that has gone back is in the networks that it had then, by their names, whatever P says of it. */
 static size_t renewed_vips(const struct state *s, const struct service *svc, const struct spec *p) {
-    const struct spec_service *back = rule_gone_back(svc);
+    const struct spec_service *back = rule_reverted_def(svc);
     size_t n = 0;
     for (size_t i = 0; back && i < back->def->n_networks; i++)
         n +=
@@ -72,7 +72,7 @@ static bool is_of(const char *whose, const char *tenant) {
 
 /* What TENANT has (NULL: all tenants), whether a revision names it or not, and what rests after it. */
 static struct net_use sum(const struct state *s, const char *tenant) {
-    struct net_use u = net_resting(s, tenant);
+    struct net_use u = net_in_cooldown(s, tenant);
     list_each (it, &s->networks_changed)
         u.subnets += is_of(list_entry(it, struct network, changed)->tenant, tenant);
     list_each (it, &s->services_changed) {

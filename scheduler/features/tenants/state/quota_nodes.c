@@ -15,7 +15,7 @@ enum {
     /* On one node a task counts for no less: a Report has the statuses of all of them, in one message. */
     TASK_LEAST_BYTES = 5 << 10,
 };
-_Static_assert(RULE_HEARS_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
+_Static_assert(RULE_SPEC_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
 
 struct told {
     uint64_t view, tasks;
@@ -29,8 +29,8 @@ static void add(struct told *to, const struct told *more) {
 static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin *const *v, size_t n,
                                 Orlop__RegistryLogin *const *newer, size_t n_newer) {
     uint64_t bytes = 0;
-    for (uint64_t left = logins_needed(v, n, def), i = 0; left; left >>= 1, i++)
-        if (left & 1 && !logins_find(newer, n_newer, v[i]->registry))
+    for (uint64_t left = credentials_needed(v, n, def), i = 0; left; left >>= 1, i++)
+        if (left & 1 && !credentials_find(newer, n_newer, v[i]->registry))
             bytes += protobuf_c_message_get_packed_size(&v[i]->base);
     return bytes;
 }
@@ -57,8 +57,9 @@ static struct told told_as(const struct state *s, const struct quota_nodes *q,
 static struct told told_of(const struct state *s, const struct quota_nodes *q,
                            const struct spec_service *svc) {
     const struct spec_service *back =
-        q->app && *q->spec->app->tenant ? rule_gone_back(map_get(&q->app->services, svc->def->name))
-                                        : NULL;
+        q->app && *q->spec->app->tenant
+            ? rule_reverted_def(map_get(&q->app->services, svc->def->name))
+            : NULL;
     struct told most = told_as(s, q, svc, svc), then = back ? told_as(s, q, svc, back) : most;
     if (then.view > most.view) most.view = then.view;
     if (then.tasks > most.tasks) most.tasks = then.tasks;
@@ -180,7 +181,7 @@ static int check_beside(const struct state *s, const struct quota_nodes *q, stru
 
 /* --- on one node ----------------------------------------------------------------------------- */
 
-static void count(struct quota_told *to, const struct app *app, const struct app *of,
+static void count(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
                   uint64_t bytes) {
     bytes = bytes + TASK_BYTES > TASK_LEAST_BYTES ? bytes + TASK_BYTES : TASK_LEAST_BYTES;
     to->tenants += bytes;
@@ -203,9 +204,9 @@ static uint64_t bytes_as(const struct task *t, const struct spec_service *def) {
 }
 
 /* When Q has come. A task that it may take along counts with the larger of its two definitions. */
-static struct quota_told told_to(const struct node *n, const struct quota_nodes *q,
-                                 struct index *logins) {
-    struct quota_told told = {0};
+static struct quota_spec_bytes told_to(const struct node *n, const struct quota_nodes *q,
+                                       struct index *logins) {
+    struct quota_spec_bytes told = {0};
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         const struct quota_nodes present = {.app = t->service->app};
@@ -220,20 +221,20 @@ static struct quota_told told_to(const struct node *n, const struct quota_nodes 
     return told;
 }
 
-struct quota_told quota_nodes_told(const struct node *n, const struct app *app,
-                                   struct index *logins) {
+struct quota_spec_bytes quota_nodes_spec_bytes(const struct node *n, const struct app *app,
+                                               struct index *logins) {
     return told_to(n, &(struct quota_nodes){.app = app}, logins);
 }
 
-void quota_nodes_add(struct quota_told *to, const struct app *app, const struct app *of,
+void quota_nodes_add(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
                      const struct spec_service *def, struct index *logins) {
     if (!tenant_len(of->name)) return;
     count(to, app, of,
           def->task_bytes + logins_once(&(struct quota_nodes){.app = of}, def, logins));
 }
 
-bool quota_nodes_has_room(struct quota_told told) {
-    return told.own <= RULE_HEARS_BYTES / 2 && told.tenants <= RULE_HEARS_BYTES / 4 * 3;
+bool quota_nodes_has_room(struct quota_spec_bytes told) {
+    return told.own <= RULE_SPEC_BYTES / 2 && told.tenants <= RULE_SPEC_BYTES / 4 * 3;
 }
 
 static int refuse_on_node(const char *what, const struct app *a, struct err *why) {
@@ -245,8 +246,9 @@ static int refuse_on_node(const char *what, const struct app *a, struct err *why
 
 static int check_on(const struct node *n, const struct quota_nodes *q, struct index *before,
                     struct index *after, struct err *why) {
-    const struct quota_told then = told_to(n, q, after);
-    if (quota_nodes_has_room(then) || then.own <= quota_nodes_told(n, q->app, before).own) return 0;
+    const struct quota_spec_bytes then = told_to(n, q, after);
+    if (quota_nodes_has_room(then) || then.own <= quota_nodes_spec_bytes(n, q->app, before).own)
+        return 0;
     return refuse_on_node(q->takes_along ? "definition" : "logins", q->app, why);
 }
 
@@ -271,7 +273,7 @@ static int check_placed(const struct quota_nodes *q, struct err *why) {
 int quota_nodes_check_place(const struct task *t, const struct node *n, struct err *why) {
     const struct app *a = t->service->app;
     if (!tenant_len(a->name) || n->state->rules < RULES_SHARES_HOLD) return 0;
-    struct quota_told told = quota_nodes_told(n, a, NULL);
+    struct quota_spec_bytes told = quota_nodes_spec_bytes(n, a, NULL);
     quota_nodes_add(&told, a, a, t->def, NULL);
     return quota_nodes_has_room(told) ? 0 : refuse_on_node("definition", a, why);
 }
@@ -293,13 +295,13 @@ int quota_tally_take(struct quota_tally *y, const struct task *t, const struct n
         arena_init(&y->arena, SIZE_MAX / 2);
         y->of = a;
     }
-    struct quota_told *told = index_get(&y->nodes, n->number);
+    struct quota_spec_bytes *told = index_get(&y->nodes, n->number);
     if (!told) {
         told = arena_alloc(&y->arena, sizeof *told);
         if (!told || index_set(&y->nodes, n->number, told) < 0) return -ENOMEM;
-        *told = quota_nodes_told(n, a, &y->logins);
+        *told = quota_nodes_spec_bytes(n, a, &y->logins);
     }
-    struct quota_told then = *told;
+    struct quota_spec_bytes then = *told;
     quota_nodes_add(&then, a, a, t->def, &y->logins);
     if (!quota_nodes_has_room(then)) return refuse_on_node("definition", a, why);
     *told = then;

@@ -29,22 +29,22 @@ must_use int quota_nodes_check_place(const struct task *t, const struct node *n,
 
 /* Task spec bytes on one node, for one tenant and for all. The cluster totals do not bound this: replicas can share
  * a node, be slow to stop, and are retained after they exit. */
-struct quota_told {
+struct quota_spec_bytes {
     uint64_t own, tenants;
 };
 /* APP identifies the tenant. LOGINS (may be NULL) is a cache, initially empty and valid until the state changes. */
-struct quota_told quota_nodes_told(const struct node *n, const struct app *app,
-                                   struct index *logins);
+struct quota_spec_bytes quota_nodes_spec_bytes(const struct node *n, const struct app *app,
+                                               struct index *logins);
 /* One more task of DEF of the app OF. */
-void quota_nodes_add(struct quota_told *to, const struct app *app, const struct app *of,
+void quota_nodes_add(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
                      const struct spec_service *def, struct index *logins);
 /* One tenant may use half of a node's limit, and all tenants three quarters. */
-bool quota_nodes_has_room(struct quota_told told);
+bool quota_nodes_has_room(struct quota_spec_bytes told);
 /* Running totals for consecutive assignments, whose plan may predate new credentials or an in-place update. Scans
  * each node once. Starts zeroed, and is valid while nothing else enlarges task specs. */
 struct quota_tally {
     const struct app *of;       /* identifies the current tenant */
-    struct index nodes, logins; /* by number: struct quota_told, in ARENA */
+    struct index nodes, logins; /* by number: struct quota_spec_bytes, in ARENA */
     struct arena arena;
 };
 /* Accounts for T on N. -EDQUOT, -ENOMEM. */

@@ -125,8 +125,8 @@ static int want_back(struct count *c, const struct app *a, const Orlop__App *app
     int r = 0;
     for (size_t i = 0; !r && i < app->n_services; i++) {
         const struct service *svc = map_get(&a->services, app->services[i]->name);
-        if (!rule_gone_back(svc)) continue;
-        Orlop__Service d = *rule_gone_back(svc)->def, *one = &d;
+        if (!rule_reverted_def(svc)) continue;
+        Orlop__Service d = *rule_reverted_def(svc)->def, *one = &d;
         Orlop__App then = *svc->update.good->app;
         d.replicas = app->services[i]->replicas;
         if (!is_global(&d)) d.mode = app->services[i]->mode;
@@ -151,7 +151,7 @@ static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w
         if (!r) return -ENOMEM;
         r->wanted = true;
         /* One whose node is away takes the place of that copy. */
-        r->fills += !*f->awaited && !stay_is_on(c->s, f->place->volume, f->node);
+        r->fills += !*f->awaited && !locality_is_on(c->s, f->place->volume, f->node);
         if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
     }
     return 0;
@@ -181,7 +181,7 @@ static const char *first_of(const char *a, const char *b) {
 }
 
 static int add_home(struct count *c, const char *key, const struct home *h) {
-    char name[STAY_COPY_MAX];
+    char name[LOCALITY_COPY_MAX];
     size_t len = strcspn(key, "/");
     snprintf(name, sizeof name, "%.*s", (int) len, key);
     struct row *r = row_of(c, name);

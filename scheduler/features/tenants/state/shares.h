@@ -49,8 +49,8 @@ struct shares_requests {
     uint32_t asked, asked_before; /* in that second, and in the one before */
 };
 /* Takes COST tokens, at most A_SECOND * SHARES_SAVED_S. Returns false if the rate limit is exceeded. */
-static inline bool shares_ask(struct shares_requests *r, uint32_t a_second, uint32_t cost,
-                              int64_t now_ns) {
+static inline bool shares_take_tokens(struct shares_requests *r, uint32_t a_second, uint32_t cost,
+                                      int64_t now_ns) {
     const int64_t s = 1000000000;
     int64_t idle = now_ns - SHARES_SAVED_S * s;
     int64_t paid = (r->paid_ns > idle ? r->paid_ns : idle) + cost * s / a_second;

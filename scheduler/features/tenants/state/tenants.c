@@ -328,7 +328,7 @@ int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     return 0;
 }
 
-int tenants_part_with(struct state *s, struct map *before, bool with_people) {
+int tenants_after_restore(struct state *s, struct map *before, bool with_people) {
     void *value;
     int r = 0;
     for (size_t i = 0; map_next(before, &i, NULL, &value);) {

@@ -44,7 +44,7 @@ must_use int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot
 must_use int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why);
 /* After a restore, frees BEFORE, the previous table. WITH_PEOPLE: revokes the users of tenants that are gone or
  * replaced, since only the name links them. -ENOMEM. */
-must_use int tenants_part_with(struct state *s, struct map *before, bool with_people);
+must_use int tenants_after_restore(struct state *s, struct map *before, bool with_people);
 void tenants_fini(struct state *s);
 /* For clock_set.h: a tenant has no events or snapshots from before its creation. */
 void tenants_clamp_times(struct state *s);
