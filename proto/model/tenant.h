@@ -11,6 +11,31 @@
 
 enum { TENANT_NAME_MAX = 64, TENANT_FULL_MAX = 384 };
 
+/* The tenant that owns an object. It is parsed once, where a qualified name comes in, and stored with the object. */
+struct tenant_id {
+    bool set; /* false: the object belongs to no tenant, and the name is empty */
+    char name[TENANT_NAME_MAX +
+              1]; /* one spare byte, so that a truncated name never equals a valid one */
+};
+
+static inline struct tenant_id tenant_of(const char *qualified) {
+    const char *at = strchr(qualified, '@');
+    struct tenant_id id = {.set = at != NULL};
+    if (at)
+        memcpy(id.name, qualified,
+               at - qualified < TENANT_NAME_MAX ? (size_t) (at - qualified) : TENANT_NAME_MAX);
+    return id;
+}
+
+static inline bool tenant_eq(const struct tenant_id *a, const struct tenant_id *b) {
+    return a->set == b->set && strcmp(a->name, b->name) == 0;
+}
+
+static inline bool tenant_owns(const struct tenant_id *id, const char *qualified) {
+    struct tenant_id owner = tenant_of(qualified);
+    return tenant_eq(id, &owner);
+}
+
 static inline const char *tenant_bare(const char *full) {
     const char *at = strchr(full, '@');
     return at ? at + 1 : full;

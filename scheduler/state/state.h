@@ -61,6 +61,7 @@ struct member {
 
 struct app {
     char *name; /* of a tenant: "<tenant>@<app>" (proto/model/tenant.h) */
+    struct tenant_id owner;
     struct state *state;
     char *origin;          /* the node where it was applied last; NULL: not known */
     char *files;           /* Compose file paths on that node, for display; may be NULL */

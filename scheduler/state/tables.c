@@ -89,6 +89,7 @@ int state__add_app(struct state *s, const char *name, struct app **ret) {
     if (!a) return -ENOMEM;
     list_init(&a->networks);
     a->state = s;
+    a->owner = tenant_of(name);
     a->name = mem_strdup(name);
     if (!a->name || map_set(&s->apps, name, a) < 0) {
         state__free_app(a);

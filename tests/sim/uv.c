@@ -118,6 +118,10 @@ void uv_close(uv_handle_t *h, uv_close_cb cb) {
     sim_after_us(sim.who, 0, closed, h);
 }
 
+void uv_unref(uv_handle_t *h) {
+    (void) h;
+}
+
 void uv_update_time(uv_loop_t *loop) {
     (void) loop;
 }
