@@ -230,7 +230,7 @@ void dns_upstream_cancel(struct dns_lookup *a) {
  * counts for no tenant. So each costs its tenant a millisecond, or more. NULL: APP is of none. */
 static int64_t *paid_ms(struct dns_upstream *u, const char *app) {
     if (!tenant_len(app)) return NULL;
-    int64_t *paid = &u->paid_ms[tenant_place(app)], now = clock_mono_ms();
+    int64_t *paid = &u->paid_ms[tenant_index(app)], now = clock_mono_ms();
     if (*paid < now) *paid = now;
     return paid;
 }

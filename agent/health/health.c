@@ -67,7 +67,7 @@ static void no_verdict(struct health_watch *w) {
 static void pay_for_change(struct health_watch *w) {
     const char *app = w->task->st->spec->app;
     if (!tenant_len(app)) return;
-    int64_t *paid = &w->health->paid_ms[tenant_place(app)];
+    int64_t *paid = &w->health->paid_ms[tenant_index(app)];
     int64_t saved = clock_mono_ms() - (int64_t) HEALTH_CHANGES_AT_ONCE * HEALTH_CHANGE_MS;
     *paid = (*paid > saved ? *paid : saved) + HEALTH_CHANGE_MS;
     if (w->state.next_ms < *paid) w->state.next_ms = *paid;

@@ -464,7 +464,7 @@ static int add_port(const struct ports *p, struct arena *a, Orlop__ProxyWant *w,
     orlop__proxy_port__init(out);
     out->protocol = ip_protocol(x->port->protocol);
     out->port = x->port->published;
-    out->tenant = tenant_place(x->service->app);
+    out->tenant = tenant_index(x->service->app);
     out->host_ip = arena_strdup(a, x->port->host_ip);
     if (!out->host_ip) return -ENOMEM;
     w->ports[w->n_ports++] = out;

@@ -67,7 +67,7 @@ static bool has_turn(struct rec *r, struct task *t) {
     const char *app = t->st->spec->app;
     if (!tenant_len(app)) return true;
     if (!t->run.turn_ms) {
-        int64_t *looked = &r->looked[tenant_place(app)];
+        int64_t *looked = &r->looked[tenant_index(app)];
         if (*looked < r->now_ms * REC_CHECKS_PER_MS) *looked = r->now_ms * REC_CHECKS_PER_MS;
         t->run.turn_ms = *looked / REC_CHECKS_PER_MS - REC_CHECKS_BURST_MS;
         *looked += cost_of_look(r, t);

@@ -82,7 +82,7 @@ enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* beside 
 /* NULL: T is of no tenant. */
 static int64_t *paid_us(struct asession *s, const struct task *t) {
     const char *app = t->st ? t->st->spec->app : "";
-    return tenant_len(app) ? &s->paid_us[tenant_place(app)] : NULL;
+    return tenant_len(app) ? &s->paid_us[tenant_index(app)] : NULL;
 }
 
 static void pay(int64_t *paid, int64_t now_us, size_t us) {

@@ -12,7 +12,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static char names[NAMES][TENANT_NAME_MAX + 1]; /* "<tenant>@"; "": free */
 
 /* From its hash on: so most keep their place with the next agent, for a proxy that lives on. */
-uint32_t tenant_place(const char *full) {
+uint32_t tenant_index(const char *full) {
     size_t len = tenant_len(full);
     if (!len) return 0;
     if (len > sizeof *names) len = sizeof *names;

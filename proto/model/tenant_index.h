@@ -11,6 +11,6 @@
 enum { TENANT_INDEXES = 1024 };
 
 /* Returns the index, below TENANT_INDEXES, for the qualified name FULL (tenant.h); 0 without a tenant. */
-uint32_t tenant_place(const char *full);
+uint32_t tenant_index(const char *full);
 
 #endif

@@ -69,14 +69,14 @@ enum { NATIVE = 0 }; /* a program kills what is of no architecture */
 
 bool confine__lets(const struct process *p, int call) {
     const struct seccomp_data d = {.nr = call, .arch = (uint32_t) NATIVE};
-    return !p->n_filter || filter_answer(p->filter, p->n_filter, &d) == SECCOMP_RET_ALLOW;
+    return !p->n_filter || seccomp_eval(p->filter, p->n_filter, &d) == SECCOMP_RET_ALLOW;
 }
 
 /* A service's own profile may deny the call as such, and that is for the time after the start. */
 bool confine__lets_user(const struct process *p, uid_t uid) {
     const struct seccomp_data d = {.nr = SYS_setresuid, .arch = (uint32_t) NATIVE, .args = {uid}};
     return uid < USER_JAILS_FIRST || uid >= USER_JAILS_FIRST + USER_JAILS || !p->n_filter ||
-           filter_answer(p->filter, p->n_filter, &d) != (SECCOMP_RET_ERRNO | EINVAL);
+           seccomp_eval(p->filter, p->n_filter, &d) != (SECCOMP_RET_ERRNO | EINVAL);
 }
 
 bool confine__lets_fork(const struct process *p) {

@@ -19,7 +19,7 @@ static bool compare(const struct sock_filter *f, uint32_t a) {
     }
 }
 
-uint32_t filter_answer(const struct sock_filter *program, size_t n, const struct seccomp_data *d) {
+uint32_t seccomp_eval(const struct sock_filter *program, size_t n, const struct seccomp_data *d) {
     uint32_t a = 0;
     for (size_t pc = 0; pc < n; pc++) {
         const struct sock_filter *f = &program[pc];

@@ -11,6 +11,6 @@ struct sock_filter;
 struct seccomp_data;
 
 /* Returns the action; SECCOMP_RET_KILL_PROCESS also for an unknown instruction or a missing return. */
-uint32_t filter_answer(const struct sock_filter *program, size_t n, const struct seccomp_data *d);
+uint32_t seccomp_eval(const struct sock_filter *program, size_t n, const struct seccomp_data *d);
 
 #endif

@@ -38,7 +38,7 @@ static int check(const struct registry_conn *l, const struct buf *text, const ch
                  char ret_hex[static IMAGE_HEX_MAX], struct err *err) {
     const struct fetch_response *a = &l->answer;
     if (str_starts(a->type, "text/html"))
-        return fetch_cause(a, l->registry->image, CAUSE_LOGIN, err);
+        return registry_error(a, l->registry->image, CAUSE_LOGIN, err);
     int r = image__hash_bytes(buf_str(text), text->len, ret_hex);
     if (r < 0) return err_set(err, r, "hash a manifest");
     const char *said = str_starts(a->digest, "sha256:") ? a->digest + 7 : ret_hex;

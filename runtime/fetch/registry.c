@@ -112,7 +112,7 @@ static int ask_endpoint(struct registry_conn *l, size_t i, const char *what, str
     call->url = NULL;
     if (code < 0 || is_good(&l->answer)) return code;
     return r->image->mode == FETCH_PULL
-               ? fetch_cause(&l->answer, r->image, login_of(r, i), err)
+               ? registry_error(&l->answer, r->image, login_of(r, i), err)
                : registry_error_push(&l->answer, r->image, login_of(r, i), err);
 }
 

@@ -69,8 +69,8 @@ static int limited(const struct fetch_response *a, const struct fetch_image *i,
                    login == CAUSE_NO_LOGIN ? "` raises the limit" : "");
 }
 
-int fetch_cause(const struct fetch_response *a, const struct fetch_image *i, enum cause_login login,
-                struct err *err) {
+int registry_error(const struct fetch_response *a, const struct fetch_image *i,
+                   enum cause_login login, struct err *err) {
     char why[SAID_MAX];
     if (a->elsewhere)
         return err_say(err, -EIO, "%s, where %s stores its images, returned HTTP %ld", a->host,
@@ -104,5 +104,5 @@ int registry_error_push(const struct fetch_response *a, const struct fetch_image
     if (a->status == 404)
         return err_say(err, -ENOENT, "%s has no repository %s: you may need to create it first%s",
                        i->registry, i->repository, why);
-    return fetch_cause(a, i, login, err);
+    return registry_error(a, i, login, err);
 }

@@ -10,8 +10,8 @@
 
 enum cause_login { CAUSE_NO_LOGIN, CAUSE_LOGIN, CAUSE_LOGIN_REFUSED };
 
-int fetch_cause(const struct fetch_response *a, const struct fetch_image *i, enum cause_login login,
-                struct err *err);
+int registry_error(const struct fetch_response *a, const struct fetch_image *i,
+                   enum cause_login login, struct err *err);
 
 /* The same for a push. */
 int registry_error_push(const struct fetch_response *a, const struct fetch_image *i,

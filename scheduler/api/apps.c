@@ -94,7 +94,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
-        e = logins_set_apart(&s->state, &app, &r.logins, &r.n_logins, &why);
+        e = credentials_extract(&s->state, &app, &r.logins, &r.n_logins, &why);
     }
     if (e < 0) {
         bus_fail(stream, why.code, "%s", why.text);
@@ -132,7 +132,7 @@ void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
-        e = logins_set_apart(&s->state, &app, &r.logins, &r.n_logins, &why);
+        e = credentials_extract(&s->state, &app, &r.logins, &r.n_logins, &why);
     }
     if (e < 0) {
         bus_fail(stream, why.code, "%s", why.text);

@@ -232,7 +232,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     struct affinities *l = &f->leanings;
     place__affinities(p, l);
     f->svc = p->svc;
-    int r = fit_ask(&f->nodes, p, l, f->answers);
+    int r = fit_query(&f->nodes, p, l, f->answers);
     if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
     if (r < 0) return r;
     fit_nodes_unmark(&f->nodes);

@@ -90,8 +90,8 @@ static int answer(struct fit_nodes *x, const struct place *p, const struct affin
     return 0;
 }
 
-int fit_ask(struct fit_nodes *x, const struct place *p, const struct affinities *l,
-            const struct fit_results *ret[static FIT_QUERIES]) {
+int fit_query(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+              const struct fit_results *ret[static FIT_QUERIES]) {
     struct buf questions[FIT_QUERIES];
     for (size_t i = 0; i < FIT_QUERIES; i++) {
         buf_init(&questions[i], SPEC_BUDGET_BYTES);

@@ -14,7 +14,7 @@ enum fit_query_kind {
 };
 
 /* RET has NULL for criteria that the service does not use. -ENOMEM as in fit_nodes_add_query(). */
-must_use int fit_ask(struct fit_nodes *x, const struct place *p, const struct affinities *l,
-                     const struct fit_results *ret[static FIT_QUERIES]);
+must_use int fit_query(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+                       const struct fit_results *ret[static FIT_QUERIES]);
 
 #endif

@@ -5,8 +5,8 @@
 #include "proto/validate/check.h"
 #include "scheduler/features/tenants/state/tenants.h"
 
-int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
-                     size_t *ret_n, struct err *why) {
+int credentials_extract(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
+                        size_t *ret_n, struct err *why) {
     char key[TENANT_FULL_MAX];
     int r = check_logins(app->logins, app->n_logins, why);
     if (r < 0) return r;

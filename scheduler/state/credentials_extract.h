@@ -7,7 +7,7 @@
 
 /* At admission, moves APP's credentials to *RET (shallow). APP keeps any that an older release stored in its current
  * revision, so that they do not appear changed. While such a scheduler is in the cluster, all stay in APP. */
-must_use int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
-                              size_t *ret_n, struct err *why);
+must_use int credentials_extract(const struct state *s, Orlop__App *app,
+                                 Orlop__RegistryLogin ***ret, size_t *ret_n, struct err *why);
 
 #endif

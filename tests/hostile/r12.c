@@ -39,7 +39,7 @@ static void load(void) {
 /* What the kernel would do with NR and all arguments A0. */
 static uint32_t answer(uint32_t arch, int nr, uint64_t a0) {
     const struct seccomp_data d = {.nr = nr, .arch = arch, .args = {a0}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static const char *name_of(uint32_t a) {

@@ -138,7 +138,7 @@ static void load_program(uint64_t caps) {
 
 static uint32_t answer(uint32_t arch, int nr, uint64_t a0) {
     const struct seccomp_data d = {.nr = nr, .arch = arch, .args = {a0}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 enum {
@@ -260,7 +260,7 @@ static void test_seccomp_same_set_is_compiled_once(void **state) {
 static uint32_t ioctl_answer(unsigned long command) {
     const struct seccomp_data d = {
         .nr = SYS_ioctl, .arch = seccomp_arch_native(), .args = {3, command}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 /* Nobody fills another task's quota with files of his own. */
@@ -300,7 +300,7 @@ static void test_seccomp_keeps_files_in_their_project(void **state) {
 static uint32_t sendfile_answer(uint64_t offset_at) {
     const struct seccomp_data d = {
         .nr = SYS_sendfile, .arch = seccomp_arch_native(), .args = {1, 3, offset_at}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
@@ -321,13 +321,13 @@ static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
 static uint32_t option_answer(uint64_t level, uint64_t name) {
     const struct seccomp_data d = {
         .nr = SYS_setsockopt, .arch = seccomp_arch_native(), .args = {3, level, name}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static uint32_t socket_answer(uint64_t family, uint64_t protocol) {
     const struct seccomp_data d = {
         .nr = SYS_socket, .arch = seccomp_arch_native(), .args = {family, SOCK_RAW, protocol}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
@@ -386,7 +386,7 @@ static void test_seccomp_keeps_a_tenant_from_the_users_of_jails(void **state) {
 static uint32_t fcntl_answer(uint64_t command, uint64_t value) {
     const struct seccomp_data d = {
         .nr = SYS_fcntl, .arch = seccomp_arch_native(), .args = {3, command, value}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static void test_seccomp_gives_a_tenant_no_lease_or_large_pipe(void **state) {
@@ -435,7 +435,7 @@ static void test_seccomp_gives_a_tenant_few_families(void **state) {
         for (uint64_t type = 0; type < 16; type++) {
             const struct seccomp_data d = {
                 .nr = SYS_socket, .arch = arch, .args = {AF_INET, type | flags[i]}};
-            assert_int_equal(filter_answer(program, n_program, &d),
+            assert_int_equal(seccomp_eval(program, n_program, &d),
                              type == SOCK_PACKET ? none : SECCOMP_RET_ALLOW);
         }
 }
@@ -443,7 +443,7 @@ static void test_seccomp_gives_a_tenant_few_families(void **state) {
 static uint32_t ptrace_answer(uint64_t request, uint64_t data) {
     const struct seccomp_data d = {
         .nr = SYS_ptrace, .arch = seccomp_arch_native(), .args = {request, 1, 0, data}};
-    return filter_answer(program, n_program, &d);
+    return seccomp_eval(program, n_program, &d);
 }
 
 static void test_seccomp_lets_no_tenant_hold_a_process_at_its_exit(void **state) {
@@ -477,11 +477,11 @@ static void test_seccomp_gives_a_tenant_no_huge_pages(void **state) {
         struct seccomp_data d = {.nr = t[i].call, .arch = seccomp_arch_native()};
         memset(d.args, 0xff, sizeof d.args);
         d.args[t[i].place] = t[i].usual;
-        assert_int_equal((int) filter_answer(program, n_program, &d), ALLOW);
+        assert_int_equal((int) seccomp_eval(program, n_program, &d), ALLOW);
         d.args[t[i].place] |= t[i].huge;
-        assert_int_equal(filter_answer(program, n_program, &d), SECCOMP_RET_ERRNO | ENOMEM);
+        assert_int_equal(seccomp_eval(program, n_program, &d), SECCOMP_RET_ERRNO | ENOMEM);
         d.nr = SYS_read;
-        assert_int_equal((int) filter_answer(program, n_program, &d), ALLOW);
+        assert_int_equal((int) seccomp_eval(program, n_program, &d), ALLOW);
     }
 }
 

@@ -153,7 +153,7 @@ static void test_logins_stay_where_the_older_one_looks(void **state) {
     login.registry = "reg.example";
     s.app.logins = r.logins = &one;
     s.app.n_logins = r.n_logins = 1;
-    assert_int_equal(logins_set_apart(&f->state, &s.app, &r.logins, &r.n_logins, NULL), 0);
+    assert_int_equal(credentials_extract(&f->state, &s.app, &r.logins, &r.n_logins, NULL), 0);
     assert_int_equal(s.app.n_logins, 1);
     assert_int_equal(r.n_logins, 0);
 }

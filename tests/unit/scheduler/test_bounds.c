@@ -100,7 +100,7 @@ static void test_logins_that_are_too_large_change_nothing(void **unused) {
     state.rules = RULES_NEWEST;
     app.logins = &logins; /* as the API has it: beside the app, and without them */
     app.n_logins = 1;
-    assert_int_equal(logins_set_apart(&state, &app, &r.logins, &r.n_logins, NULL), 0);
+    assert_int_equal(credentials_extract(&state, &app, &r.logins, &r.n_logins, NULL), 0);
     id = request();
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, 0);
     assert_int_equal(state_app(&state, "shop")->logins.n, 1);

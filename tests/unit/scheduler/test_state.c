@@ -256,7 +256,7 @@ static void write_with_login(struct state *s, Orlop__AppApplyRequest *r, char *t
     app.logins = &one;
     app.n_logins = 1;
     q.app = &app;
-    assert_int_equal(logins_set_apart(s, &app, &q.logins, &q.n_logins, &err), 0);
+    assert_int_equal(credentials_extract(s, &app, &q.logins, &q.n_logins, &err), 0);
     write_app(s, &q, idx);
 }
 

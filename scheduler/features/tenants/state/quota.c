@@ -146,7 +146,7 @@ static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orl
 struct balance {
     const Orlop__Tenant *t;
     struct quota_use wants, has;
-    struct quota_left left;             /* of what it has */
+    struct quota_lingering left;        /* of what it has */
     struct quota_volumes volumes, next; /* likewise; of what would be wanted */
     uint32_t rules;
     uint64_t yielded_bytes; /* of the disk: they go, as far as that is needed */
@@ -173,7 +173,7 @@ static double shown(const struct line *l, uint64_t n) {
 /* What takes of it, besides what its apps want: "" or a clause. */
 static void name_left(const struct balance *b, const struct line *l, char *ret, size_t size) {
     char name[STATE_NAME_MAX], more[32] = "";
-    const struct quota_left *left = &b->left;
+    const struct quota_lingering *left = &b->left;
     bool disk = str_eq(l->what, "disk"), volumes = str_eq(l->what, "volumes");
     const char *unused = disk                                        ? b->volumes.sized
                          : volumes && b->rules >= RULES_VOLUMES_LEFT ? b->volumes.one
@@ -250,7 +250,7 @@ static int compare(const struct balance *b, struct err *why) {
     return 0;
 }
 
-static void add_left(struct quota_use *u, const struct quota_left *l) {
+static void add_left(struct quota_use *u, const struct quota_lingering *l) {
     add(&u->tasks, l->tasks, 1);
     add(&u->cpu_millis, l->cpu_millis, 1);
     add(&u->memory_bytes, l->memory_bytes, 1);
@@ -312,7 +312,7 @@ static int add_volumes(const struct state *s, const char *tenant, struct quota_c
 
 static int sum_all(const struct state *s, const char *tenant, struct balance *b) {
     quota_sum(s, tenant, NULL, &b->has);
-    quota_left(s, tenant, NULL, false, &b->left);
+    quota_lingering(s, tenant, NULL, false, &b->left);
     add_left(&b->has, &b->left);
     b->has.ports += quota_lingering_ports(s, tenant, NULL);
     return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
@@ -328,14 +328,14 @@ int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) 
 /* B wants what its apps do, with the change NEXT. */
 static int weigh(const struct state *s, struct balance *b, struct quota_change next, bool more,
                  struct err *why) {
-    struct quota_left left;
+    struct quota_lingering left;
     int r = sum_all(s, b->t->name, b);
     b->rules = s->rules;
     if (!r && s->rules >= RULES_SHARES) {
         r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
         if (next.app && s->rules >= RULES_LARGER_IS_MORE)
             b->grows |= b->next.bytes > b->volumes.bytes;
-        quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
+        quota_lingering(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
         left.disk_bytes -= b->yielded_bytes;
         add_left(&b->wants, &left);
     }

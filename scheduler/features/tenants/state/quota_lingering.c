@@ -47,8 +47,8 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
     return p;
 }
 
-static void add(struct quota_left *l, const struct task *t, uint64_t tasks, uint64_t cpu_millis,
-                uint64_t memory_bytes) {
+static void add(struct quota_lingering *l, const struct task *t, uint64_t tasks,
+                uint64_t cpu_millis, uint64_t memory_bytes) {
     if (!tasks && !cpu_millis && !memory_bytes) return;
     l->tasks += tasks;
     l->cpu_millis += cpu_millis;
@@ -83,8 +83,8 @@ static void add_times(uint64_t *to, uint64_t each, uint64_t times) {
 }
 
 /* Each replica that is wanted will be as BACK says, whether it is there yet or not. */
-static void add_back(struct quota_left *l, const struct service *svc, const Orlop__Service *back,
-                     const Orlop__App *next) {
+static void add_back(struct quota_lingering *l, const struct service *svc,
+                     const Orlop__Service *back, const Orlop__App *next) {
     const struct state *s = svc->app->state;
     const Orlop__App *app = next ? next : svc->app->spec->app;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -109,7 +109,8 @@ uint64_t quota_lingering_files(const struct service *svc) {
 }
 
 /* A node keeps root and logs of a task for as long as the state has it: a smaller limit removes no data. */
-static void add_larger_files(struct quota_left *l, const struct task *t, struct places *counted) {
+static void add_larger_files(struct quota_lingering *l, const struct task *t,
+                             struct places *counted) {
     uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
     if (!t->node || !t->node->up || rule_forgotten(t) || bytes <= counted->disk_bytes) return;
     add_times(&l->disk_bytes, bytes - counted->disk_bytes, 1);
@@ -118,7 +119,7 @@ static void add_larger_files(struct quota_left *l, const struct task *t, struct 
 }
 
 /* True: T has more than was COUNTED for its replica. */
-static bool add_larger(struct quota_left *l, const struct task *t, const Orlop__Resources *r,
+static bool add_larger(struct quota_lingering *l, const struct task *t, const Orlop__Resources *r,
                        struct places *counted) {
     uint64_t cpu = beyond(r->cpu_limit_millis, counted->cpu_millis);
     uint64_t memory = beyond(r->memory_limit_bytes, counted->memory_bytes);
@@ -129,7 +130,7 @@ static bool add_larger(struct quota_left *l, const struct task *t, const Orlop__
 }
 
 /* The tasks of one slot, from T, its newest. */
-static void add_slot(struct quota_left *l, const struct task *t, struct places p, bool piles) {
+static void add_slot(struct quota_lingering *l, const struct task *t, struct places p, bool piles) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const bool is_wanted =
         t->slot <= p.last || (p.each_node && state_node_numbered(t->service->app->state, t->slot));
@@ -150,8 +151,8 @@ static void add_slot(struct quota_left *l, const struct task *t, struct places p
     }
 }
 
-static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
-                        bool piles) {
+static void add_service(struct quota_lingering *l, const struct service *svc,
+                        const Orlop__App *next, bool piles) {
     const struct places p = places_of(svc, next);
     if (!piles && rule_reverted_def(svc)) add_back(l, svc, rule_reverted_def(svc)->def, next);
     if (!piles && quota_lingering_files(svc)) {
@@ -164,10 +165,10 @@ static void add_service(struct quota_left *l, const struct service *svc, const O
     }
 }
 
-void quota_left(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
-                struct quota_left *ret) {
+void quota_lingering(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
+                     struct quota_lingering *ret) {
     void *app, *svc;
-    *ret = (struct quota_left){0};
+    *ret = (struct quota_lingering){0};
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;

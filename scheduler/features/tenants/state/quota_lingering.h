@@ -9,7 +9,7 @@
 
 #include "scheduler/state/state.h"
 
-struct quota_left {
+struct quota_lingering {
     uint64_t tasks, cpu_millis, memory_bytes, disk_bytes;
     const struct task *one; /* an example, or NULL */
     size_t n;
@@ -19,8 +19,8 @@ struct quota_left {
 
 /* NEXT (may be NULL) replaces the app of its name; the containers that it replaces count only from the next change.
  * PILES: count only containers beyond a replica's allowance. */
-void quota_left(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
-                struct quota_left *ret);
+void quota_lingering(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
+                     struct quota_lingering *ret);
 
 /* Whether T belongs to a tenant, and older containers use up its replica's allowance. */
 bool quota_lingering_no_place(const struct task *t);
