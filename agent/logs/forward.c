@@ -200,7 +200,7 @@ static void failed(struct log_forward *f, const struct err *why) {
     if (++f->failures < FAILURES_TOLD) return; /* a server that was started again is no news */
     char text[ERR_TEXT_MAX];
     snprintf(text, sizeof text,
-             "cannot send logs to %.100s: %.80s; they are kept and will be sent later", f->to_text,
+             "cannot send logs to %.96s: %.80s; they are kept and will be sent later", f->to_text,
              why->text);
     if (f->failures == FAILURES_TOLD)
         log_warn("log.not_sent", "task=%s what=\"%s\"", f->task, text);

@@ -290,7 +290,7 @@ size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORT
 
 /* ---- tenants with all the connections that they may have ---- */
 
-static char *tenant_of(const struct aview *v, uint32_t owner) {
+static char *tenant_name_of(const struct aview *v, uint32_t owner) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(astore_networks(v->core->store), &i, &key, &value);) {
@@ -314,7 +314,7 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
     int64_t now = clock_mono_ms();
     if (v->crowd_busy) return 0;
     for (size_t i = 0; i < v->n_crowd; i++)
-        if ((ret[n] = tenant_of(v, v->crowd[i]))) n++;
+        if ((ret[n] = tenant_name_of(v, v->crowd[i]))) n++;
     v->n_crowd = 0;
     if (now - v->crowd_ms < CROWDED_MS) return n;
     v->crowd_ms = now;

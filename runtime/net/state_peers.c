@@ -192,7 +192,7 @@ static void add_routes(struct net__state *s, const Orlop__ViewNetwork *v,
         if (w->prefix_len > 32 || w->prefix_len < v->prefix_len || w->prefix_len < WIDEST_PART ||
             !value_subnets_overlap(w->address, w->prefix_len, v->subnet, v->prefix_len)) {
             snprintf(s->unreachable, sizeof s->unreachable,
-                     "network %.100s: containers on %.60s are unreachable: their address block is "
+                     "network %.90s: containers on %.60s are unreachable: their address block is "
                      "outside the subnet",
                      v->name, w->node);
             continue;

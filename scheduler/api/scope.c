@@ -15,8 +15,8 @@
 #include "scheduler/state/identities.h"
 
 /* The tenant of who asks: what the log says of its certificate. *ret "": it is of none. */
-static int tenant_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
-                     struct err *why) {
+static int tenant_name_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
+                          struct err *why) {
     bool of_tenant = peer->role == ROLE_TENANT || peer->role == ROLE_TENANT_VIEWER;
     const Orlop__StoredPrincipal *row = identities_row(&s->state, peer->name);
     const Orlop__StoredToken *token =
@@ -43,7 +43,7 @@ static int unwrap(struct arena *a, struct scope *ret, struct err *why) {
 int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena *a,
                struct scope *ret, struct err *why) {
     const char *own;
-    int r = tenant_of(s, peer, &own, why);
+    int r = tenant_name_of(s, peer, &own, why);
     if (!r && ret->method == ORLOP__METHOD__FOR_TENANT) r = unwrap(a, ret, why);
     if (r < 0) return r;
     /* Whose word it is that the tenant itself asks, can use up its shares. */

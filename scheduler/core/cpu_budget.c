@@ -26,7 +26,7 @@ static const char *name_of(const char *of, char buf[static TENANT_NAME_MAX]) {
 }
 
 /* NULL: its time has no limit. */
-static const Orlop__Tenant *tenant_of(const struct sched *s, const char *of) {
+static const Orlop__Tenant *find_tenant(const struct sched *s, const char *of) {
     char name[TENANT_NAME_MAX];
     const Orlop__Tenant *t = tenant_len(of) ? tenants_find(&s->state, name_of(of, name)) : NULL;
     return t && t->requests != UINT32_MAX ? t : NULL;
@@ -65,7 +65,7 @@ static void tell(struct sched *s, struct row *r, const char *tenant, enum cpu_bu
 }
 
 int64_t cpu_budget_wait_ms(struct sched *s, const char *of, enum cpu_budget_kind kind) {
-    const Orlop__Tenant *t = tenant_of(s, of);
+    const Orlop__Tenant *t = find_tenant(s, of);
     struct row *r = t ? map_get(&s->tenants_times, t->name) : NULL;
     int64_t wait_ms = r ? shares_time_wait_ms(&r->of[kind], clock_mono_ns()) : 0;
     if (wait_ms) tell(s, r, t->name, kind);
@@ -74,7 +74,7 @@ int64_t cpu_budget_wait_ms(struct sched *s, const char *of, enum cpu_budget_kind
 
 void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kind,
                        int64_t spent_ns) {
-    const Orlop__Tenant *t = tenant_of(s, of);
+    const Orlop__Tenant *t = find_tenant(s, of);
     struct row *r = t ? row_of(s, t->name) : NULL;
     if (!r) return;
     int64_t now = clock_mono_ns(), of_all = spent_ns / 3 * 4, cost = spent_ns * PARTS;
@@ -85,7 +85,7 @@ void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kin
 }
 
 bool cpu_budget_write_begin(struct sched *s, const char *of) {
-    const Orlop__Tenant *t = tenant_of(s, of);
+    const Orlop__Tenant *t = find_tenant(s, of);
     struct row *r = t ? row_of(s, t->name) : NULL;
     if (r && r->changes == CPU_BUDGET_CHANGES_MAX) return false;
     if (r) r->changes++;
