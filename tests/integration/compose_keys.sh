@@ -369,7 +369,7 @@ services: {a: {image: busybox, secrets: [none]}}
 secrets: {none: {external: true}}
 YAML
 expect_code 5 orlop -f without.yaml -p without up -d
-expect_match "a secret that nobody has made" "there is no secret none: .orlop secret create. makes it" "$out"
+expect_match "a secret that nobody has made" "there is no secret none: create it with .orlop secret create." "$out"
 
 # A template of the scheduler's store is read where it is filled in.
 printf '{{if true}}' | orlop secret create --config odd >/dev/null || fail "secret create --config"

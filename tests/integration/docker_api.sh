@@ -221,7 +221,7 @@ if command -v docker >/dev/null; then
     expect_code 1 docker start beside
     expect_match "whose port it is" "port 127.0.0.1:8091/tcp is published by service alone" "$out"
     expect_code 1 docker rename beside alone
-    expect_match "a name that is taken" "there is a container alone already" "$out"
+    expect_match "a name that is taken" "container alone already exists" "$out"
     docker rename alone other || fail "docker rename"
     expect "it runs on under its new name" "$id other" "$(docker ps --filter name=other --format '{{.ID}} {{.Names}}')"
     expect_code 1 docker inspect alone

@@ -52,7 +52,7 @@ expect_code 5 orlop exec long true
 expect_match "exec" 'long is a job; specify one of its runs' "$out"
 expect "a run knows its names" "app-long-run-1 long" "$(orlop exec app-long-run-1 sh -c 'echo $(hostname) $SERVICE')"
 expect_code 1 orlop job run long
-expect_match "overlap" 'app-long-run-1 has not ended' "$out"
+expect_match "overlap" 'app-long-run-1 is still running' "$out"
 
 expect_code 0 orlop stop
 expect_match "stop" 'Schedule rare +Stopped' "$out"

@@ -152,7 +152,7 @@ done
 sed -i 's/"nc".*"door"]/"nc", "-ll", "-p", "80", "-e", "sh", "-c", "read -r to; echo | nc -w 3 $$to 8000"], ports: ["8090:80"]/' ../door/compose.yaml
 of() { local name=$1; shift; orlop -f "../$name/compose.yaml" "$@"; }
 expect_code 5 of blog up
-expect_match "nobody has made it" 'network "proxy" is not there; make it with `orlop network create proxy`' "$out"
+expect_match "nobody has made it" 'network "proxy" not found; create it with `orlop network create proxy`' "$out"
 expect_code 0 orlop network create --driver bridge --subnet 192.168.215.0/24 proxy
 expect "its name" proxy "$out"
 for i in blog wiki door; do expect_code 0 of $i up; done

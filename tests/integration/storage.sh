@@ -1,7 +1,9 @@
 #!/bin/bash
 # storage_opt: size, on file systems with project quotas: what a task may write into its own root, also after a restart.
+# With the argument "short": ext4 only, and no tenants.
 . "$(dirname "$0")/../lib/node.sh"
 cd "$test_dir" || exit 1
+form=${1-long}
 cat >compose.yaml <<'YAML'
 name: q
 x-box: &box {image: busybox, command: ["sleep", "inf"], init: true, restart: always}
@@ -72,6 +74,7 @@ on() { # MKFS...: of an empty disk
     in_ small rm -f /f /g
     expect_match "room again" "6\+0 records out" "$(write small /f 6)"
     orlop down >/dev/null 2>&1 || fail down
+    [ "$form" != short ] || exit 0
 
     # A tenant with a quota of disk: a limit for each root with its anonymous volumes, and for each volume, until it is removed.
     orlop tenant create acme --isolation any --disk 100m >/dev/null 2>said || fail "tenant create: $(cat said)"

@@ -105,7 +105,7 @@ orlop up --wait >out 2>&1 || fail "up: $(cat out)"
 expect_match "addresses that people chose" '^10\.160\.[0-9.]+/32 172\.28\.5\.1/32$' "$(gateways)"
 expect_match "a virtual address" '10\.192\.' "$(orlop exec -T client nslookup web)"
 expect_code 1 orlop dev --detach --pool 10.176.0.0/12
-expect_match "a choice that comes late" "the pools stay as they are while there are networks: site_" "$out"
+expect_match "a choice that comes late" "cannot change the address pools while networks exist, such as site_" "$out"
 kept "with other addresses"
 node_stop
 

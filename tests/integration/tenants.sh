@@ -21,7 +21,7 @@ says() { # says TEXT EXIT-CODE COMMAND...: it fails with that, and says why
 on 1 orlop tenant create acme --isolation any --cpus 2 --memory 256m --tasks 4 --volumes 2 --ports 1 >/dev/null || fail "tenant create"
 on 1 orlop tenant create globex --isolation any >/dev/null || fail "tenant create"
 says "microvm, container or any" 1 on 1 orlop tenant create z --isolation foo
-says "there is a tenant acme already" 1 on 1 orlop tenant create acme
+says "tenant acme already exists" 1 on 1 orlop tenant create acme
 for t in acme globex; do
     token=$(on 1 orlop token create --tenant $t 2>/dev/null) || fail "token for $t"
     on 1 orlop context create $t --host "$(address 1)" --token "$token" >/dev/null || fail "context of $t"
@@ -208,7 +208,7 @@ forbidden "quota of volumes" 'volumes: ["/a", "/b"]'
 forbidden "quota of tasks" 'scale: 4'
 limits='cpus: "1.6", memory: 8m' forbidden "quota of cpus" 'init: true' # beside the 0.5 that run
 limits='cpus: "0.1", memory: 250m' forbidden "quota of memory" 'init: true'
-limits='cpus: "0.1"' forbidden "no limit of its memory" 'init: true'
+limits='cpus: "0.1"' forbidden "no memory limit" 'init: true'
 says "quota of cpus of tenant acme: 2.5 of 2" 1 as_tenant acme scale web=5
 as_tenant acme up -d --force-recreate >out 2>&1 || fail "a tenant that rolls within its quota: $(cat out)"
 on 1 orlop tenant update acme --tasks 1 >/dev/null && says "quota of tasks" 1 as_tenant acme scale web=2
@@ -217,7 +217,7 @@ on 1 orlop tenant update acme --tasks 1 >/dev/null && says "quota of tasks" 1 as
 rates=(--bandwidth 64m)
 disk=$(stat -c %Hd:%Ld "$test_dir")
 [ ! -d "/sys/dev/block/$disk" ] || rates+=(--disk-rate 32m)
-says "is no set of processors" 1 on 1 orlop tenant update acme --cpuset 1-0
+says "invalid cpuset" 1 on 1 orlop tenant update acme --cpuset 1-0
 says "CPUs 1023 are missing on m1" 0 on 1 orlop tenant update acme --cpuset 1023
 cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
 on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
@@ -247,7 +247,7 @@ on 1 orlop tenant update acme --tasks 2 >/dev/null && as_tenant acme -f deaf.yam
 is_deaf() { as_tenant acme -f deaf.yaml logs a 2>/dev/null | grep -q deaf; }
 wait_until 30 is_deaf || fail "deaf does not run"
 as_tenant acme -f deaf.yaml down -d >/dev/null 2>&1 || fail "down of deaf"
-says "quota of tasks of tenant acme: 3 of 2; 2 in use, also by deaf-a-1, not gone yet" 1 as_tenant acme scale web=2
+says "quota of tasks of tenant acme: 3 of 2; 2 in use, including deaf-a-1, still being removed" 1 as_tenant acme scale web=2
 expect "tasks that are there" 2/2 "$(as_tenant acme tenant ls --format '{{.Tasks}}')"
 as_tenant acme -f deaf.yaml down -t 0 >out 2>&1 || fail "down again, with less patience: $(cat out)"
 as_tenant acme scale web=2 >out 2>&1 || fail "scale when there is room again: $(cat out)"
@@ -261,7 +261,7 @@ name: two
 services: {a: {image: busybox, volumes: ["one:/a", "two:/b"], deploy: {resources: {limits: {cpus: "0.1", memory: 8m}}}}}
 volumes: {one: , two: }
 YAML
-says "quota of volumes of tenant acme: 3 of 2; 1 in use, also by volume shop_data, which no app has" 1 as_tenant acme -f two.yaml up
+says "quota of volumes of tenant acme: 3 of 2; 1 in use, including volume shop_data, which no app uses" 1 as_tenant acme -f two.yaml up
 as_tenant acme volume rm shop_data >/dev/null || fail "volume rm"
 expect "volumes when it is removed" 0/2 "$(as_tenant acme tenant ls --format '{{.Volumes}}')"
 cat >each.yaml <<'YAML'

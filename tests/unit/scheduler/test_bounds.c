@@ -182,7 +182,7 @@ static void test_a_tenant_does_not_use_up_all_subnets(void **unused) {
     while (!(why = make_and_remove("acme")).code) n++;
     assert_int_equal(why.code, -EDQUOT);
     assert_int_equal(n, 1024 / 8);
-    assert_non_null(strstr(why.text, "that rest for two minutes"));
+    assert_non_null(strstr(why.text, "released in the last two minutes"));
     assert_int_equal(make_and_remove("globex").code, 0);
     assert_int_equal(make_and_remove("").code, 0);
     state.now_ms += STATE_COOLDOWN_MS;

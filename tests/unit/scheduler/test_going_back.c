@@ -40,7 +40,7 @@ static void test_a_service_goes_back_within_the_quotas(void **state) {
         make_large(*state, &s, what);
         const struct service *svc = fail_small(*state, &s, 200);
         assert_null(svc->update.good);
-        assert_non_null(strstr(svc->update.reason, "; it cannot go back: "));
+        assert_non_null(strstr(svc->update.reason, "; it cannot be reverted: "));
         tenancy_teardown(state);
         setup(state);
     }
@@ -48,8 +48,8 @@ static void test_a_service_goes_back_within_the_quotas(void **state) {
 
 /* The way back was there before the tenant's row has changed. */
 static void test_no_service_goes_back_to_what_its_tenant_may_have_no_more(void **state) {
-    static const char *const words[] = {"must not have isolation", "no limit of its memory",
-                                        "older than the quota of disk"};
+    static const char *const words[] = {"must not have isolation", "no memory limit",
+                                        "predates the disk quota"};
     for (size_t i = 0; i < array_len(words); i++) {
         struct fixture *f = *state;
         struct shop s;

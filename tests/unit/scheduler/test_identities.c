@@ -176,7 +176,7 @@ static void test_tokens_need_a_cluster(void **state) {
     begin(f);
     assert_int_equal(add_token(f, 'x', "node", 1).code, 0);
     assert_refused(add_token(f, 'x', "node", 1), -EEXIST, "already");
-    assert_refused(add_token(f, 'y', "king", 1), -EINVAL, "there is no role 'king'");
+    assert_refused(add_token(f, 'y', "king", 1), -EINVAL, "unknown role 'king'");
 }
 
 static void test_token_gives_its_role_so_many_times(void **state) {

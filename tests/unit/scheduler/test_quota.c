@@ -52,7 +52,7 @@ static void test_quotas_are_told_by_what_is_exceeded(void **state) {
         if (!strstr(why.text, words[i])) fail_msg("%s: %s", words[i], why.text);
     }
     s.web.resources = NULL;
-    assert_non_null(strstr(tenancy_up(f, &s).text, "service web has no limit of its cpus"));
+    assert_non_null(strstr(tenancy_up(f, &s).text, "service web has no cpus limit"));
     s.web.resources = &s.resources;
     s.app.name = "second";
     s.network.name = "second_default";
@@ -189,7 +189,7 @@ static void test_what_is_ending_counts(void **state) {
     assert_int_equal(why.code, -EDQUOT);
     assert_string_equal(why.text,
                         "this would exceed the quota of cpus of tenant acme: 2 of 1; 1 in use, "
-                        "also by shop-web-1 and 1 more, not gone yet");
+                        "including shop-web-1 and 1 more, still being removed");
     struct quota_use u;
     assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.tasks, 2);
@@ -250,7 +250,7 @@ static void test_who_is_at_the_limit_updates(void **state) {
     s.web.working_dir = "/4";
     struct err why = tenancy_up(f, &s);
     assert_int_equal(why.code, -EDQUOT);
-    assert_non_null(strstr(why.text, "also by shop-web-1, not gone yet"));
+    assert_non_null(strstr(why.text, "including shop-web-1, still being removed"));
     tenancy_end(f, t[0]);
     assert_int_equal(tenancy_up(f, &s).code, 0);
     tenancy_end(f, t[1]);

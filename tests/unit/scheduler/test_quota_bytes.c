@@ -206,7 +206,7 @@ static void test_an_unchanged_app_gets_no_revision_beyond_the_memory(void **stat
     assert_int_equal(apply_admits_app(&f->state, &r, NULL), 0);
     assert_int_equal(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &down).code, 0);
     tenancy_expect(tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r), -EBUSY,
-                   "changed meanwhile");
+                   "changed by another request");
     assert_int_equal(a->n_history, 0);
 }
 

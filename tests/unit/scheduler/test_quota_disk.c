@@ -44,7 +44,7 @@ static void test_volumes_count_without_their_app(void **state) {
     assert_int_equal(why.code, -EDQUOT);
     assert_string_equal(why.text,
                         "this would exceed the quota of volumes of tenant acme: 2 of 1; 1 "
-                        "in use, also by volume shop_data, which no app has");
+                        "in use, including volume shop_data, which no app uses");
     f->state.rules = RULES_VOLUMES_LEFT - 1; /* a scheduler of before would let it */
     assert_int_equal(tenancy_up(f, &other).code, 0);
     f->state.rules = RULES_NEWEST;
@@ -92,7 +92,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(tenancy_set(f, t, false).code, 0);
     struct err why = tenancy_scale(f, "acme@shop", 1);
     assert_int_equal(why.code, -EDQUOT);
-    assert_non_null(strstr(why.text, "service web is older than the quota of disk"));
+    assert_non_null(strstr(why.text, "service web predates the disk quota"));
 
     /* Two roots and a volume of the usual size, and their logs. */
     assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -129,7 +129,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     why = tenancy_up(f, &s);
     assert_int_equal(why.code, -EDQUOT);
     assert_non_null(
-        strstr(why.text, "1024 MiB in use, also by volume shop_data, which no app has"));
+        strstr(why.text, "1024 MiB in use, including volume shop_data, which no app uses"));
 
     uint8_t *bytes;
     size_t len;
@@ -171,7 +171,7 @@ static void test_the_files_of_a_one_off_count_after_its_end(void **state) {
     }
     struct err why = tenancy_run_once(f, &s, "third");
     assert_int_equal(why.code, -EDQUOT);
-    assert_non_null(strstr(why.text, "also by first, which has ended"));
+    assert_non_null(strstr(why.text, "including first, which has exited"));
     assert_int_equal(tenancy_scale(f, "acme@shop", 1).code, -EDQUOT);
     s.web.image = "image:2";
     assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -192,7 +192,7 @@ static void test_a_smaller_root_gives_no_room_while_the_larger_is_there(void **s
     assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
     tenancy_end(f, large);
     assert_non_null(
-        strstr(tenancy_up(f, &s).text, "2030 MiB in use, also by older files of shop-web-1"));
+        strstr(tenancy_up(f, &s).text, "2030 MiB in use, including older files of shop-web-1"));
     assert_int_equal(state__delete_task(&f->state, large), 0);
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
@@ -385,7 +385,7 @@ static void test_volumes_of_replicas_that_are_gone_count(void **state) {
     other.web.replicas = 1;
     struct err why = tenancy_up(f, &other);
     assert_int_equal(why.code, -EDQUOT);
-    assert_non_null(strstr(why.text, "also by volume d-1, which no app has"));
+    assert_non_null(strstr(why.text, "including volume d-1, which no app uses"));
     assert_int_equal(tenancy_scale(f, "acme@shop", 2).code, 0); /* they are the same again */
     assert_int_equal(tenancy_scale(f, "acme@shop", 3).code, -EDQUOT);
     assert_int_equal(tenancy_scale(f, "acme@shop", 0).code, 0);
@@ -422,7 +422,7 @@ static void test_a_volume_counts_with_the_largest_size_that_it_has_had(void **st
     s.resources.root_bytes = GIB;
     struct err why = tenancy_up(f, &s);
     assert_int_equal(why.code, -EDQUOT);
-    assert_non_null(strstr(why.text, "also by volume shop_data, which has been larger"));
+    assert_non_null(strstr(why.text, "including volume shop_data, which was larger before"));
 
     Orlop__Tenant less = tenancy_tenant("acme"); /* who has too much can still mend what runs */
     less.disk_bytes = GIB;

@@ -201,7 +201,8 @@ static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
     s.web.ports = s.ports;
     s.web.n_ports = 1;
     s.port.published = 8080;
-    assert_string_equal(tenancy_up(f, &s).text, "port 8080/tcp is for routes: choose another one");
+    assert_string_equal(tenancy_up(f, &s).text,
+                        "port 8080/tcp is reserved for routes: choose another one");
     s.port.published = 8443;
     assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
     s.port.published = 8081;

@@ -434,7 +434,7 @@ static void test_a_tenant_has_its_share_of_answers(void **state) {
     r.verb = ORLOP__LIFE_VERB__LIFE_STOP;
     tenancy_expect(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_LIFE, &r), 0, "");
     assert_null(oldest->answer);
-    tenancy_expect(oldest->err, -ESTALE, "has been done");
+    tenancy_expect(oldest->err, -ESTALE, "was applied");
     assert_true(admins->answer && quiet->answer && newest->answer);
     assert_non_null(state_client(&f->state, f->client)->answer);
 }

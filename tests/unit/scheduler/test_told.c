@@ -38,7 +38,7 @@ static void test_tasks_larger_than_a_node_takes_are_refused(void **unused) {
     struct err why;
     make_large(&a, "a", 21, CONFIGS);
     assert_int_equal(admit(&a, &why), -ENOSPC);
-    assert_non_null(strstr(why.text, "would take 20 MiB of 20: fewer replicas"));
+    assert_non_null(strstr(why.text, "would take 20 MiB of 20: use fewer replicas"));
     make_large(&a, "a", 12, CONFIGS);
     assert_int_equal(admit(&a, &why), 0);
     take_in(&a);

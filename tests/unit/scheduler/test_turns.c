@@ -251,7 +251,8 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
     struct fixture *f = *state;
     assert_int_equal(tenancy_set(f, tenancy_tenant("cron"), true).code, 0);
     assert_int_equal(up_jobs(f, "cron", "jobs", QUOTA_PERIODIC_MAX).code, 0);
-    assert_non_null(strstr(up_jobs(f, "cron", "more", 1).text, "65 services that have a schedule"));
+    assert_non_null(
+        strstr(up_jobs(f, "cron", "more", 1).text, "65 scheduled or autoscaled services"));
     assert_int_equal(up_jobs(f, "", "jobs", QUOTA_PERIODIC_MAX).code, 0);
     start(f, 2);
     assert_int_equal(runs_for("cron@jobs"), PERIODIC_TENANT_RUNS);
