@@ -309,6 +309,7 @@ struct state {
     uint64_t inc, applied_idx;
     bool restored;  /* ever restored from a backup: nodes may know a higher INC */
     uint32_t rules; /* the state version (proto/model/state_version.h), from 0 */
+    bool admitted;  /* the entry being applied has passed the policy checks on the leader */
     int64_t now_ms;
     int64_t node_up_ms; /* when a node last came up; no progress was possible before */
     uint64_t term;      /* of the last LeaderStart applied by this process, or 0 */
