@@ -8,18 +8,12 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/rows.h"
 
+/* A row's bytes are its packed size; a manifest's include snaps_bytes_of_items(). */
 struct snaps {
-    struct map manifests, snaps, swaps; /* struct snaps_row */
-    struct map filled;                  /* tenants' volumes -> the message of their swap */
-    struct map stale;                   /* names of nodes */
-};
-
-struct snaps_row {
-    struct arena arena;
-    void *m;
-    size_t bytes; /* packed; of a manifest with snaps_bytes_of_items() */
-    size_t users; /* of a manifest */
+    struct map manifests, snaps; /* rows.h */
+    struct map stale;            /* names of nodes */
 };
 
 static const struct snaps no_snaps;
@@ -30,38 +24,20 @@ static const struct snaps *tables_of(const struct state *s) {
 
 /* --- looking up ------------------------------------------------------------------------------ */
 
-static void *message_at(const struct map *table, const char *key) {
-    const struct snaps_row *row = map_get(table, key);
-    return row ? row->m : NULL;
-}
-
-static void *next_message(const struct map *table, size_t *pos) {
-    void *row;
-    return map_next(table, pos, NULL, &row) ? ((struct snaps_row *) row)->m : NULL;
-}
-
 const Orlop__Snap *snaps_find(const struct state *s, const char *name) {
-    return message_at(&tables_of(s)->snaps, name);
-}
-
-const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
-    return s->snaps ? message_at(&s->snaps->swaps, app) : NULL;
+    return map_get(&tables_of(s)->snaps, name);
 }
 
 const Orlop__App *snaps_manifest(const struct state *s, const char *digest) {
-    return message_at(&tables_of(s)->manifests, digest);
+    return map_get(&tables_of(s)->manifests, digest);
 }
 
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos) {
-    return next_message(&tables_of(s)->snaps, pos);
-}
-
-const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos) {
-    return next_message(&tables_of(s)->swaps, pos);
+    return rows_next(&tables_of(s)->snaps, pos);
 }
 
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
-    return next_message(&tables_of(s)->manifests, pos);
+    return rows_next(&tables_of(s)->manifests, pos);
 }
 
 static void count_use(struct snaps_uses *u, const char *of, const char *app,
@@ -102,53 +78,23 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
     char app[TENANT_FULL_MAX];
     void *value;
     for (size_t i = 0; map_next(&t->snaps, &i, NULL, &value);) {
-        const struct snaps_row *row = value;
-        const Orlop__Snap *m = row->m;
+        const Orlop__Snap *m = value;
         struct snaps_use use = {
-            .snaps = 1, .state_bytes = row->bytes, .file_bytes = snaps_file_bytes(m)};
+            .snaps = 1, .state_bytes = row_usage(value)->bytes, .file_bytes = snaps_file_bytes(m)};
         count_use(&u, of, m->app, use);
     }
-    for (size_t i = 0; map_next(&t->swaps, &i, NULL, &value);) {
-        const struct snaps_row *row = value;
-        const Orlop__Swap *m = row->m;
-        count_use(&u, of, m->app,
-                  (struct snaps_use){.swaps = !snaps_swap_is_over(m),
-                                     .state_bytes = row->bytes + snaps_bytes_to_keep(s, m)});
+    for (size_t i = 0; map_next(&s->swaps, &i, NULL, &value);) {
+        const Orlop__Swap *m = value;
+        count_use(
+            &u, of, m->app,
+            (struct snaps_use){.swaps = !snaps_swap_is_over(m),
+                               .state_bytes = row_usage(value)->bytes + snaps_bytes_to_keep(s, m)});
     }
     for (size_t i = 0; map_next(&t->manifests, &i, NULL, &value);) {
-        const struct snaps_row *row = value;
-        count_use(&u, of, tenant_full(((const Orlop__App *) row->m)->tenant, "", app),
-                  (struct snaps_use){.state_bytes = row->bytes});
+        count_use(&u, of, tenant_full(((const Orlop__App *) value)->tenant, "", app),
+                  (struct snaps_use){.state_bytes = row_usage(value)->bytes});
     }
     return u;
-}
-
-const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume) {
-    return s->snaps ? map_get(&s->snaps->filled, volume) : NULL;
-}
-
-bool snaps_swap_is_of(const Orlop__Swap *w, const char *service) {
-    for (size_t i = 0; i < w->n_services; i++)
-        if (str_eq(w->services[i], service)) return true;
-    return false;
-}
-
-const char *snaps_swap_word(const Orlop__Swap *w) {
-    return w->kind == ORLOP__SWAP__KIND__CLONE  ? "clone"
-           : w->kind == ORLOP__SWAP__KIND__MOVE ? "move"
-                                                : "rollback";
-}
-
-const struct node *snaps_swap_node(const struct state *s, const struct service *svc,
-                                   uint32_t slot) {
-    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
-    for (size_t i = 0; w && w->phase == ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
-        const Orlop__SwapFill *f = w->fills[i];
-        if (f->place->slot == slot && (w->back ? f->was_here : *f->tree || !f->was_here) &&
-            str_eq(f->place->service, svc->name))
-            return state_node(s, f->node);
-    }
-    return NULL;
 }
 
 bool snaps_is_former_disk_of(const char *holder, const char *node) {
@@ -212,38 +158,30 @@ static int make_tables(struct state *s) {
     return s->snaps ? 0 : -ENOMEM;
 }
 
-static void free_row(struct snaps_row *row) {
-    if (!row) return;
-    arena_fini(&row->arena);
-    mem_free(row);
-}
-
-/* *RET_OLD: whose place it has taken, or NULL. */
+/* *RET_OLD is the row that was replaced, or NULL. */
 static int put_row(struct map *table, const char *key, const ProtobufCMessage *m, size_t more_bytes,
-                   struct snaps_row **ret_old) {
-    struct snaps_row *row = mem_zalloc(sizeof *row);
-    if (!row) return -ENOMEM;
-    arena_init(&row->arena, SPEC_BUDGET_BYTES);
-    row->m = arena_copy(&row->arena, m);
-    row->bytes = protobuf_c_message_get_packed_size(m) + more_bytes;
+                   void **ret_old) {
+    void *row;
+    if (row_new(m, SPEC_BUDGET_BYTES, "a snapshot", &row, NULL) < 0) return -ENOMEM;
+    row_usage(row)->bytes = protobuf_c_message_get_packed_size(m) + more_bytes;
     *ret_old = map_get(table, key);
-    if (row->m && map_set(table, key, row) == 0) return 0;
-    free_row(row);
+    if (map_set(table, key, row) == 0) return 0;
+    row_free(row);
     return -ENOMEM;
 }
 
 static void use_manifest(struct snaps *t, const char *digest) {
-    struct snaps_row *row = map_get(&t->manifests, digest);
-    if (row) row->users++;
+    void *row = map_get(&t->manifests, digest);
+    if (row) row_usage(row)->users++;
 }
 
 static void leave_manifest(struct snaps *t, const char *digest) {
-    struct snaps_row *row = map_get(&t->manifests, digest);
-    if (row && --row->users == 0) free_row(map_del(&t->manifests, digest));
+    void *row = map_get(&t->manifests, digest);
+    if (row && --row_usage(row)->users == 0) row_free(map_del(&t->manifests, digest));
 }
 
 static int put_manifest(struct state *s, const char *digest, const Orlop__App *app) {
-    struct snaps_row *none;
+    void *none;
     int r = make_tables(s);
     return r < 0 || snaps_manifest(s, digest) ? r
                                               : put_row(&s->snaps->manifests, digest, &app->base,
@@ -276,14 +214,14 @@ int snaps__stale(struct state *s, const char *node) {
     return state_node(s, node) ? map_set(&s->snaps->stale, node, s) : 0;
 }
 
-static void drop_snap(struct snaps *t, struct snaps_row *row) {
-    if (row) leave_manifest(t, ((const Orlop__Snap *) row->m)->manifest);
-    free_row(row);
+static void drop_snap(struct snaps *t, Orlop__Snap *m) {
+    if (m) leave_manifest(t, m->manifest);
+    row_free(m);
 }
 
 int snaps__set(struct state *s, const Orlop__Snap *m) {
     char key[TENANT_FULL_MAX];
-    struct snaps_row *old;
+    void *old;
     int r = make_tables(s);
     if (!r) r = put_row(&s->snaps->snaps, tenant_beside(m->app, m->name, key), &m->base, 0, &old);
     if (r < 0) return r;
@@ -302,23 +240,22 @@ int snaps__delete(struct state *s, const char *name) {
     return 0;
 }
 
-static int note_filled(struct snaps *t, Orlop__Swap *w) {
+static int lock_volumes(struct state *s, Orlop__Swap *w) {
     int r = 0;
     for (size_t i = 0; !r && i < w->n_fills; i++)
         if (tenant_len(w->fills[i]->place->volume))
-            r = map_set(&t->filled, w->fills[i]->place->volume, w);
+            r = map_set(&s->locked_volumes, w->fills[i]->place->volume, w);
     return r;
 }
 
-static void drop_swap(struct snaps *t, struct snaps_row *row) {
-    if (!row) return;
-    const Orlop__Swap *w = row->m;
+static void drop_swap(struct state *s, Orlop__Swap *w) {
+    if (!w) return;
     for (size_t i = 0; i < w->n_fills; i++)
-        if (map_get(&t->filled, w->fills[i]->place->volume) == w)
-            map_del(&t->filled, w->fills[i]->place->volume);
-    leave_manifest(t, w->manifest);
-    leave_manifest(t, w->before);
-    free_row(row);
+        if (map_get(&s->locked_volumes, w->fills[i]->place->volume) == w)
+            map_del(&s->locked_volumes, w->fills[i]->place->volume);
+    leave_manifest(s->snaps, w->manifest);
+    leave_manifest(s->snaps, w->before);
+    row_free(w);
 }
 
 static void mark_held(struct state *s, const char *app, const Orlop__Swap *w) {
@@ -331,30 +268,24 @@ static void mark_held(struct state *s, const char *app, const Orlop__Swap *w) {
 }
 
 int snaps__set_swap(struct state *s, const Orlop__Swap *m) {
-    struct snaps_row *old;
+    void *old;
     int r = make_tables(s);
-    if (!r) r = put_row(&s->snaps->swaps, m->app, &m->base, 0, &old);
+    if (!r) r = put_row(&s->swaps, m->app, &m->base, 0, &old);
     if (r < 0) return r;
     use_manifest(s->snaps, m->manifest);
     use_manifest(s->snaps, m->before);
     mark_held(s, m->app, m);
-    r = note_filled(s->snaps, message_at(&s->snaps->swaps, m->app));
-    drop_swap(s->snaps, old);
+    r = lock_volumes(s, map_get(&s->swaps, m->app));
+    drop_swap(s, old);
     return r;
 }
 
 void snaps__delete_swap(struct state *s, const char *app) {
     mark_held(s, app, NULL);
-    drop_swap(s->snaps, map_del(&s->snaps->swaps, app));
+    drop_swap(s, map_del(&s->swaps, app));
 }
 
 /* --- the whole state ------------------------------------------------------------------------- */
-
-static void *list_rows(struct arena *a, const struct map *table, size_t *ret_n) {
-    void **v = arena_alloc(a, (map_len(table) + 1) * sizeof *v);
-    for (size_t i = 0; v && (v[*ret_n] = next_message(table, &i));) ++*ret_n;
-    return v;
-}
 
 int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     const char *digest;
@@ -363,8 +294,8 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     Orlop__SnapState *m = out->snaps = arena_alloc(a, sizeof *m);
     if (!m) return -ENOMEM;
     orlop__snap_state__init(m);
-    m->snaps = list_rows(a, &s->snaps->snaps, &m->n_snaps);
-    m->swaps = list_rows(a, &s->snaps->swaps, &m->n_swaps);
+    m->snaps = rows_list(a, &s->snaps->snaps, &m->n_snaps);
+    m->swaps = rows_list(a, &s->swaps, &m->n_swaps);
     m->manifests = arena_alloc(a, (map_len(&s->snaps->manifests) + 1) * sizeof *m->manifests);
     if (!m->snaps || !m->swaps || !m->manifests) return -ENOMEM;
     for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
@@ -372,7 +303,7 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
         if (!one) return -ENOMEM;
         orlop__snap_manifest__init(one);
         one->digest = (char *) (uintptr_t) digest;
-        one->app = ((struct snaps_row *) row)->m;
+        one->app = row;
     }
     return 0;
 }
@@ -406,13 +337,10 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
 void snaps_fini(struct state *s) {
     struct snaps *t = steal_ptr(&s->snaps);
     if (!t) return;
-    struct map *const tables[] = {&t->manifests, &t->snaps, &t->swaps};
-    void *row;
-    for (size_t i = 0; i < array_len(tables); i++) {
-        for (size_t k = 0; map_next(tables[i], &k, NULL, &row);) free_row(row);
-        map_fini(tables[i]);
-    }
-    map_fini(&t->filled);
+    rows_fini(&t->manifests, row_free);
+    rows_fini(&t->snaps, row_free);
+    rows_fini(&s->swaps, row_free);
+    map_fini(&s->locked_volumes);
     map_fini(&t->stale);
     mem_free(t);
 }

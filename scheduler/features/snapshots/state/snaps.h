@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "scheduler/state/state.h"
+#include "scheduler/state/swap_locks.h"
 
 enum {
     SNAPS_MAX = 4096,
@@ -23,11 +23,9 @@ enum {
 
 /* NAME: "<tenant>@<name>", as APP is "<tenant>@<app>". NULL: there is none. */
 const Orlop__Snap *snaps_find(const struct state *s, const char *name);
-const Orlop__Swap *snaps_swap(const struct state *s, const char *app);
 const Orlop__App *snaps_manifest(const struct state *s, const char *digest);
 /* As map_next; the oldest first. */
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos);
-const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos);
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
 
 /* Usage by the tenant of OF, by all tenants, and in total. */
@@ -54,22 +52,6 @@ static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
 bool snaps_is_tree(const char *hex);
 must_use int snaps_check(const Orlop__Snap *m, struct err *why);
 must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);
-
-static inline bool snaps_swap_is_over(const Orlop__Swap *w) {
-    return w->phase >= ORLOP__SWAP__PHASE__DONE;
-}
-/* Whether W keeps its services stopped. */
-static inline bool snaps_swap_holds(const Orlop__Swap *w) {
-    return w &&
-           (w->phase == ORLOP__SWAP__PHASE__STOPPING || w->phase == ORLOP__SWAP__PHASE__SWAPPING);
-}
-/* The unfinished swap that locks a tenant's VOLUME, or NULL. The quota counts restorable data by the volume's
- * location record, so the record must stay, and the volume must not be recreated meanwhile. */
-const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume);
-bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
-const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
-/* The node where a swap has left the files for the next task of SLOT; NULL: none has. */
-const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
 
 /* In a part's node list, "NODE/STORE" denotes a former disk of NODE. It matches no node, so it gets no requests. The
  * last few are kept, since an unmounted disk can return. */

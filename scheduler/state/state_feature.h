@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+/* How a feature (scheduler/features) extends the replicated state machine: its log entries, its
+ * tables and its hooks. Every member is optional. Event loop only.
+ * Hooks run inside apply, so they must be deterministic. Unless noted, they return 0, -ENOMEM
+ * (fatal), or another negative errno with a message in WHY, which rejects the entry. */
+#ifndef ORLOP_SCHEDULER_STATE_STATE_FEATURE_H
+#define ORLOP_SCHEDULER_STATE_STATE_FEATURE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/str.h"
+#include "state.h"
+
+enum { ENTRY_NOT_HANDLED = 1 };
+
+/* What remains of the state that `orlop restore` has replaced. */
+struct replaced_state {
+    struct map tenants; /* the feature that owns the rows frees them */
+    bool users_kept;    /* the users are still those of the replaced state */
+};
+
+struct state_feature {
+    /* --- log entries --- */
+
+    /* Returns ENTRY_NOT_HANDLED for entries of other features. An entry whose message has a
+     * RequestId named `request` is a client write: it is applied once, and may fill RESPONSE. */
+    int (*apply)(struct state *s, const Orlop__Entry *e, struct buf *response, struct err *why);
+    /* See apply_admits(). Returns 0 for requests of other features. */
+    int (*admit)(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
+                 struct err *why);
+    /* If E is a write for a tenant, sets *TENANT, or *APP to a qualified app name. */
+    void (*entry_owner)(const Orlop__Entry *e, const char **tenant, const char **app);
+
+    /* --- tables, which start zeroed --- */
+
+    /* Raft snapshots. OUT may borrow from S. A loader returns -EBADMSG for corrupt data. */
+    int (*save)(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+    int (*load_before_apps)(struct state *s, const Orlop__Snapshot *m, struct err *why);
+    int (*load)(struct state *s, const Orlop__Snapshot *m, struct err *why);
+    void (*fini)(struct state *s);
+    /* The cluster's time went back: clamps timestamps to s->now_ms (clock_set.h). */
+    int (*clamp_times)(struct state *s);
+    /* A backup has been loaded. Running containers are adopted afterwards. */
+    int (*backup_restored)(struct state *s, struct replaced_state *old);
+
+    /* --- apps --- */
+
+    /* Admission of a deployment, before APP is merged with the current revision. */
+    int (*admit_app)(const struct state *s, const Orlop__App *app, struct err *why);
+    /* Checks and may edit P, the unsealed next revision of A (NULL for a new app). */
+    int (*prepare_revision)(const struct state *s, const struct app *a, struct spec *p,
+                            bool at_admission, struct err *why);
+    /* A's spec has replaced OLD; its services are not updated yet. */
+    int (*revision_installed)(struct state *s, struct app *a, const struct spec *old);
+    /* A client has begun to remove APP, with or without its VOLUMES. */
+    int (*app_removing)(struct state *s, const char *app, bool volumes);
+    /* A user has stopped or started SVC as a whole. */
+    void (*service_stopped)(struct state *s, struct service *svc, bool stopped);
+    /* Whether the one-off SVC must not start yet. WHY may be NULL. */
+    bool (*oneoff_waits)(const struct service *svc, struct err *why);
+    /* Whether tenants must not publish PORT. */
+    bool (*reserves_port)(const struct state *s, const Orlop__Port *port);
+
+    /* --- data on nodes --- */
+
+    /* N has lost, or now has, the disk that n->store identifies. */
+    int (*disk_lost)(struct state *s, const struct node *n);
+    int (*disk_found)(struct state *s, const struct node *n);
+    /* Add a line to LIST for each item that only N has, or that BACKUP lacks (only_copy.h). */
+    int (*list_only_on)(const struct node *n, struct strv *list);
+    int (*list_not_in)(const struct state *s, const struct state *backup, struct strv *list);
+
+    /* --- tenants --- */
+
+    void (*tenant_changing)(struct state *s); /* before any tenant is created or updated */
+    int (*check_tenant_removal)(const struct state *s, const char *tenant, struct err *why);
+    void (*tenant_removed)(struct state *s, const char *tenant);
+};
+
+/* NULL-terminated; defined in scheduler/features/state_features.c. */
+extern const struct state_feature *const state_features[];
+
+/* Calls HOOK of each feature until one returns nonzero, and evaluates to that result, or 0. */
+#define STATE_FEATURES_CALL(hook, ...)                                                             \
+    ({                                                                                             \
+        int result_ = 0;                                                                           \
+        for (const struct state_feature *const *f_ = state_features; !result_ && *f_; f_++)        \
+            if ((*f_)->hook) result_ = (*f_)->hook(__VA_ARGS__);                                   \
+        result_;                                                                                   \
+    })
+
+/* Calls a void HOOK of every feature. */
+#define STATE_FEATURES_NOTIFY(hook, ...)                                                           \
+    do {                                                                                           \
+        for (const struct state_feature *const *f_ = state_features; *f_; f_++)                    \
+            if ((*f_)->hook) (*f_)->hook(__VA_ARGS__);                                             \
+    } while (0)
+
+#endif
