@@ -38,11 +38,11 @@ void api__webhook_list(struct sched *s, struct bus_stream *stream, const Protobu
     Orlop__WebhookInfo infos[WEBHOOKS_MAX], *list[WEBHOOKS_MAX];
     Orlop__WebhookListAnswer m = ORLOP__WEBHOOK_LIST_ANSWER__INIT;
     char hosts[WEBHOOKS_MAX][280];
-    void *value;
+    const char *name;
     (void) req;
     m.webhooks = list;
-    for (size_t i = 0, n = 0; map_next(&s->state.webhooks, &i, NULL, &value); n++) {
-        const Orlop__StoredWebhook *w = ((const struct webhook *) value)->m;
+    for (size_t i = 0, n = 0; map_next(&s->state.webhooks, &i, &name, NULL); n++) {
+        const Orlop__StoredWebhook *w = webhooks_find(&s->state, name);
         Orlop__WebhookInfo *info = list[m.n_webhooks++] = &infos[n];
         int len;
         const char *host = webhook_host(w->url, &len);
