@@ -395,6 +395,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
                         .turn = on_turn,
                         .restores = 1,
                         .look_ms = INT64_MAX};
+    list_init(&s->admission);
     list_init(&s->waiting);
     list_init(&s->held);
     list_init(&s->log_readers);

@@ -76,6 +76,8 @@ struct sched {
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */
 
+    struct list admission; /* writes that wait for admission: api/write.h */
+
     struct list waiting; /* struct sched_waiter */
     int64_t look_ms;     /* when throttled waiters can run; INT64_MAX: none */
     struct list held;    /* open watches: api/watch_limit.h */
