@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The endpoints below API_ROOT. calls.cmake generates the list from the scheduler's method table. */
+/* The endpoints below API_ROOT. They come from proto/model/methods.def. */
 #ifndef ORLOP_CLI_GATEWAY_API_CALLS_H
 #define ORLOP_CLI_GATEWAY_API_CALLS_H
 
