@@ -12,7 +12,7 @@
 #include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/rules.h"
-#include "shares.h"
+#include "scheduler/state/shares.h"
 #include "tenants.h"
 
 static void add(uint64_t *to, uint64_t each, uint64_t times) {

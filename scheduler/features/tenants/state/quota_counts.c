@@ -7,7 +7,7 @@
 #include "proto/model/state_version.h"
 #include "quota.h"
 #include "scheduler/state/rules.h"
-#include "shares.h"
+#include "scheduler/state/shares.h"
 #include "tenants.h"
 
 enum { SHORT_ADDRESS = 16 }; /* a node's list has room for LIMIT_PORTS with one of this length */

@@ -6,7 +6,7 @@
 #include "proto/base/str.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
-#include "shares.h"
+#include "scheduler/state/shares.h"
 
 /* The network that DEF of P means, if that is there and stays. */
 static const struct network *staying(const struct state *s, const struct spec *p,

@@ -6,8 +6,8 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
+#include "rules.h"
+#include "rules_place.h"
 
 enum {
     TASK_BYTES = 192, /* of a task, beside its definition: ids, addresses, orders */
