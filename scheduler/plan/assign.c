@@ -12,12 +12,10 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/shared_ns.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/quota_lingering.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
@@ -218,10 +216,10 @@ static int choose(struct plan *p, const struct task *t, const struct node **ret_
 /* All that the tenant has is gone through: once for a plan. */
 static bool would_pile_up(struct plan *p, const struct task *t) {
     const Orlop__Tenant *of =
-        quota_lingering_no_place(t) ? tenants_find(p->s, t->spec->app->tenant) : NULL;
+        state_policy.replica_is_full(t) ? state_tenant(p->s, t->spec->app->tenant) : NULL;
     if (!of) return false;
     uintptr_t known = (uintptr_t) index_get(&p->above, (uintptr_t) of);
-    if (!known) known = 1 + (uintptr_t) quota_is_exceeded(p->s, of);
+    if (!known) known = 1 + (uintptr_t) state_policy.is_over_quota(p->s, of);
     if (index_set(&p->above, (uintptr_t) of, (void *) known) < 0) p->error = -ENOMEM;
     return known > 1;
 }
@@ -350,7 +348,7 @@ int plan_waiting_behind_gate(const struct state *s, const struct task *t, uint64
     int r = choose(&p, t, &n, &addresses, why);
     if (r == -ENOSPC && !n && place_for(&p, t, &x, NULL) == 0) r = preempt_explain(&p, &x, t, why);
     plan_fini(&p);
-    if (r < 0 || !quota_lingering_no_place(t)) return r;
+    if (r < 0 || !state_policy.replica_is_full(t)) return r;
     /* Whether it is above is not asked: one answer may explain a thousand services. */
     return err_say(why, -EDQUOT,
                    "the replica still has three older containers, and waits for them to stop if "

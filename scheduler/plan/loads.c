@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/mem.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules_place.h"
 
 enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
@@ -125,7 +125,7 @@ static bool comes_to(const struct loads *l, uint32_t i, const struct node *n) {
 /* NULL: it is not kept, and is counted anew each time. */
 static struct told *kept_told(struct loads *l, const struct node *n, const struct app *a) {
     uint64_t key =
-        (uint64_t) (uintptr_t) tenants_find(a->state, a->spec->app->tenant) << 16 | n->number;
+        (uint64_t) (uintptr_t) state_tenant(a->state, a->spec->app->tenant) << 16 | n->number;
     struct told *t = index_get(&l->told, key);
     if (t || !(t = mem_zalloc(sizeof *t))) return t;
     t->sum = quota_nodes_spec_bytes(n, a, &l->logins);

@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "identities.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/tenants/state/shares.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "shares.h"
 #include "state.h"
 #include "tables.h"
 
@@ -217,7 +217,7 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
         return err_say(why, -EINVAL, "this node does not accept joins yet: run 'orlop init'");
     if (r->hash.len != TOKEN_HASH_LEN)
         return err_say(why, -EINVAL, "a token's hash has %d bytes", TOKEN_HASH_LEN);
-    if (*r->tenant && !tenants_find(s, r->tenant))
+    if (*r->tenant && !state_tenant(s, r->tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
     enum role role = role_of_name(r->role);
     if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER)

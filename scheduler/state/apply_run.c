@@ -7,15 +7,13 @@
 #include "apply.h"
 #include "apply_internal.h"
 #include "net.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/quota_bytes.h"
-#include "scheduler/features/tenants/state/quota_disk.h"
-#include "scheduler/features/tenants/state/quota_nodes.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "quota_bytes.h"
+#include "quota_nodes.h"
 #include "secret_store.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
@@ -64,10 +62,9 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = spec_copy(&app, 0, &p);
     arena_fini(&arena);
     if (!e) keep_own_ports(p->app, def->name);
-    if (!e) e = tenants_name_volumes(s, p);
-    if (!e) e = quota_disk_limit(s, p);
+    if (!e) e = state_policy.complete_spec(s, p);
     if (!e) e = check_place(s, a, p, def, why);
-    if (!e) e = quota_check_run(s, a, p, def->name, why);
+    if (!e && !s->admitted) e = state_policy.check_oneoff(s, a, p, def->name, why);
     if (!e) e = apply__choose_ports(s, p, NULL, why);
     if (!e) e = spec_seal(p);
     if (!e) e = quota_bytes_check(s, a, p, true, why);
@@ -83,7 +80,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
 static int prepare(const struct state *s, const Orlop__AppRunRequest *r, const Orlop__Service *def,
                    struct app **ret_app, struct spec **ret, struct err *why) {
     char key[TENANT_FULL_MAX];
-    struct app *a = def ? state_app(s, tenants_app_key(s, r->app, key)) : NULL;
+    struct app *a = def ? state_app(s, state_app_key(s, r->app, key)) : NULL;
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
     /* A tenant that has gone meanwhile has the key of an administrator's app. */
     if (a && *r->app->tenant && !str_eq(a->spec->app->tenant, r->app->tenant) &&

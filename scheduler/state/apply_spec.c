@@ -8,12 +8,11 @@
 #include "locality.h"
 #include "net.h"
 #include "net_standalone.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "rules.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "update.h"
 #include "volname.h"
 
@@ -153,18 +152,6 @@ static int check_oneoffs(const struct state *s, const struct app *a, const struc
     return 0;
 }
 
-/* A swap writes its revision, or the one of before, any time after that was admitted. */
-static int check_isolations(const struct state *s, const struct app *a, const struct spec *p,
-                            struct err *why) {
-    int r = 0;
-    for (size_t i = 0; *p->app->tenant && !r && i < p->app->n_services; i++) {
-        const Orlop__Service *d = p->app->services[i];
-        const struct spec_service *old = a && !a->removing ? spec_find(a->spec, d->name) : NULL;
-        r = tenants_check_isolation(s, p->app->tenant, d, old ? old->def : NULL, why);
-    }
-    return r;
-}
-
 int apply__check_spec(const struct state *s, const struct app *a, const struct spec *p, bool rests,
                       struct err *why) {
     bool later = rests && p->app->ports_at_run && s->rules >= RULES_PORTS_AT_RUN;
@@ -179,7 +166,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
     if (!r) r = check_oneoffs(s, a, p, why);
-    if (!r) r = check_isolations(s, a, p, why);
+    if (!r && !s->admitted) r = state_policy.check_isolation(s, a, p->app, why);
     if (!r) r = check_inside(p, why);
     if (!r) r = check_pool(s, a, p, why);
     return !r && a ? check_joined(s, a, p, why) : r;

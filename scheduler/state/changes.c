@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "shares.h"
 
 void state__touch_service(struct state *s, struct service *svc) {
     list_del(&svc->changed);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "credentials_extract.h"
 
+#include "policy.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/tenants/state/tenants.h"
 
 int credentials_extract(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
                         size_t *ret_n, struct err *why) {
@@ -16,7 +16,7 @@ int credentials_extract(const struct state *s, Orlop__App *app, Orlop__RegistryL
     }
     *ret_n = 0;
     if (s->rules < RULES_LOGINS_APART) return 0;
-    const struct app *a = state_app(s, tenants_app_key(s, app, key));
+    const struct app *a = state_app(s, state_app_key(s, app, key));
     bool kept = a && !a->removing;
     *ret = app->logins;
     *ret_n = app->n_logins;

@@ -4,13 +4,13 @@
 #include <errno.h>
 
 #include "net.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "shares.h"
 #include "tables.h"
 
 const Orlop__Network *net_definition(const struct network *n) {
@@ -72,15 +72,13 @@ static size_t count_standing(const struct state *s, const char *tenant) {
 static int check_room(const struct state *s, const char *tenant, const Orlop__Network *def,
                       struct err *why) {
     uint32_t subnet, prefix_len;
-    struct quota_use use = {0};
     size_t n = count_standing(s, tenant);
-    if (*tenant) quota_sum(s, tenant, NULL, &use);
-    if (*tenant && use.networks >= QUOTA_NETWORKS_MAX)
-        return err_say(why, -EDQUOT, "a tenant has at most %d networks", QUOTA_NETWORKS_MAX);
+    int r = s->admitted ? 0 : state_policy.check_network(s, tenant, why);
+    if (r < 0) return r;
     if (n >= NET_STANDALONE_MAX)
         return err_say(why, -ENOSPC, "the limit of %zu standalone networks is reached", n);
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0) return net_check_room(s, 1, why);
-    int r = net_check_pools(s, subnet, prefix_len, why);
+    r = net_check_pools(s, subnet, prefix_len, why);
     if (r < 0) return err_wrap(why, r, "network %s", def->name);
     return net_subnet_free(s, subnet, prefix_len, tenant, why);
 }

@@ -75,7 +75,7 @@ static bool all_have_room(const struct state *s, size_t more) {
 /* MORE comes for TENANT, and ROOM goes. */
 static int check(const struct state *s, const char *tenant, size_t more, size_t room,
                  struct err *why) {
-    if (s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
+    if (s->admitted || s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
     if (!*tenant && all_have_room(s, more - room)) return 0;
     size_t own = more - room, tenants = own, all = own;
     void *value;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Limits the size of the data sent to nodes: their task specs (LIMIT_NODE_TASKS_BYTES) and the names and addresses
  * of all services (LIMIT_VIEW_BYTES). A node that received too much would reconnect endlessly, so such changes are
- * rejected at admission, and for tenants again at apply. Pure; event loop only. */
+ * rejected at admission. Pure; event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_NODES_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_NODES_H
 

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "blocks.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rules.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "state_codec.h"
 #include "tables.h"
 #include "update.h"
@@ -88,7 +88,7 @@ static const Orlop__App *definition(const struct running *r, const Orlop__Snapsh
     char key[TENANT_FULL_MAX];
     for (size_t i = 0; i < r->old->n_apps; i++) {
         const Orlop__SnapshotApp *a = r->old->apps[i];
-        if (!str_eq(tenants_app_key(r->s, a->spec, key), m->app)) continue;
+        if (!str_eq(state_app_key(r->s, a->spec, key), m->app)) continue;
         if (a->revision == m->revision) return a->spec;
         for (size_t k = 0; k < a->n_history; k++)
             if (a->history_revisions[k] == m->revision) return a->history[k];

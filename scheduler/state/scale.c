@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/model/autoscale.h"
 #include "rules.h"
-#include "scheduler/features/tenants/state/quota.h"
 #include "update.h"
 
 const Orlop__Service *scale_def(const struct service *svc) {
@@ -22,7 +22,7 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
     if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
     /* Its most was within the quota when it was written; that may have been lowered. */
-    return to > rule_replicas(svc) ? quota_check(a->state, a, a->spec->app, why) : 0;
+    return to > rule_replicas(svc) ? state_policy.check_quota(a->state, a, a->spec->app, why) : 0;
 }
 
 int scale_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {

@@ -345,7 +345,7 @@ static int weigh(const struct state *s, struct balance *b, struct quota_change n
 
 int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
                 struct err *why) {
-    const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
     struct balance b = {.t = t};
     int r = 0;
     if (!t) return 0;
@@ -380,7 +380,7 @@ static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
 }
 
 int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes) {
-    const Orlop__Tenant *t = tenants_find(s, tenant);
+    const Orlop__Tenant *t = state_tenant(s, tenant);
     struct quota_use u = {0};
     int r = t && t->disk_bytes ? quota_all(s, tenant, &u) : 0;
     *ret_bytes = t && u.disk_bytes > t->disk_bytes ? u.disk_bytes - t->disk_bytes : 0;
@@ -397,7 +397,7 @@ bool quota_is_exceeded(const struct state *s, const Orlop__Tenant *t) {
 
 int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
                     const char *service, struct err *why) {
-    const Orlop__Tenant *t = *p->app->tenant ? tenants_find(s, p->app->tenant) : NULL;
+    const Orlop__Tenant *t = *p->app->tenant ? state_tenant(s, p->app->tenant) : NULL;
     const Orlop__Service *d = find_service(p, service);
     struct balance b = {.t = t};
     if (!t || !d) return 0;
@@ -424,9 +424,9 @@ int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err 
     char name[TENANT_NAME_MAX];
     const Orlop__Swap *w;
     snprintf(name, sizeof name, "%.*s", (int) strcspn(next->app, "@"), next->app);
-    struct balance b = {.t = tenant_len(next->app) ? tenants_find(s, name) : NULL,
+    struct balance b = {.t = tenant_len(next->app) ? state_tenant(s, name) : NULL,
                         .adds_nothing = true};
-    if (!b.t) return 0;
+    if (!b.t || s->admitted) return 0;
     quota_sum(s, name, NULL, &b.wants);
     add_staged(&b.wants, next->app, next);
     for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
@@ -438,7 +438,7 @@ int quota_check_place(const struct task *t, const struct node *n, struct err *wh
     const struct state *s = n->state;
     struct task *placed = (struct task *) (uintptr_t) t;
     struct balance b = {
-        .t = tenants_find(s, t->spec->app->tenant), .rules = s->rules, .adds_nothing = true};
+        .t = state_tenant(s, t->spec->app->tenant), .rules = s->rules, .adds_nothing = true};
     if (!b.t || !b.t->disk_bytes || s->rules < RULES_ENDED_COUNT) return 0;
     if (!n->up)
         return err_say(why, -EHOSTDOWN, "node %s is down", n->name); /* it would not count */
@@ -451,7 +451,7 @@ int quota_check_place(const struct task *t, const struct node *n, struct err *wh
 
 int quota_check_back(struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
-    const Orlop__Tenant *t = tenants_find(s, svc->app->spec->app->tenant);
+    const Orlop__Tenant *t = state_tenant(s, svc->app->spec->app->tenant);
     const Orlop__UpdatePhase phase = svc->update.phase;
     struct balance b = {.t = t, .rules = s->rules, .adds_nothing = true};
     if (!t || s->rules < RULES_BACK_IN_QUOTA) return 0;

@@ -112,7 +112,7 @@ static int check_leaving(const struct state *s, const struct quota_nodes *q, con
 }
 
 int quota_counts_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    const Orlop__Tenant *t = tenants_find(s, q->spec->app->tenant);
+    const Orlop__Tenant *t = state_tenant(s, q->spec->app->tenant);
     int r = t ? check_leaving(s, q, t->name, why) : 0;
     if (!t || r < 0) return r;
     const struct counts next =

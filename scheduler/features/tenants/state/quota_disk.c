@@ -13,7 +13,7 @@
 #include "tenants.h"
 
 uint64_t quota_disk_default(const struct state *s, const char *tenant) {
-    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
     bool has_quota = t && t->disk_bytes && s->rules >= RULES_SHARES;
     return has_quota ? (uint64_t) DEFAULT_TENANT_DISK_MIB << 20 : 0;
 }

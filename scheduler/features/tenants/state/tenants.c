@@ -19,31 +19,14 @@
 #include "scheduler/state/secret_store.h"
 
 struct tenant {
-    Orlop__Tenant m; /* its texts are below */
+    Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
     char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
     char *hosts[]; /* and behind them their texts */
 };
 
-const Orlop__Tenant *tenants_find(const struct state *s, const char *name) {
-    const struct tenant *t = map_get(&s->tenants, name);
-    return t ? &t->m : NULL;
-}
-
-uint32_t tenants_connections(const Orlop__Tenant *t) {
-    return t->connections == UINT32_MAX ? 0
-           : t->connections             ? t->connections
-                                        : DEFAULT_TENANT_CONNECTIONS;
-}
-
-const char *tenants_app_key(const struct state *s, const Orlop__App *a,
-                            char buf[static TENANT_FULL_MAX]) {
-    bool has = *a->tenant && tenants_find(s, a->tenant);
-    return tenant_full(has ? a->tenant : "", a->name, buf);
-}
-
 int tenants_name_volumes(const struct state *s, struct spec *p) {
     char full[TENANT_FULL_MAX];
-    if (!*p->app->tenant || !tenants_find(s, p->app->tenant)) return 0;
+    if (!*p->app->tenant || !state_tenant(s, p->app->tenant)) return 0;
     for (size_t i = 0; i < p->app->n_volumes; i++) {
         Orlop__Volume *v = p->app->volumes[i];
         v->name = arena_strdup(&p->arena, tenant_full(p->app->tenant, tenant_bare(v->name), full));
@@ -68,7 +51,7 @@ static int refuse_isolation(const Orlop__Tenant *t, const Orlop__Service *d, con
 }
 
 int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why) {
-    const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
     if (*app->tenant) pb_forget_unknown((ProtobufCMessage *) (uintptr_t) &app->base);
     for (size_t i = 0; *app->tenant && i < app->n_services; i++)
         hide_nodes_socket(app->services[i]);
@@ -83,7 +66,7 @@ int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *wh
 
 int tenants_check_isolation(const struct state *s, const char *tenant, const Orlop__Service *d,
                             const Orlop__Service *old, struct err *why) {
-    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
     const bool machine = microvm_wanted(d);
     if (!t || !*t->isolation || s->rules < RULES_ISOLATION_HOLDS) return 0;
     if (machine == str_eq(t->isolation, "microvm") || (old && machine == microvm_wanted(old)))
@@ -161,7 +144,7 @@ static int admit_cpuset(const struct state *s, const Orlop__Tenant *t, struct er
         return err_say(
             why, -ENOTSUP,
             "not every scheduler supports a tenant's cpuset yet: upgrade them all first");
-    const Orlop__Tenant *old = tenants_find(s, t->name);
+    const Orlop__Tenant *old = state_tenant(s, t->name);
     if (old && str_eq(old->cpuset, t->cpuset)) return 0;
     list_each (it, &s->nodes_changed) {
         const struct node *n = list_entry(it, struct node, changed);
@@ -228,7 +211,7 @@ static void touch_networks(struct state *s, const char *tenant) {
 
 int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
     if (!r->wanted) return err_say(why, -EINVAL, "the request has no tenant");
-    const Orlop__Tenant *old = tenants_find(s, r->wanted->name);
+    const Orlop__Tenant *old = state_tenant(s, r->wanted->name);
     if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
@@ -332,7 +315,7 @@ int tenants_after_restore(struct state *s, struct map *before, bool with_people)
     void *value;
     int r = 0;
     for (size_t i = 0; map_next(before, &i, NULL, &value);) {
-        const Orlop__Tenant *was = &((struct tenant *) value)->m, *is = tenants_find(s, was->name);
+        const Orlop__Tenant *was = &((struct tenant *) value)->m, *is = state_tenant(s, was->name);
         if (!r && with_people && !(is && is->created_unix_ms == was->created_unix_ms))
             r = identities_forget_tenant(s, was->name);
         mem_free(value);

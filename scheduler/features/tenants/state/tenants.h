@@ -5,17 +5,10 @@
 #define ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_TENANTS_H
 
 #include "proto/model/tenant.h"
-#include "scheduler/state/state.h"
+#include "scheduler/state/policy.h"
 
-enum { TENANTS_MAX = 1000 };
-
-/* NULL: there is none. */
-const Orlop__Tenant *tenants_find(const struct state *s, const char *name);
-/* T's connection limit per node; 0: unlimited. */
-uint32_t tenants_connections(const Orlop__Tenant *t);
-/* A's key in state.apps. Older releases allowed apps to name a nonexistent tenant; those use their bare name. */
-const char *tenants_app_key(const struct state *s, const Orlop__App *a,
-                            char buf[static TENANT_FULL_MAX]);
+#define tenants_find state_tenant
+#define tenants_app_key state_app_key
 /* Prefixes P's volume names with the tenant, since all volumes on a node share one namespace. */
 must_use int tenants_name_volumes(const struct state *s, struct spec *p);
 
