@@ -12,7 +12,7 @@ groups:
         expr: orlop_problem_start_time_seconds{code="cluster.no_leader"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or rescheduled"}
+        annotations: {summary: "The cluster has no leader: containers keep running, but nothing is changed or rescheduled"}
       - alert: OrlopSchedulerDown
         expr: label_replace(orlop_problem_start_time_seconds{code="scheduler.down"}, "scheduler", "$1", "node", "(.+)")
         for: 5m
@@ -21,7 +21,7 @@ groups:
       - alert: OrlopElections
         expr: changes(orlop_log_term[15m]) > 3
         labels: {severity: warning}
-        annotations: {summary: "The schedulers elect again and again: look at their disks and their network"}
+        annotations: {summary: "The leader changes frequently: check the schedulers' disks and network"}
       - alert: OrlopNodeDown
         expr: orlop_problem_start_time_seconds{code="node.down"}
         for: 2m
@@ -31,7 +31,7 @@ groups:
         expr: orlop_node_scrape_success == 0 unless on (node) orlop_node_up == 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Node {{ $labels.node }} does not tell its figures in time"}
+        annotations: {summary: "Node {{ $labels.node }} does not report its metrics in time"}
       - alert: OrlopNodeDiskFull
         # On a large disk the ratio warns long before Orlop reports a problem.
         expr: >-
@@ -67,12 +67,12 @@ groups:
       - alert: OrlopContainerRestarts
         expr: increase(orlop_container_restarts_total[15m]) > 3
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.name }} ends again and again"}
+        annotations: {summary: "{{ $labels.name }} is in a crash loop"}
       - alert: OrlopContainerNearMemoryLimit
         expr: container_memory_working_set_bytes{id=~"/orlop/.+"} / (container_spec_memory_limit_bytes > 0) > 0.9
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.name }} has nearly all the memory that it may have"}
+        annotations: {summary: "{{ $labels.name }} is close to its memory limit"}
       - alert: OrlopCertificateEnds
         expr: orlop_route_certificate_end_time_seconds - time() < 14 * 86400
         for: 10m
@@ -82,4 +82,4 @@ groups:
         expr: orlop_webhook_waiting > 0 and increase(orlop_webhook_delivered_total[10m]) == 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Webhook {{ $labels.webhook }} takes no events: orlop webhook ls"}
+        annotations: {summary: "Webhook {{ $labels.webhook }} is failing: orlop webhook ls"}

@@ -5,7 +5,7 @@ bad=0
 # value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
 value() {
     local text
-    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))

@@ -59,7 +59,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {code: cluster.no_leader, severity: critical, instance: bad}
-            exp_annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or rescheduled"}
+            exp_annotations: {summary: "The cluster has no leader: containers keep running, but nothing is changed or rescheduled"}
       - alertname: OrlopSchedulerDown
         eval_time: 20m
         exp_alerts:
@@ -69,7 +69,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, instance: bad}
-            exp_annotations: {summary: "The schedulers elect again and again: look at their disks and their network"}
+            exp_annotations: {summary: "The leader changes frequently: check the schedulers' disks and network"}
       - alertname: OrlopNodeDown
         eval_time: 20m
         exp_alerts:
@@ -79,7 +79,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, node: bad}
-            exp_annotations: {summary: "Node bad does not tell its figures in time"}
+            exp_annotations: {summary: "Node bad does not report its metrics in time"}
       - alertname: OrlopNodeDiskFull
         eval_time: 20m
         exp_alerts:
@@ -109,12 +109,12 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, name: bad}
-            exp_annotations: {summary: "bad ends again and again"}
+            exp_annotations: {summary: "bad is in a crash loop"}
       - alertname: OrlopContainerNearMemoryLimit
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, id: /orlop/bad, name: bad}
-            exp_annotations: {summary: "bad has nearly all the memory that it may have"}
+            exp_annotations: {summary: "bad is close to its memory limit"}
       - alertname: OrlopCertificateEnds
         eval_time: 20m
         exp_alerts:
@@ -124,4 +124,4 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, webhook: bad}
-            exp_annotations: {summary: "Webhook bad takes no events: orlop webhook ls"}
+            exp_annotations: {summary: "Webhook bad is failing: orlop webhook ls"}

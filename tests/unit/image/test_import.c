@@ -354,7 +354,7 @@ static void test_import_of_an_image_packed_once_too_often(void **state) {
     } cases[] = {
         {{"t/oci-layout", "t/index.json", "._t"}, "the image is nested in \"t/\""},
         {{"t/manifest.json", "t/x/layer.tar"}, "the image is nested in \"t/\""},
-        {{"app.tar.gz"}, "import \"app.tar.gz\" alone"},
+        {{"app.tar.gz"}, "import only \"app.tar.gz\""},
         {{"repositories", "0a/layer.tar", "0a/json"}, "by a Docker before 1.10"},
         {{"t/manifest.json", "bin/sh"}, NULL},
         {{"app.tar", "bin/sh"}, NULL},

@@ -450,7 +450,7 @@ static void test_check_app_refuses_with_a_sentence(void **state) {
         {cpu, "service db: CPU limit in millicores 184467440737096; at most 1000000000"},
         {pids, "service db: process limit 4294967296; at most 4194304"},
         {policy, "service db: restart policy"},
-        {env_name, "service db: environment: \"A=B\""},
+        {env_name, "service db: environment: invalid variable name \"A=B\""},
         {working_dir, "service db: working_dir: \"x\""},
         {hostname, "service db: hostname \"a\n10.0.0.1 b\""},
         {image, "service db: \"No/Upper\" is not a valid image name"},

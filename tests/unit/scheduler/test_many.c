@@ -253,7 +253,7 @@ static void test_what_keeps_a_network_from_growing_is_told(void **state) {
     settle(&s);
     assert_int_equal(plan_waiting(&s, web(&s, 1022), UINT64_MAX, &why), -ENOSPC);
     assert_non_null(
-        strstr(why.text, "1021 containers, and cannot grow: network b_n lies beside it"));
+        strstr(why.text, "1021 containers, and cannot grow: network b_n uses the adjacent subnet"));
     state_fini(&s);
     make_new_cluster(&s);
     state_node_numbered(&s, 1)->inventory->microvms = (char[]){"kvm"};

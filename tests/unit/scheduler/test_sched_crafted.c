@@ -54,7 +54,7 @@ static void test_a_cut_character_spoils_neither_answer_nor_plan(void **state) {
     Orlop__Service web = ORLOP__SERVICE__INIT;
     Orlop__Placement how = ORLOP__PLACEMENT__INIT;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    char text[256] = "node.id== ", *list[] = {text};
+    char text[256] = "node.id==", *list[] = {text};
     struct arena a;
     for (size_t i = strlen(text); i + 3 < sizeof text; i += 2) memcpy(text + i, "\xc3\xa9", 3);
     rig_dial_agent(r);
