@@ -84,8 +84,8 @@ static void add_line(char *text, struct buf *out) {
     ask(text, &l);
     if (*l.missing) fail_msg("docker compose %s: %s is not known here", text, l.missing);
     if (l.refused.len)
-        buf_printf(out, "| %s%s%s | %s |\n", *text ? "`" : "before the verb", text,
-                   *text ? "`" : "", buf_str(&l.refused));
+        buf_printf(out, "| %s%s%s | %s |\n", *text ? "`" : "global options", text, *text ? "`" : "",
+                   buf_str(&l.refused));
     buf_fini(&l.refused);
 }
 
@@ -103,7 +103,7 @@ static void test_every_option_of_docker_compose_is_known(void **state) {
     read_file(PAGE_FILE, &page);
     buf_init(&table, FILE_MAX);
     buf_init(&whole, FILE_MAX);
-    buf_puts(&table, "| verb | refused, and why |\n|---|---|\n");
+    buf_puts(&table, "| command | refused, and why |\n|---|---|\n");
     for (char *line = strtok_r(names, "\n", &save); line; line = strtok_r(NULL, "\n", &save))
         if (*line != '#') add_line(line, &table);
     char *from = strstr(page, begin), *to = strstr(page, end);
