@@ -2,7 +2,7 @@
 add_subdirectory(compose)
 
 # Everything but main: unit tests link it. Verbs see base, proto and cli/compose only.
-file(GLOB sources CONFIGURE_DEPENDS build/*.c client/*.c commands/*.c core/*.c docker/*.c images/*.c node/*/*.c
+file(GLOB sources CONFIGURE_DEPENDS build/*.c client/*.c commands/*.c core/*.c docker/*.c images/*.c linux/*.c node/*.c node/*/*.c
   operations/*/*.c output/*.c sim/*.c)
 # The manual is built in, for `orlop help`.
 set(manual ${PROJECT_SOURCE_DIR}/deploy/manual)

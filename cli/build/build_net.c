@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "cli/client/pools.h"
-#include "cli/core/ip_batch.h"
-#include "files.h"
+#include "cli/images/files.h"
+#include "cli/linux/ip_batch.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

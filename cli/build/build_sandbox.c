@@ -16,7 +16,7 @@
 
 #include "build_net.h"
 #include "cli/core/cli.h"
-#include "cli/core/ip_batch.h"
+#include "cli/linux/ip_batch.h"
 #include "dockerfile.h"
 #include "piped_secret.h"
 #include "proto/base/buf.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "build_internal.h"
-#include "ignore.h"
+#include "cli/images/ignore.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "view.h"

@@ -26,7 +26,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "files.h"
+#include "cli/images/files.h"
 #include "proto/base/buf.h"
 #include "proto/base/str.h"
 #include "variables.h"

@@ -5,8 +5,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "cli/images/ignore.h"
 #include "dockerfile_lines.h"
-#include "ignore.h"
 
 struct copy {
     const struct instruction *in;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/images/ignore.h"
 #include "dockerfile_lines.h"
-#include "ignore.h"
 #include "step.h"
 
 #define NO_NETWORK "--mount=type=tmpfs,target=" STEP_NO_NETWORK

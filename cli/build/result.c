@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
+#include "cli/images/files.h"
 #include "dockerfile.h"
-#include "files.h"
 #include "layer_blob.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
-#include "files.h"
+#include "cli/images/files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "build_internal.h"
-#include "files.h"
+#include "cli/images/files.h"
 #include "piped_secret.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

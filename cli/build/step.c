@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
-#include "files.h"
-#include "ignore.h"
+#include "cli/images/files.h"
+#include "cli/images/ignore.h"
 #include "mount_source.h"
 #include "piped_secret.h"
 #include "proto/base/buf.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
-#include "ignore.h"
+#include "cli/images/ignore.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"

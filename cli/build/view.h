@@ -5,7 +5,7 @@
 #ifndef ORLOP_CLI_BUILD_VIEW_H
 #define ORLOP_CLI_BUILD_VIEW_H
 
-#include "files.h"
+#include "cli/images/files.h"
 #include "proto/base/str.h"
 
 struct view {

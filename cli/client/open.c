@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "anchor.h"
+#include "cli/linux/anchor.h"
 #include "context.h"
 
 enum { REVIVED_MS = 1000 }; /* the socket of `dev --nodes` leads to another node within this */

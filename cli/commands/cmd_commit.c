@@ -12,11 +12,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/build/files.h"
 #include "cli/client/container.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
+#include "cli/images/files.h"
 #include "cli/images/image_import.h"
 #include "cli/operations/containers/commit_config.h"
 #include "cli/output/console.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cli/build/dockerfile.h"
-#include "cli/build/ignore.h"
 #include "cli/core/cli.h"
+#include "cli/images/ignore.h"
 #include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

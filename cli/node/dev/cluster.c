@@ -12,12 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/client/anchor.h"
 #include "cli/client/enroll.h"
 #include "cli/client/open.h"
 #include "cli/client/token_create.h"
-#include "cli/core/ip_batch.h"
-#include "cli/core/signals.h"
+#include "cli/linux/anchor.h"
+#include "cli/linux/ip_batch.h"
+#include "cli/linux/signals.h"
 #include "dev_daemon.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"

@@ -5,9 +5,9 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "cli/client/anchor.h"
 #include "cli/client/dashboard.h"
-#include "cli/core/signals.h"
+#include "cli/linux/anchor.h"
+#include "cli/linux/signals.h"
 #include "cluster.h"
 #include "lan.h"
 #include "proto/base/fd.h"

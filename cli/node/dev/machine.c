@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/client/anchor.h"
-#include "cli/core/ip_batch.h"
+#include "cli/linux/anchor.h"
+#include "cli/linux/ip_batch.h"
 #include "dev_daemon.h"
 #include "lan.h"
 #include "proto/base/fd.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/build/ignore.h"
 #include "cli/core/cli.h"
+#include "cli/images/ignore.h"
 #include "proto/base/mem.h"
 
 static void parse(const char *const *words, struct strv *ret) {

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "cli/client/anchor.h"
 #include "cli/core/args.h"
+#include "cli/linux/anchor.h"
 #include "proto/base/mem.h"
 
 struct got {

@@ -14,8 +14,8 @@
 #include <sys/xattr.h>
 
 #include "cli/build/dockerfile.h"
-#include "cli/build/files.h"
-#include "cli/build/ignore.h"
+#include "cli/images/files.h"
+#include "cli/images/ignore.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Parses and matches `.dockerignore` patterns as Docker does; view.h applies them. See
  * https://docs.docker.com/build/concepts/context/#dockerignore-files */
-#ifndef ORLOP_CLI_BUILD_IGNORE_H
-#define ORLOP_CLI_BUILD_IGNORE_H
+#ifndef ORLOP_CLI_IMAGES_IGNORE_H
+#define ORLOP_CLI_IMAGES_IGNORE_H
 
 #include <stdbool.h>
 

@@ -3,15 +3,15 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/build/build.h"
-#include "cli/build/build_dir.h"
-#include "cli/build/build_sandbox.h"
-#include "cli/build/step.h"
+#include "build.h"
+#include "build_dir.h"
+#include "build_sandbox.h"
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "proto/base/mem.h"
+#include "step.h"
 
 static const struct opt others[] = {
     {0, "push", NULL, OPT_REFUSED, NULL, "use 'orlop push IMAGE'"},

@@ -8,12 +8,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/client/anchor.h"
 #include "cli/client/client.h"
 #include "cli/client/dashboard.h"
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
-#include "cli/core/signals.h"
+#include "cli/linux/anchor.h"
+#include "cli/linux/signals.h"
 #include "cli/node/dev/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/anchor.h"
 #include "cli/client/enroll.h"
 #include "cli/client/join_check.h"
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
+#include "cli/linux/anchor.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/buf.h"

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Configures links and IP routes with iproute2, for `dev --nodes` and builds. */
-#ifndef ORLOP_CLI_CORE_IP_BATCH_H
-#define ORLOP_CLI_CORE_IP_BATCH_H
+#ifndef ORLOP_CLI_LINUX_IP_BATCH_H
+#define ORLOP_CLI_LINUX_IP_BATCH_H
 
 #include <sys/types.h>
 
-#include "cli.h"
+#include "cli/core/cli.h"
 
 /* Text for `ip -batch`, run in the network namespace of the process PID (0: this one). */
 must_use int ip_batch(pid_t pid, const char *text);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Starts and stops the local supervisor (anchor) and its daemons, for `orlop dev`. Processes are found by their
  * locks (RUN/ROLE.lock) and awaited by pidfd. */
-#ifndef ORLOP_CLI_CLIENT_ANCHOR_H
-#define ORLOP_CLI_CLIENT_ANCHOR_H
+#ifndef ORLOP_CLI_LINUX_ANCHOR_H
+#define ORLOP_CLI_LINUX_ANCHOR_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Delivers termination signals through a descriptor, so that a command can clean up. */
-#ifndef ORLOP_CLI_CORE_SIGNALS_H
-#define ORLOP_CLI_CORE_SIGNALS_H
+#ifndef ORLOP_CLI_LINUX_SIGNALS_H
+#define ORLOP_CLI_LINUX_SIGNALS_H
 
 #include <stdbool.h>
 
-#include "cli.h"
+#include "cli/core/cli.h"
 
 /* Returns a signalfd for INT, TERM and HUP in *RET. Prints errors and returns an exit code. */
 must_use int signals_catch(int *ret);

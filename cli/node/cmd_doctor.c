@@ -7,9 +7,9 @@
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 
-#include "cli/client/anchor.h"
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
+#include "cli/linux/anchor.h"
 #include "cli/node/doctor/doctor.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Helpers for a build's temporary files, which are written without fsync. */
+#ifndef ORLOP_CLI_IMAGES_FILES_H
+#define ORLOP_CLI_IMAGES_FILES_H
+
+#include <stddef.h>
+
+#include "proto/base/err.h"
+
+enum { FILES_DOCUMENT_MAX = 16 << 20, FILES_HEX = 65 };
+
+/* Writes DIR/NAME, creating parent directories. */
+must_use int files_put(const char *dir, const void *data, size_t n, struct err *err,
+                       const char *name, ...) printf_like(5, 6);
+
+/* Reads a text file (mem_free), converting UTF-16 and accepting CR line endings. -ENOENT, -EFBIG. */
+must_use int files_read_text(const char *path, size_t max, char **ret);
+
+void files_sha256(const void *data, size_t n, char ret[static FILES_HEX]);
+
+#endif
