@@ -6,13 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "failover.h"
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/write_outcome.h"
+#include "proto/platform/os.h"
 
 enum {
     CONNECT_MS = 5000,
@@ -26,7 +27,7 @@ struct client {
     struct bus *bus;
     struct bus_conn *conn;
     struct failover *failover; /* NULL: there is only one address */
-    uv_timer_t timer;
+    struct timer timer;
     uv_signal_t signals[2];
     bool has_signals;
     bool timer_fired, interrupted, gone;
@@ -55,14 +56,14 @@ static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
 
 static const struct bus_conn_ops conn_ops = {NULL, on_down, NULL, on_dial_failed};
 
-static void on_timer(uv_timer_t *t) {
-    struct client *c = t->data;
+static void on_timer(void *ctx) {
+    struct client *c = ctx;
     c->timer_fired = true;
 }
 
 static void arm(struct client *c, unsigned ms) {
     c->timer_fired = false;
-    (void) uv_timer_start(&c->timer, on_timer, ms, 0); /* fails without a callback only */
+    timer_start(&c->timer, &c->loop, ms, on_timer, c);
 }
 
 void client_run_once(struct client *c) {
@@ -74,11 +75,9 @@ static int setup(struct client *c, const struct identity *id, struct err *err) {
     c->tenant = need(mem_strdup(""));
     int r = uv_loop_init(&c->loop);
     if (r < 0) return err_set(err, r, "create an event loop");
-    (void) uv_timer_init(&c->loop, &c->timer);
-    c->timer.data = c;
     r = bus_new(&c->loop, &c->bus);
     if (r < 0) return err_set(err, r, "create a connection");
-    (void) !getrandom(c->id, sizeof c->id, 0); /* 16 bytes never come short */
+    ensure(os_random(c->id, sizeof c->id) == 0);
     return id ? bus_set_identity(c->bus, id, err) : 0;
 }
 
@@ -121,10 +120,10 @@ int client_dial(const char *url, const struct identity *id, unsigned wait_ms, st
 static int select_scheduler(struct client *c, struct err *err) {
     int r;
     failover_start(c->failover);
-    (void) uv_timer_start(&c->timer, on_timer, FAILOVER_POLL_MS, FAILOVER_POLL_MS);
+    timer_repeat(&c->timer, &c->loop, FAILOVER_POLL_MS, FAILOVER_POLL_MS, on_timer, c);
     while ((r = failover_poll(c->failover, &c->conn, err)) == -EINPROGRESS && !c->interrupted)
         client_run_once(c);
-    (void) uv_timer_stop(&c->timer);
+    timer_stop(&c->timer);
     return r == -EINPROGRESS ? err_say(err, -EINTR, "interrupted") : r;
 }
 
@@ -173,7 +172,7 @@ void client_close(struct client *c) {
     if (!c) return;
     for (unsigned i = 0; c->has_signals && i < array_len(c->signals); i++)
         uv_close((uv_handle_t *) &c->signals[i], NULL);
-    if (c->timer.data) uv_close((uv_handle_t *) &c->timer, NULL);
+    timer_stop(&c->timer);
     if (c->bus)
         bus_close(c->bus, on_bus_closed, c);
     else

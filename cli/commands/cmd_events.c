@@ -16,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { LINE_MAX_BYTES = 64 << 10, KEY_MAX = 1024, UNLOGGED_MAX = 4096 };
 
@@ -34,7 +35,7 @@ struct events {
     int code;              /* the format was of no use */
     bool docker;           /* only what Docker's events have, in its words */
     int64_t until_unix_ms; /* 0: for ever */
-    uv_timer_t end;
+    struct timer end;
     const struct args *services;
     Orlop__EventsRequest request;
     uint64_t idx;           /* of the newest event; each scheduler has the same ones */
@@ -156,21 +157,18 @@ static bool is_asked_for(const struct events *ev, const Orlop__Event *e) {
     return ev->services->n == 0;
 }
 
-static void on_end(uv_timer_t *t) {
-    sink_stop(t->data);
+static void on_end(void *ctx) {
+    sink_stop(ctx);
 }
 
 static void joined(struct sink *s) {
     struct events *ev = container_of(s, struct events, sink);
     int64_t left = ev->until_unix_ms - clock_unix_ms();
-    (void) uv_timer_init(client_loop(s->client), &ev->end);
-    ev->end.data = s;
-    if (ev->until_unix_ms)
-        (void) uv_timer_start(&ev->end, on_end, left > 0 ? (uint64_t) left : 0, 0);
+    if (ev->until_unix_ms) timer_start(&ev->end, client_loop(s->client), left, on_end, s);
 }
 
 static void leaving(struct sink *s) {
-    uv_close((uv_handle_t *) &container_of(s, struct events, sink)->end, NULL);
+    timer_stop(&container_of(s, struct events, sink)->end);
 }
 
 static void on_message(struct sink *s, const uint8_t *body, size_t len) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <stdio.h>
-#include <sys/random.h>
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
@@ -10,6 +9,7 @@
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 #include "subcommand.h"
 
 static const struct usage create_usage = {
@@ -104,7 +104,7 @@ static int volume_inspect(struct cli *cli, int argc, char **argv) {
 static char *made_up_name(struct arena *a) {
     uint8_t random[32];
     char *name = need(arena_alloc(a, 2 * sizeof random + 1));
-    (void) !getrandom(random, sizeof random, 0); /* so few bytes never come short */
+    ensure(os_random(random, sizeof random) == 0);
     for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
     return name;
 }

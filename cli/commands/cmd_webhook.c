@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <stdio.h>
-#include <sys/random.h>
 
 #include "cli/client/open.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 #include "subcommand.h"
 
 #define SECRET_PREFIX "whsec_"
@@ -105,7 +105,7 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     w.kinds = kinds.v;
     w.n_kinds = kinds.n;
     w.secret = (ProtobufCBinaryData){WEBHOOK_KEY_BYTES, key};
-    ensure(getrandom(key, WEBHOOK_KEY_BYTES, 0) == WEBHOOK_KEY_BYTES);
+    ensure(os_random(key, WEBHOOK_KEY_BYTES) == 0);
     if (str_eq(args.operands[1], "-")) r = read_line("-", &url);
     w.url = url ? url : args.operands[1];
     if (!r && secret_file) r = read_secret(secret_file, &w.secret);

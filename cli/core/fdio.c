@@ -5,34 +5,32 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { READ_CHUNK = 64 << 10, QUEUE_MAX = 64 << 20 };
 
 /* --- watch ---------------------------------------------------------------------------------- */
 
-static int watch_open(struct watch *w, uv_loop_t *loop, int fd, uint32_t events) {
-    *w = (struct watch){.epoll = -1};
-    auto_fd int ep = epoll_create1(EPOLL_CLOEXEC);
-    if (ep < 0) return -errno;
-    struct epoll_event e = {.events = events};
-    if (epoll_ctl(ep, EPOLL_CTL_ADD, fd, &e) < 0) return errno == EPERM ? 0 : -errno;
+static int watch_open(struct watch *w, uv_loop_t *loop, int fd, bool write) {
+    *w = (struct watch){.ready = -1};
+    auto_fd int ep = os_readiness_open(fd, write);
+    if (ep < 0) return ep == -EPERM ? 0 : ep;
     int r = uv_poll_init(loop, &w->poll, ep);
     if (r < 0) return r;
-    w->epoll = steal_fd(&ep);
+    w->ready = steal_fd(&ep);
     w->open = true;
     return 0;
 }
 
 static void on_watch_closed(uv_handle_t *h) {
     struct watch *w = container_of((uv_poll_t *) h, struct watch, poll);
-    fd_close(&w->epoll);
+    fd_close(&w->ready);
 }
 
 static void watch_close(struct watch *w) {
@@ -70,7 +68,7 @@ static void on_idle(uv_idle_t *idle) {
 int inlet_open(struct inlet *in, uv_loop_t *loop, int fd,
                void (*got)(void *ctx, const char *data, ssize_t n), void *ctx) {
     *in = (struct inlet){.fd = fd, .got = got, .ctx = ctx};
-    int r = watch_open(&in->watch, loop, fd, EPOLLIN);
+    int r = watch_open(&in->watch, loop, fd, false);
     if (r == 0) (void) uv_idle_init(loop, &in->idle);
     return r;
 }
@@ -103,24 +101,19 @@ void inlet_close(struct inlet *in) {
 
 /* --- outlet --------------------------------------------------------------------------------- */
 
-/* A description of our own for a pipe or terminal, so that it can be made non-blocking. */
-static int reopen(int fd) {
-    char path[32];
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    return open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-}
-
 int outlet_open(struct outlet *out, uv_loop_t *loop, int fd, void (*drained)(void *ctx),
                 void *ctx) {
     struct stat st;
     *out = (struct outlet){.fd = fd, .own_fd = -1, .drained = drained, .ctx = ctx};
-    out->watch.epoll = -1;
+    out->watch.ready = -1;
     buf_init(&out->queue, QUEUE_MAX);
     if (fstat(fd, &st) < 0) return -errno;
     out->socket = S_ISSOCK(st.st_mode);
-    if (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode)) out->own_fd = reopen(fd);
+    /* A private open file description can be non-blocking without affecting other processes. */
+    if (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode))
+        out->own_fd = os_reopen(fd, O_WRONLY | O_NONBLOCK);
     if (out->own_fd >= 0) out->fd = out->own_fd;
-    int r = watch_open(&out->watch, loop, out->fd, EPOLLOUT);
+    int r = watch_open(&out->watch, loop, out->fd, true);
     out->blocking = r == 0 && !out->watch.open; /* a file */
     return r;
 }
@@ -169,7 +162,8 @@ int outlet_write(struct outlet *out, const void *data, size_t n) {
     out->error = buf_add(&out->queue, p, n);
     if (!out->watching && !out->error) {
         out->watching = true;
-        (void) uv_poll_start(&out->watch.poll, UV_READABLE, on_writable); /* of the epoll */
+        (void) uv_poll_start(&out->watch.poll, UV_READABLE,
+                             on_writable); /* see os_readiness_open */
     }
     return out->error;
 }

@@ -13,7 +13,7 @@
 
 struct watch {
     uv_poll_t poll;
-    int epoll; /* -1: FD cannot be watched, it is always ready */
+    int ready; /* -1: FD cannot be watched, it is always ready */
     bool open;
 };
 

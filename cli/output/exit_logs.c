@@ -7,6 +7,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum {
     LINES = 20,
@@ -17,8 +18,7 @@ enum {
 struct ask {
     struct buf all;
     struct bus_stream *stream;
-    uv_timer_t timer;
-    bool over, closed;
+    bool over;
 };
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -33,13 +33,9 @@ static void on_over(void *ctx, struct bus_stream *s, const struct err *err) {
     k->over = true;
 }
 
-static void on_late(uv_timer_t *t) {
-    struct ask *k = container_of(t, struct ask, timer);
+static void on_late(void *ctx) {
+    struct ask *k = ctx;
     if (!k->over) bus_cancel(k->stream);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    container_of((uv_timer_t *) h, struct ask, timer)->closed = true;
 }
 
 /* What has come until DEADLINE. */
@@ -54,11 +50,10 @@ static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline
     q.tail = LINES;
     if (left <= 0 || client_request(c, ORLOP__METHOD__LOGS, &q.base, &ops, k, &k->stream) < 0)
         return;
-    ensure(uv_timer_init(client_loop(c), &k->timer) == 0);
-    ensure(uv_timer_start(&k->timer, on_late, (uint64_t) left, 0) == 0);
+    struct timer timeout = {0};
+    timer_start(&timeout, client_loop(c), left, on_late, k);
     while (!k->over) client_run_once(c);
-    uv_close((uv_handle_t *) &k->timer, on_timer_closed);
-    while (!k->closed) client_run_once(c);
+    timer_stop(&timeout);
 }
 
 /* The last line that says something, of those before the end: the next attempt has printed, too. */

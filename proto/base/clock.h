@@ -17,9 +17,8 @@ static inline int64_t clock_mono_ms(void) { /* deadlines within a process */
 static inline int64_t clock_mono_ns(void) {
     return clock__ns(CLOCK_MONOTONIC);
 }
-static inline int64_t clock_boot_ms(void) { /* leases: counts suspend */
-    return clock__ns(CLOCK_BOOTTIME) / 1000000;
-}
+/* For leases: counts suspend. Implemented in proto/platform. */
+int64_t clock_boot_ms(void);
 static inline int64_t clock_unix_ns(void) { /* for display only, never compared for decisions */
     return clock__ns(CLOCK_REALTIME);
 }

@@ -7,9 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "port.h"
+
 const char *err_text(int code) {
     int e = code < 0 ? -code : code;
-    const char *s = strerrordesc_np(e);
+    const char *s = port_error_text(e);
     return s ? s : "unknown error";
 }
 

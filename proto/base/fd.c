@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "mem.h"
+#include "port.h"
+#include "vec.h"
 
 enum { TREE_DEPTH_MAX = 512 };
 
@@ -65,10 +67,7 @@ int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_
         len += (size_t) r;
         if (len > max) return -EFBIG;
         if (len < cap - 1) break;
-        char *bigger = mem_resize(buf, cap * 2, 1);
-        if (!bigger) return -ENOMEM;
-        buf = bigger;
-        cap *= 2;
+        if (array_grow(&buf, &cap, 2 * cap) < 0) return -ENOMEM;
     }
     buf[len] = 0;
     *ret_data = steal_ptr(&buf);
@@ -164,8 +163,9 @@ static int move_up(struct removal *t, int dirfd, const char *name) {
     char to[32];
     for (;; t->moved++) {
         snprintf(to, sizeof to, ".deep-%u", t->moved);
-        if (renameat2(dirfd, name, t->top, to, RENAME_NOREPLACE) == 0) break;
-        if (errno != EEXIST) return -errno;
+        int r = port_rename_new(dirfd, name, t->top, to);
+        if (r == 0) break;
+        if (r != -EEXIST) return r;
     }
     t->moved++;
     return 0;

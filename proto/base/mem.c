@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mem.h"
 
-#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "port.h"
 
 static unsigned long fail_in;
 
@@ -76,17 +77,12 @@ static bool thrifty;
 
 enum { LARGE = 128 * 1024, HUGE_BLOCK = 1024 * 1024 }; /* the first is what glibc begins with */
 
-static void set_thresholds(int mapped, int trimmed) {
-    (void) mallopt(M_MMAP_THRESHOLD, mapped);
-    (void) mallopt(M_TRIM_THRESHOLD, trimmed);
-}
-
 void mem_tune_daemon(void) {
-    (void) mallopt(M_ARENA_MAX, 1);
-    set_thresholds(LARGE, LARGE);
+    port_heap_share();
+    port_heap_thresholds(LARGE, LARGE);
     thrifty = true;
 }
 
 void mem_keep_large(bool keep) {
-    if (thrifty) set_thresholds(keep ? HUGE_BLOCK : LARGE, keep ? 4 * HUGE_BLOCK : LARGE);
+    if (thrifty) port_heap_thresholds(keep ? HUGE_BLOCK : LARGE, keep ? 4 * HUGE_BLOCK : LARGE);
 }

@@ -2,13 +2,12 @@
 #include "paths.h"
 
 #include <errno.h>
-#include <linux/magic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 
+#include "port.h"
 #include "str.h"
 
 #define STATE_DEFAULT "/var/lib/orlop"
@@ -46,9 +45,9 @@ int paths_init(struct paths *p, const char *state, const char *run, struct err *
 }
 
 int paths_check_state(const struct paths *p, struct err *err) {
-    struct statfs fs;
-    if (statfs(p->state, &fs) < 0) return err_set(err, -errno, "stat %s", p->state);
-    if (fs.f_type != OVERLAYFS_SUPER_MAGIC) return 0;
+    int r = port_is_overlay(p->state);
+    if (r < 0) return err_set(err, r, "stat %s", p->state);
+    if (r == 0) return 0;
     return err_say(
         err, -EOPNOTSUPP,
         "%s is on an overlay file system, which cannot hold containers: mount a volume or a "

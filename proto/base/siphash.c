@@ -5,14 +5,14 @@
 #include <endian.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/auxv.h>
+
+#include "port.h"
 
 /* Macros: builds without optimisation would spend their time in calls. */
-#define TURNED(x, bits) ((x) << (bits) | (x) >> (64 - (bits)))
+#define ROTL(x, bits) ((x) << (bits) | (x) >> (64 - (bits)))
 #define ROUND(a, b, c, d)                                                                          \
-    ((a) += (b), (b) = TURNED(b, 13) ^ (a), (a) = TURNED(a, 32), (c) += (d),                       \
-     (d) = TURNED(d, 16) ^ (c), (a) += (d), (d) = TURNED(d, 21) ^ (a), (c) += (b),                 \
-     (b) = TURNED(b, 17) ^ (c), (c) = TURNED(c, 32))
+    ((a) += (b), (b) = ROTL(b, 13) ^ (a), (a) = ROTL(a, 32), (c) += (d), (d) = ROTL(d, 16) ^ (c),  \
+     (a) += (d), (d) = ROTL(d, 21) ^ (a), (c) += (b), (b) = ROTL(b, 17) ^ (c), (c) = ROTL(c, 32))
 
 static uint64_t word_at(const uint8_t *p) {
     uint64_t w;
@@ -41,12 +41,11 @@ uint64_t siphash(const uint8_t key[static SIPHASH_KEY_LEN], const void *p, size_
     return a ^ b ^ c ^ d;
 }
 
-/* The kernel gives each program 16 random bytes. */
 uint64_t siphash_secret(const void *p, size_t n) {
     static const uint8_t *_Atomic known;
     const uint8_t *key = atomic_load_explicit(&known, memory_order_relaxed);
     if (!key) {
-        key = (const uint8_t *) getauxval(AT_RANDOM);
+        key = port_process_key();
         atomic_store_explicit(&known, key, memory_order_relaxed);
     }
     return siphash(key, p, n);

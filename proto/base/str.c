@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "mem.h"
+#include "vec.h"
 
 bool str_starts(const char *s, const char *prefix) {
     return strncmp(s, prefix, strlen(prefix)) == 0;
@@ -154,13 +155,7 @@ void strv_fini(struct strv *l) {
 }
 
 int strv_take(struct strv *l, char *s) {
-    if (l->n + 1 >= l->cap) {
-        size_t cap = l->cap ? l->cap * 2 : 8;
-        char **v = mem_resize(l->v, cap, sizeof *v);
-        if (!v) return -ENOMEM;
-        l->v = v;
-        l->cap = cap;
-    }
+    if (vec_reserve(l, 2) < 0) return -ENOMEM; /* S and the NULL */
     l->v[l->n++] = s;
     l->v[l->n] = NULL;
     return 0;

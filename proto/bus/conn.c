@@ -7,11 +7,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "bus.pb-c.h"
 #include "internal.h"
+#include "proto/base/backoff.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { SILENT_PING = 2, SILENT_DEAD = BUS_DEAD_MS / BEAT_MS, IDLE_SLOWER = 10 };
 
@@ -229,11 +230,8 @@ void conn__beat(struct bus_conn *c) {
 /* 100 ms doubling to 5 s; then between half of it and all of it, so that many do not come at once.
  */
 static int64_t redial_delay(unsigned failures) {
-    int64_t most = REDIAL_MIN_MS;
-    for (unsigned i = 1; i < failures && most < REDIAL_MAX_MS; i++) most *= 2;
-    if (most > REDIAL_MAX_MS) most = REDIAL_MAX_MS;
-    uint32_t random = 0;
-    (void) !getrandom(&random, sizeof random, GRND_NONBLOCK); /* 0 will do as well */
+    int64_t most = backoff_nth(failures - 1, REDIAL_MIN_MS, REDIAL_MAX_MS);
+    uint32_t random = (uint32_t) os_random_nonblocking();
     return most / 2 + random % (most / 2 + 1);
 }
 

@@ -18,6 +18,8 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
+#include "proto/platform/os.h"
 #include "proto/platform/program.h"
 #include "proto/platform/sys.h"
 
@@ -46,8 +48,7 @@ struct http_worker {
     struct bus_listener *asks;  /* NULL: there was no worker yet */
     struct worker *worker;      /* NULL: none */
     uv_poll_t clients;
-    uv_timer_t rest;
-    unsigned handles;
+    struct timer rest;
 };
 
 static void *close_and_end(void *fd) {
@@ -76,8 +77,8 @@ static void listen_again(struct http_worker *d) {
     (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* nobody else polls it */
 }
 
-static void on_rested(uv_timer_t *t) {
-    listen_again(t->data);
+static void on_rested(void *ctx) {
+    listen_again(ctx);
 }
 
 static void rest(struct http_worker *d) {
@@ -87,7 +88,7 @@ static void rest(struct http_worker *d) {
         if (client < 0) break;
         close_socket(d, &client);
     }
-    (void) uv_timer_start(&d->rest, on_rested, REST_MS, 0);
+    timer_start(&d->rest, d->loop, REST_MS, on_rested, d);
 }
 
 static void on_worker_closed(uv_handle_t *h) {
@@ -135,7 +136,7 @@ static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
 static int listen_to_workers(struct http_worker *d, struct err *err) {
     char url[64];
     if (d->asks) return 0;
-    snprintf(url, sizeof url, "ipc:///proc/self/fd/%d/" WORKERS_SOCKET, d->dir);
+    snprintf(url, sizeof url, "ipc://" OS_FD_PATH "/" WORKERS_SOCKET, d->dir);
     int r = bus_listen(d->bus, url, d->ops, d->ctx, &d->asks, err);
     if (r == 0 && d->vouches) bus_listener_set_peer(d->asks, &d->as);
     return r;
@@ -182,11 +183,11 @@ static void on_client(uv_poll_t *h, int status, int events) {
 
 static int listen_to_clients(struct http_worker *d, const char *name) {
     struct sockaddr_un *a = &d->address;
-    d->dir = open(d->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    d->dir = open(d->path, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC);
     if (d->dir < 0) return -errno;
     if (d->listener >= 0) return uv_poll_init(d->loop, &d->clients, d->listener);
     a->sun_family = AF_UNIX;
-    snprintf(a->sun_path, sizeof a->sun_path, "/proc/self/fd/%d/%s", d->dir, name);
+    snprintf(a->sun_path, sizeof a->sun_path, OS_FD_PATH "/%s", d->dir, name);
     (void) unlink(a->sun_path); /* that of an earlier process */
     d->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (d->listener < 0 || bind(d->listener, (const struct sockaddr *) a, sizeof *a) < 0 ||
@@ -219,8 +220,7 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
                               .own_api = c->own_api,
                               .vouches = c->as != NULL,
                               .dir = -1,
-                              .listener = steal_fd(&given),
-                              .handles = 2};
+                              .listener = steal_fd(&given)};
     if (c->as) d->as = *c->as;
     bool whole = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
     int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
@@ -228,8 +228,7 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
         desk_free(d);
         return err_set(err, r, "listen in %s", c->dir);
     }
-    (void) uv_timer_init(d->loop, &d->rest); /* cannot fail */
-    d->clients.data = d->rest.data = d;
+    d->clients.data = d;
     listen_again(d);
     *ret = d;
     return 0;
@@ -248,7 +247,7 @@ bool http_worker_has_worker(const struct http_worker *d) {
 
 static void on_handle_closed(uv_handle_t *h) {
     struct http_worker *d = h->data;
-    if (--d->handles == 0) desk_free(d);
+    desk_free(d);
 }
 
 void http_worker_close(struct http_worker *d, bool leaving) {
@@ -259,5 +258,5 @@ void http_worker_close(struct http_worker *d, bool leaving) {
     }
     if (d->asks) bus_listener_close(d->asks);
     uv_close((uv_handle_t *) &d->clients, on_handle_closed);
-    uv_close((uv_handle_t *) &d->rest, on_handle_closed);
+    timer_stop(&d->rest);
 }

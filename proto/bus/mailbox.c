@@ -3,13 +3,12 @@
 
 #include <errno.h>
 #include <stdbool.h>
-#include <sys/eventfd.h>
-#include <sys/random.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 
 /* --- lanes ---------------------------------------------------------------------------------- */
 
@@ -60,7 +59,7 @@ static void serve_lanes(struct mailbox *mb) {
         if (l->first) list_add_tail(&mb->due, &l->link);
         m->deliver(m);
     } while (!list_empty(&mb->due) && clock_mono_ms() < until_ms);
-    if (!list_empty(&mb->due)) (void) eventfd_write(mb->fd, 1); /* the rest in the next turn */
+    if (!list_empty(&mb->due)) os_event_set(mb->fd); /* the rest in the next turn */
 }
 
 /* --- the box -------------------------------------------------------------------------------- */
@@ -76,10 +75,9 @@ static struct mail *take_all(struct mailbox *mb) {
 
 static void on_mail(uv_poll_t *poll, int status, int events) {
     struct mailbox *mb = container_of(poll, struct mailbox, poll);
-    eventfd_t n;
     (void) events;
     ensure(status == 0);
-    (void) eventfd_read(mb->fd, &n); /* first: who pushes after take_all wakes us again */
+    (void) os_event_clear(mb->fd); /* first: who pushes after take_all wakes us again */
     for (struct mail *m = take_all(mb), *next; m; m = next) {
         next = m->next;
         if (m->lane)
@@ -96,9 +94,9 @@ int mailbox_init(struct mailbox *mb, uv_loop_t *loop, void (*drained)(struct mai
     mb->drained = drained;
     mb->tail = &mb->head;
     list_init(&mb->due);
-    (void) !getrandom(&mb->salt, sizeof mb->salt, GRND_NONBLOCK); /* else it is no secret */
-    auto_fd int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = fd < 0 ? -errno : uv_mutex_init(&mb->lock);
+    mb->salt = os_random_nonblocking();
+    auto_fd int fd = os_event_open();
+    int r = fd < 0 ? fd : uv_mutex_init(&mb->lock);
     if (r < 0) return r;
     r = uv_poll_init(loop, &mb->poll, fd);
     if (r < 0) {
@@ -121,7 +119,7 @@ void mailbox_push(struct mailbox *mb, struct mail *m) {
     if (!was_empty) return;
     /* Outside the lock, which is the first thing that the loop wants. The mailbox is still there:
      * its users free their aios first, and nng_aio_free waits for the callback that we are in. */
-    (void) eventfd_write(mb->fd, 1); /* fails at 2^64 */
+    os_event_set(mb->fd);
     mb->waking--;
 }
 

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
@@ -20,6 +19,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "proto/identity/identity.h"
+#include "proto/platform/os.h"
 
 enum { ANSWER_BUDGET = 1 << 20, CAS_MAX = 64 << 10, SOON_MS = 5000 };
 
@@ -122,9 +122,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
 }
 
 static uint64_t some_time(void) {
-    uint32_t n = 0;
-    (void) !getrandom(&n, sizeof n, GRND_NONBLOCK);
-    return SOON_MS + n % RENEWAL_ASK_MS;
+    return SOON_MS + os_random_nonblocking() % RENEWAL_ASK_MS;
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {

@@ -5,11 +5,11 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <sys/socket.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { BLOCK = 15 << 10 /* it fits a record, and the stack */ };
 
@@ -190,8 +190,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
 }
 
 bool tls_pipe_is_draining(const struct tls_pipe *p) {
-    struct pollfd inner = {.fd = p->inner.fd, .events = POLLRDHUP};
-    return poll(&inner, 1, 0) > 0;
+    return os_peer_closed(p->inner.fd);
 }
 
 static void on_closed(uv_handle_t *h) {

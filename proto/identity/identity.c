@@ -8,6 +8,7 @@
 #include "identity_internal.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { FILE_MAX = 64 << 10 };
 
@@ -81,7 +82,7 @@ static int read_text(int dir, const char *name, char **ret, struct err *err) {
 }
 
 int identity_load(const char *path, struct identity **ret, struct err *err) {
-    auto_fd int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int dir = open(path, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     auto_free char *cas = NULL;
     char *own = NULL;

@@ -6,11 +6,12 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { FILE_MAX = 64 << 10 };
 
 int members_load(const char *path, struct arena *a, const Orlop__Members **ret, struct err *err) {
-    auto_fd int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int dir = open(path, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     auto_free char *data = NULL;
     size_t n;

@@ -10,11 +10,11 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/paths.h"
+#include "proto/platform/os.h"
 
 enum { VERSION = 1, NONCE_LEN = 12, TAG_LEN = 16, KEYS_FILE_MAX = 1 << 30 };
 
@@ -121,7 +121,7 @@ int seal_save_others(const char *path, const uint8_t *keys, size_t len, struct e
 static int need_key(struct seal *s, struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     if (s->n) return 0;
-    if (getrandom(key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "generate a key");
+    if (os_random(key, sizeof key) < 0) return err_set(err, -EIO, "generate a key");
     int r = seal_save_key(s->dir, key, err);
     if (r == 0) memcpy(s->keys[s->n++], key, sizeof key);
     OPENSSL_cleanse(key, sizeof key);
@@ -207,7 +207,7 @@ int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     int r = need_key(s, err);
     if (r < 0) return r;
     if (*len > INT_MAX - sizeof h) return err_say(err, -EFBIG, "the data is too large to encrypt");
-    if (getrandom(h.nonce, sizeof h.nonce, 0) != sizeof h.nonce)
+    if (os_random(h.nonce, sizeof h.nonce) < 0)
         return err_set(err, -EIO, "encrypt %zu bytes", *len);
     bool ready = EVP_EncryptInit_ex(s->ctx, EVP_aes_256_gcm(), NULL, s->keys[0], h.nonce) == 1;
     uint8_t *p = ready ? mem_resize(*data, *len + sizeof h, 1) : NULL;

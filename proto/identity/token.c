@@ -5,14 +5,14 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 
 static const char prefix[] = "orlop-";
 
 int token_new(struct token *t, struct err *err) {
-    if (getrandom(t->secret, sizeof t->secret, 0) == sizeof t->secret) return 0;
+    if (os_random(t->secret, sizeof t->secret) == 0) return 0;
     return err_set(err, -EIO, "generate a token");
 }
 

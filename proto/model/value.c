@@ -4,7 +4,6 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,16 +252,17 @@ int value_cpuset(const char *s, struct err *err) {
     return err_say(err, -EINVAL, "invalid CPU set \"%.60s\": write for example \"0-2,5\"", s);
 }
 
+enum { CPUS_MAX = 1024 };
+
 static bool take_cpu(const char **s, unsigned long *ret) {
     char *end;
     if (!isdigit((unsigned char) **s)) return false;
     *ret = strtoul(*s, &end, 10);
     *s = end;
-    return *ret < CPU_SETSIZE;
+    return *ret < CPUS_MAX;
 }
 
-static bool parse_cpuset(const char *s, cpu_set_t *ret) {
-    CPU_ZERO(ret);
+static bool parse_cpuset(const char *s, bool cpus[static CPUS_MAX]) {
     do {
         unsigned long first, last;
         if (!take_cpu(&s, &first)) return false;
@@ -271,16 +271,17 @@ static bool parse_cpuset(const char *s, cpu_set_t *ret) {
             s++;
             if (!take_cpu(&s, &last) || last < first) return false;
         }
-        for (; first <= last; first++) CPU_SET(first, ret);
+        for (; first <= last; first++) cpus[first] = true;
     } while (*s++ == ',');
     return s[-1] == '\0';
 }
 
 bool value_cpuset_is_within(const char *part, const char *whole) {
-    cpu_set_t p, w, both;
-    if (!parse_cpuset(part, &p) || !parse_cpuset(whole, &w)) return false;
-    CPU_AND(&both, &p, &w);
-    return CPU_EQUAL(&both, &p);
+    bool p[CPUS_MAX] = {0}, w[CPUS_MAX] = {0};
+    if (!parse_cpuset(part, p) || !parse_cpuset(whole, w)) return false;
+    for (size_t i = 0; i < CPUS_MAX; i++)
+        if (p[i] && !w[i]) return false;
+    return true;
 }
 
 bool value_has_word(const char *list, const char *word) {

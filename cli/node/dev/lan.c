@@ -15,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { LOOK_MS = 100 };
 
@@ -23,7 +24,7 @@ struct lan {
     struct machine machines[MACHINES_MAX];
     struct ports ports;
     uv_loop_t loop;
-    uv_timer_t timer;
+    struct timer timer;
 };
 
 /* RUN/api.sock: as it is, while the machine that it leads to has power; else the next one. */
@@ -45,8 +46,8 @@ static void lead_api(const struct lan *l) {
         log_warn("api.lead", "to=%s err=\"%s\"", to, err_text(errno));
 }
 
-static void on_time(uv_timer_t *t) {
-    struct lan *l = t->data;
+static void on_time(void *ctx) {
+    struct lan *l = ctx;
     lead_api(l);
     ports_scan(&l->ports);
 }
@@ -83,9 +84,7 @@ int lan_main(const struct paths *p) {
     if (!r) r = dev_daemon_ready(p, "lan");
     if (r) return r;
     ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);
-    (void) uv_timer_init(&l.loop, &l.timer); /* fails without a callback only, as its start */
-    l.timer.data = &l;
-    (void) uv_timer_start(&l.timer, on_time, 0, LOOK_MS);
+    timer_repeat(&l.timer, &l.loop, 0, LOOK_MS, on_time, &l);
     (void) uv_run(&l.loop, UV_RUN_DEFAULT); /* until it is killed */
     return EXIT_FAILED;
 }

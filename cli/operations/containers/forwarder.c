@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/bus/tunnel.h"
 
 enum { FORWARDER_RETRY_MS = 200 };
@@ -16,7 +17,7 @@ struct forwarder {
     const Orlop__PortForwardRequest *request;
     int listener;
     uv_poll_t poll;
-    uv_timer_t retry;
+    struct timer retry;
     struct list connections;
     size_t n;
     unsigned handles;
@@ -34,15 +35,15 @@ struct forwarded {
 };
 
 static void on_listener(uv_poll_t *poll, int status, int events);
-static void on_retry(uv_timer_t *timer);
+static void on_retry(void *ctx);
 
 static void listen_on(struct forwarder *f) {
     if (!f->ending && f->n < FORWARDER_MAX) uv_poll_start(&f->poll, UV_READABLE, on_listener);
 }
 
 static void retry_soon(struct forwarder *f) {
-    if (!uv_is_active((uv_handle_t *) &f->retry))
-        uv_timer_start(&f->retry, on_retry, FORWARDER_RETRY_MS, 0);
+    if (!f->ending && !timer_active(&f->retry))
+        timer_start(&f->retry, client_loop(f->client), FORWARDER_RETRY_MS, on_retry, f);
 }
 
 static void drop_connection(void *ctx, const struct err *err) {
@@ -94,8 +95,8 @@ static void ask_for_tunnel(struct forwarded *k) {
     if (r < 0 && err_set(&err, r, "send the request")) refused(k, &err);
 }
 
-static void on_retry(uv_timer_t *timer) {
-    struct forwarder *f = timer->data;
+static void on_retry(void *ctx) {
+    struct forwarder *f = ctx;
     list_each_safe (it, &f->connections) {
         struct forwarded *k = list_entry(it, struct forwarded, link);
         if (!k->stream && !k->tunnel) ask_for_tunnel(k);
@@ -136,16 +137,15 @@ static void end_forwarder(struct forwarder *f) {
             drop_connection(k, NULL);
     }
     uv_close((uv_handle_t *) &f->poll, on_handle_closed);
-    uv_close((uv_handle_t *) &f->retry, on_handle_closed);
+    timer_stop(&f->retry);
     while (f->handles || f->n) client_run_once(f->client);
 }
 
 void forwarder_run(struct client *c, int listener, const Orlop__PortForwardRequest *q) {
-    struct forwarder f = {.client = c, .request = q, .listener = listener, .handles = 2};
+    struct forwarder f = {.client = c, .request = q, .listener = listener, .handles = 1};
     list_init(&f.connections);
     ensure(uv_poll_init(client_loop(c), &f.poll, listener) == 0);
-    ensure(uv_timer_init(client_loop(c), &f.retry) == 0);
-    f.poll.data = f.retry.data = &f;
+    f.poll.data = &f;
     listen_on(&f);
     while (!client_interrupted(c) && bus_conn_is_up(client_conn(c))) client_run_once(c);
     end_forwarder(&f);

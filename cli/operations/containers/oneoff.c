@@ -5,11 +5,11 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 
 enum { YAML_MAX = 8 << 20, ID_BYTES = 6 };
 
@@ -143,7 +143,7 @@ char *oneoff_yaml(const struct oneoff *o, struct strv *ret_options) {
 static char *new_id(struct arena *a) {
     unsigned char bytes[ID_BYTES];
     char text[2 * ID_BYTES + 1];
-    ensure(getrandom(bytes, sizeof bytes, 0) == (ssize_t) sizeof bytes);
+    ensure(os_random(bytes, sizeof bytes) == 0);
     for (size_t i = 0; i < sizeof bytes; i++) snprintf(text + 2 * i, 3, "%02x", bytes[i]);
     return need(arena_strdup(a, text));
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/platform/os.h"
 #include "runtime/fs/tree.h"
 
 static int say_left_out(size_t n) {
@@ -61,7 +62,7 @@ static int begin(bool child_writes, struct transfer *ret, int *ret_child) {
 
 int transfer_read(const char *path, bool follow, struct transfer *ret) {
     bool itself = !follow && !str_ends(path, "/");
-    auto_fd int top = open(path, O_PATH | O_CLOEXEC | (itself ? O_NOFOLLOW : 0));
+    auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0));
     if (top < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
     int out, r = begin(true, ret, &out);
     if (!r && out >= 0) _exit(pack(path, top, out));

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "attached_rules.h"
@@ -16,6 +15,8 @@
 #include "lifecycle.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
+#include "proto/platform/os.h"
 #include "wait_started.h"
 
 /* PAUSE_MS: the last lines of who has ended come before it is said. */
@@ -29,7 +30,7 @@ struct run {
     struct sink *sink;
     struct bus_stream *stream; /* of the question */
     struct buf answer;
-    uv_timer_t retry;
+    struct timer retry;
     uv_poll_t pressed;
     uint64_t seen_mark, seen_idx;
     struct map told;    /* tasks whose end was said */
@@ -92,8 +93,8 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     if (buf_add(&x->answer, body, len) < 0) bus_cancel(s);
 }
 
-static void on_pause(uv_timer_t *t) {
-    struct run *x = t->data;
+static void on_pause(void *ctx) {
+    struct run *x = ctx;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
     const Orlop__AppStatusAnswer *now =
@@ -110,7 +111,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     x->stream = NULL;
     if (!x->sink) return;
     if (err->code) buf_reset(&x->answer);
-    (void) uv_timer_start(&x->retry, on_pause, err->code ? RETRY_MS : PAUSE_MS, 0);
+    timer_start(&x->retry, client_loop(x->sink->client), err->code ? RETRY_MS : PAUSE_MS, on_pause,
+                x);
 }
 
 static void ask(struct run *x) {
@@ -123,38 +125,34 @@ static void ask(struct run *x) {
     buf_reset(&x->answer);
     if (client_request(x->sink->client, ORLOP__METHOD__APP_STATUS, &q.base, &ops, x, &x->stream) <
         0)
-        (void) uv_timer_start(&x->retry, on_pause, RETRY_MS, 0);
+        timer_start(&x->retry, client_loop(x->sink->client), RETRY_MS, on_pause, x);
 }
 
 /* --- beside the logs --------------------------------------------------------------------------- */
 
 /* From "Attaching" on ^C and SIGTERM mean the containers, also while there is no loop yet that hears them. An
- * eventfd remembers one whichever thread it has met, and however long that thread takes to say so. */
+ * event remembers one whichever thread it has met, and however long that thread takes to say so. */
 static int pressed = -1;
 
 static void on_signal(int signum) {
-    int e = errno;
-    const uint64_t one = 1;
     (void) signum;
-    (void) !write(pressed, &one, sizeof one);
-    errno = e;
+    os_event_set(pressed);
 }
 
 static void catch_signals(bool caught) {
     static const int signals[] = {SIGINT, SIGTERM};
     const struct sigaction how = {.sa_handler = caught ? on_signal : SIG_DFL,
                                   .sa_flags = SA_RESTART};
-    if (pressed < 0) pressed = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (pressed < 0) pressed = os_event_open();
     ensure(pressed >= 0);
     for (size_t i = 0; i < array_len(signals); i++) ensure(sigaction(signals[i], &how, NULL) == 0);
 }
 
 static void on_pressed(uv_poll_t *p, int status, int events) {
     struct run *x = p->data;
-    uint64_t n;
     (void) status;
     (void) events;
-    if (read(pressed, &n, sizeof n) < 0) return;
+    if (!os_event_clear(pressed)) return;
     x->interrupted = true;
     sink_stop(x->sink);
 }
@@ -164,8 +162,6 @@ static void joined(struct logview_hooks *b, struct sink *s) {
     uv_loop_t *loop = client_loop(s->client);
     x->sink = s;
     x->seen_mark = x->seen_idx = 0;
-    (void) uv_timer_init(loop, &x->retry);
-    x->retry.data = x;
     ensure(uv_poll_init(loop, &x->pressed, pressed) == 0);
     x->pressed.data = x;
     ensure(uv_poll_start(&x->pressed, UV_READABLE, on_pressed) == 0);
@@ -175,7 +171,7 @@ static void joined(struct logview_hooks *b, struct sink *s) {
 static void leaving(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     x->sink = NULL;
-    uv_close((uv_handle_t *) &x->retry, NULL);
+    timer_stop(&x->retry);
     uv_close((uv_handle_t *) &x->pressed, NULL);
 }
 

@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/platform/os.h"
 #include "up.h"
 
 bool up_watch_stays(int code) {
@@ -29,7 +29,7 @@ int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *
     fflush(NULL);
     pid_t pid = fork();
     if (pid == 0) {
-        (void) prctl(PR_SET_PDEATHSIG, SIGTERM); /* cannot fail for a valid signal */
+        os_terminate_with_parent();
         fd_close(&ends[1]);
         int r = wait_and_watch(cli, args, ends[0]);
         fflush(stdout);

@@ -13,7 +13,7 @@
 #include "cli/output/console.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/platform/sys.h"
+#include "proto/platform/os.h"
 #include "runtime/fs/tar.h"
 
 enum { CHUNK = 4 << 10, HEADER_MAX = 64 << 10 };
@@ -90,7 +90,7 @@ static int open_folder(const struct pack *p, const char *path) {
     bool is_below = str_starts(folder, top); /* else a file is watched */
     auto_free char *real = need(is_below ? mem_printf("%s/%s", p->t->real, folder + strlen(top))
                                          : mem_strdup(p->t->real_above));
-    int r = sys_openat2(AT_FDCWD, real, O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
+    int r = os_open_dir_no_symlinks(real);
     return r == -ELOOP ? -ENOTDIR : r;
 }
 
@@ -197,8 +197,8 @@ static int copy_to(struct cli *cli, char *container, int tar) {
 int sync_files(struct cli *cli, const struct trigger *t, const struct strv *changed,
                const struct strv *containers, size_t *ret_reached) {
     const char *dir = getenv("TMPDIR");
-    auto_fd int tar = open(str_empty(dir) ? "/tmp" : dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (tar < 0) return cli_fail(EXIT_FAILED, "create a temporary file: %s", err_text(-errno));
+    auto_fd int tar = os_open_temporary(str_empty(dir) ? "/tmp" : dir);
+    if (tar < 0) return cli_fail(EXIT_FAILED, "create a temporary file: %s", err_text(tar));
     int r = sync_pack(t, changed, tar);
     bool packed = r == 0;
     for (size_t i = 0; i < containers->n && packed && r != EXIT_INTERRUPTED; i++) {

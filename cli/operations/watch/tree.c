@@ -6,7 +6,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,14 +13,13 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/dirwatch.h"
 
-enum { EVENTS_BYTES = 8 << 10, DEPTH_MAX = 200, NUMBER_MAX = 16, QUIETS_MAX = 10 };
-static const uint32_t interesting =
-    IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_ATTRIB | IN_MODIFY;
+enum { DEPTH_MAX = 200, NUMBER_MAX = 16, QUIETS_MAX = 10 };
 
 int watch_tree_open(struct watch_tree *t, struct err *err) {
-    t->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    return t->fd < 0 ? err_set(err, -errno, "watch files") : 0;
+    t->fd = dirwatch_open();
+    return t->fd < 0 ? err_set(err, t->fd, "watch files") : 0;
 }
 
 void watch_tree_close(struct watch_tree *t) {
@@ -60,16 +58,16 @@ static void add_path(struct strv *paths, const char *path) {
 
 static int add_watch(struct watch_tree *t, const char *path, struct err *err) {
     char key[NUMBER_MAX];
-    int wd = inotify_add_watch(t->fd, path, interesting | IN_EXCL_UNLINK);
-    if (wd < 0 && errno == ENOSPC)
+    int wd = dirwatch_add(t->fd, path);
+    if (wd == -ENOSPC)
         return err_say(err, -ENOSPC,
                        "too many directories to watch: run 'sysctl -w "
                        "fs.inotify.max_user_watches=524288', or add directories to `ignore`");
-    if (wd < 0 && errno == EACCES) {
+    if (wd == -EACCES) {
         fprintf(stderr, "orlop: cannot watch %s: permission denied\n", path);
         return 0;
     }
-    if (wd < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "watch %s", path);
+    if (wd < 0) return wd == -ENOENT ? 0 : err_set(err, wd, "watch %s", path);
     snprintf(key, sizeof key, "%d", wd);
     if (!map_get(&t->folders, key))
         ensure(map_set(&t->folders, key, need(mem_zalloc(sizeof(struct strv)))) == 0);
@@ -108,44 +106,39 @@ int watch_tree_add(struct watch_tree *t, const char *path, struct strv *seen, st
     return r < 0 ? r : 0;
 }
 
-static int take_in(struct watch_tree *t, const char *folder, const struct inotify_event *e,
+static int take_in(struct watch_tree *t, const char *folder, const struct dirwatch_event *e,
                    struct strv *changed, struct err *err) {
     auto_free char *path = need(mem_printf("%s/%s", folder, e->name));
-    if (!(e->mask & IN_ISDIR)) {
+    if (!e->is_dir) {
         note(t, changed, path);
         return 0;
     }
     struct stat st;
-    if (e->mask & (IN_CREATE | IN_MOVED_TO)) /* a link by now would give a folder one more path */
+    if (e->added) /* a link by now would give a folder one more path */
         return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) ? add(t, path, 0, changed, err) : 0;
     auto_free char *folder_itself = need(mem_printf("%s/", path));
-    if (e->mask & (IN_DELETE | IN_MOVED_FROM)) note(t, changed, folder_itself);
+    if (e->removed) note(t, changed, folder_itself);
     return 0;
 }
 
-static int take(struct watch_tree *t, const struct inotify_event *e, struct strv *changed,
-                struct err *err) {
-    char key[NUMBER_MAX];
-    if (e->mask & IN_Q_OVERFLOW) t->lost = true;
-    snprintf(key, sizeof key, "%d", e->wd);
-    const struct strv *paths = map_get(&t->folders, key);
-    if (!paths || e->mask & IN_IGNORED) return 0;
-    if (!e->len) return 0; /* of the folder itself: what is above it tells */
-    int r = 0;
-    for (size_t i = 0; i < paths->n && r >= 0; i++) r = take_in(t, paths->v[i], e, changed, err);
-    return r;
-}
+struct batch {
+    struct watch_tree *tree;
+    struct strv *changed;
+    struct err *err;
+};
 
-/* One read: who writes all the time would keep us here. */
-static int take_some(struct watch_tree *t, struct strv *changed, struct err *err) {
-    _Alignas(struct inotify_event) char events[EVENTS_BYTES];
-    ssize_t n = read(t->fd, events, sizeof events);
-    int r = 0;
-    for (char *p = events; n > 0 && p < events + n && r >= 0;) {
-        const struct inotify_event *e = (const void *) p;
-        r = take(t, e, changed, err);
-        p += sizeof *e + e->len;
+static int on_event(void *ctx, const struct dirwatch_event *e) {
+    const struct batch *b = ctx;
+    char key[NUMBER_MAX];
+    if (e->overflow) {
+        b->tree->lost = true;
+        return 0;
     }
+    snprintf(key, sizeof key, "%d", e->id);
+    const struct strv *paths = map_get(&b->tree->folders, key);
+    int r = 0;
+    for (size_t i = 0; paths && i < paths->n && r >= 0; i++)
+        r = take_in(b->tree, paths->v[i], e, b->changed, b->err);
     return r;
 }
 
@@ -160,7 +153,7 @@ int watch_tree_wait(struct watch_tree *t, int quiet_ms, struct strv *changed, st
         if (r < 0 && errno == EINTR) continue;
         if (r < 0) return err_set(err, -errno, "wait for changes");
         unsigned news = t->news;
-        if (r > 0) r = take_some(t, changed, err);
+        if (r > 0) r = dirwatch_read(t->fd, on_event, &(struct batch){t, changed, err});
         if (r < 0) return r;
         if (news == t->news && !(t->lost && !latest)) continue;
         quiet = clock_mono_ms() + quiet_ms;
