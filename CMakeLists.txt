@@ -1,11 +1,20 @@
 cmake_minimum_required(VERSION 3.25)
 project(orlop VERSION 0.4.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
+option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" OFF)
+
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/deploy/cmake)
 include(options) # orlop_options (warnings, hardening, sanitizers), orlop_generated_options
 include(libraries) # PkgConfig::* targets, nng
 include(protobuf) # orlop_protobuf()
+
+if(ORLOP_CLIENT_ONLY)
+  add_subdirectory(proto EXCLUDE_FROM_ALL)
+  add_subdirectory(runtime/fs EXCLUDE_FROM_ALL) # tar archives, for `cp` and `watch`
+  add_subdirectory(cli)
+  return()
+endif()
 
 add_subdirectory(proto)
 add_subdirectory(runtime)

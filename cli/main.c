@@ -1,110 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Entry point of `orlop`: the CLI, the scheduler and the agent. This is the only file in cli/ that uses the daemons'
- * code. */
-#include <errno.h>
-#include <signal.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "agent/main.h"
-#include "cli/commands/help.h"
-#include "cli/core/args.h"
-#include "cli/core/mode.h"
-#include "cli/core/project.h"
+/* Entry point of `orlop`. The supervisor, including that of an older release during an upgrade, starts the daemons as
+ * `orlop agent`, `orlop scheduler` and `orlop http`. These execute a program in libexec and keep their pid. */
+#include "cli/commands/dispatch.h"
+#include "cli/core/cli.h"
+#include "cli/core/local_node.h"
 #include "proto/base/fd.h"
-#include "proto/base/mem.h"
-#include "proto/base/nearest.h"
 #include "proto/platform/program.h"
-#include "scheduler/main.h"
-#include "scheduler/sim/simulator.h"
 
-/* Docker's verbs that people try, and what does it here. */
-static const struct {
-    const char *verb, *instead;
-} elsewhere[] = {
-    {"history", "use 'orlop image history'"}, {"load", "use 'orlop image load'"},
-    {"rmi", "use 'orlop image rm'"},          {"rollback", "use 'orlop app rollback'"},
-    {"save", "use 'orlop image save'"},       {"tag", "use 'orlop image tag'"},
-};
-
-enum { VERBS_MAX = 128 };
-
-static int no_verb(const char *name) {
-    for (size_t i = 0; i < array_len(elsewhere); i++)
-        if (str_eq(elsewhere[i].verb, name))
-            return cli_fail(EXIT_USAGE, "unknown command '%s'; %s", name, elsewhere[i].instead);
-    const char *names[VERBS_MAX];
-    size_t n = 0;
-    for (const struct cli_command *v = cli_commands; v->name && n < VERBS_MAX; v++)
-        names[n++] = v->name;
-    const char *near = nearest_name(name, names, n);
-    if (near) return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", name, near);
-    return cli_fail(EXIT_USAGE, "unknown command '%s'; see 'orlop --help'", name);
-}
-
-static int run_verb(struct cli *cli, const struct args *a) {
-    if (a->n == 0) {
-        help_print(cli, stderr);
-        return EXIT_USAGE;
-    }
-    for (const struct cli_command *v = cli_commands; v->name; v++)
-        if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, a->operands);
-    return no_verb(a->operands[0]);
-}
-
-static bool is_docker_compose(const char *called) {
-    const char *slash = strrchr(called, '/');
-    return str_eq(slash ? slash + 1 : called, "docker-compose");
-}
-
-/* What is printed is the work of most verbs. Who reads no more, as `head`, knows why. */
-static int end_output(int r) {
-    bool wrong = ferror(stdout);
-    errno = 0;
-    wrong |= fflush(stdout) != 0;
-    if (!wrong || r != EXIT_OK) return r;
-    if (errno == EPIPE) return EXIT_FAILED;
-    return cli_fail(EXIT_FAILED, "cannot write to the output: %s",
-                    errno ? err_text(errno) : "incomplete write");
-}
-
-/* A program of its own, which is small while nobody asks. */
-static int run_http(void) {
-    char path[PROGRAM_PATH_MAX], self[PROGRAM_PATH_MAX],
-        *argv[] = {(char[]){"orlop-socket"}, self, NULL}; /* it has us build images */
+/* The gateway receives the path of `orlop`, which it runs to build images. */
+static int exec_gateway(void) {
+    char self[PROGRAM_PATH_MAX], *argv[] = {(char[]){"orlop-socket"}, self, NULL};
     struct err err = {0};
-    if (program_self(self, &err) < 0 || program_find(argv[0], "../cli/gateway", path, &err) < 0)
-        return cli_fail(EXIT_FAILED, "%s", err.text);
-    execv(path, argv);
-    return cli_fail(EXIT_FAILED, "cannot start %s: %s", path, err_text(errno));
-}
-
-static int run_cli(int argc, char **argv) {
-    struct cli cli = {.simulator = &scheduler_simulator};
-    struct args args = {0};
-    (void) signal(SIGPIPE, SIG_IGN); /* a closed pipe is an error of the write */
-    /* Who started us may ignore it: then no end of a child would be known. */
-    (void) signal(SIGCHLD, SIG_DFL);
-    int r = 0;
-    if (is_docker_compose(argv[0]))
-        r = cmd_compose(&cli, argc, argv);
-    else if ((r = args_parse_global(&cli, argc, argv, &args)) == ARGS_HELP)
-        help_print(&cli, stdout);
-    else if (r == 0)
-        r = run_verb(&cli, &args);
-    mem_free(args.operands);
-    compose_frozen_free(cli.held);
-    strv_fini(&cli.project.files);
-    strv_fini(&cli.project.env_files);
-    strv_fini(&cli.project.profiles);
-    return mode_exit(&cli, end_output(args_exit(r)));
+    if (program_self(self, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    return local_node_exec(argv[0], argv);
 }
 
 int main(int argc, char **argv) {
     fd_fill_standard();
-    if (argc > 1 && str_eq(argv[1], "scheduler")) return scheduler_main(argc - 1, argv + 1);
-    if (argc > 1 && str_eq(argv[1], "agent")) return agent_main(argc - 1, argv + 1);
-    if (argc == 2 && str_eq(argv[1], "http")) return run_http();
-    return run_cli(argc, argv);
+    if (argc > 1 && (str_eq(argv[1], "agent") || str_eq(argv[1], "scheduler")))
+        return local_node_exec("orlop-daemon", argv);
+    if (argc == 2 && str_eq(argv[1], "http")) return exec_gateway();
+    return cli_dispatch(argc, argv, NULL);
 }

@@ -5,10 +5,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/linux/anchor.h"
 #include "context.h"
+#include "proto/base/fd.h"
 
 enum { REVIVED_MS = 1000 }; /* the socket of `dev --nodes` leads to another node within this */
+
+/* A local daemon holds its lock file while it runs. */
+static bool is_locked(const struct cli *cli, const char *file) {
+    char path[PATHS_FULL_MAX];
+    return fd_lock_holder(paths_run(&cli->paths, file, path)) > 0;
+}
 
 static void act_for(struct client *c, const struct cli *cli) {
     const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
@@ -25,10 +31,10 @@ static int open_any(struct cli *cli, struct client **ret) {
         return r < 0 ? cli_fail(EXIT_NOT_RUNNING, "context %s: %s", context, err.text) : 0;
     }
     r = client_try_open(cli, 0, ret, &err);
-    if ((r == -ENOENT || r == -ECONNREFUSED) && anchor_holder(&cli->paths, "anchor") > 0)
+    if ((r == -ENOENT || r == -ECONNREFUSED) && is_locked(cli, "anchor.lock"))
         r = client_try_open(cli, CLIENT_RESTART_MS, ret,
-                            &err); /* the scheduler is being started again */
-    bool of_nodes = r < 0 && anchor_holder(&cli->paths, "lan") > 0; /* of dev --nodes */
+                            &err);                       /* the scheduler is being started again */
+    bool of_nodes = r < 0 && is_locked(cli, "lan.lock"); /* of dev --nodes */
     if (of_nodes) r = client_try_open(cli, REVIVED_MS, ret, &err);
     if (r == 0) return 0;
     char path[PATHS_FULL_MAX];
@@ -62,7 +68,7 @@ static int reopen_any(struct cli *cli, struct client **ret) {
     if (context_current(cli, context)) return context_open(context, ret, &err);
     int r = client_try_open(cli, 0, ret, &err);
     bool nobody = r == -ENOENT || r == -ECONNREFUSED;
-    return nobody && anchor_holder(&cli->paths, "anchor") <= 0 ? -ESHUTDOWN : r;
+    return nobody && !is_locked(cli, "anchor.lock") ? -ESHUTDOWN : r;
 }
 
 int client_reopen(struct cli *cli, struct client **ret) {

@@ -6,6 +6,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/core/local_node.h"
 #include "cli/core/project.h"
 #include "cli/output/render.h"
 #include "cli/sim/step.h"
@@ -262,7 +263,7 @@ int cmd_sim(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     r = check(cli, &w, &args);
-    if (!r) r = simulate(cli, &w, &args);
+    if (!r) r = cli->simulator ? simulate(cli, &w, &args) : local_node_exec("orlop-sim", cli->argv);
     mem_free(args.operands);
     return r;
 }

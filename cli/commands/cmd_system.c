@@ -7,10 +7,10 @@
 #include "cli/client/dial_stdio.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/core/local_node.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/disk_space.h"
-#include "runtime/linux/build_cache.h"
 
 static const struct usage df_usage = {
     .line = "system df [OPTIONS]",
@@ -183,7 +183,7 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     if (!r)
         r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
                         &orlop__image_usage_answer__descriptor, &a, &answer);
-    uint64_t builds = r ? 0 : build_cache_bytes(&cli->paths);
+    uint64_t builds = r ? 0 : local_node_build_cache_bytes(&cli->paths);
     if (!r && json)
         r = print_json(answer, builds);
     else if (!r)

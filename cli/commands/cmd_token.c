@@ -11,7 +11,7 @@
 #include "cli/client/token_create.h"
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
-#include "cli/node/dev/cluster.h"
+#include "cli/core/local_node.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -40,7 +40,8 @@ static const struct usage rm_usage = {
 static const char *where_to(const struct cli *cli, const Orlop__Cluster *cluster,
                             char buf[static ADDRESS_MAX]) {
     char context[CONTEXT_NAME_MAX];
-    if (!context_current(cli, context) && dev_cluster_exists(&cli->paths)) return "127.0.0.1";
+    if (!context_current(cli, context) && local_node_is_dev_cluster(&cli->paths))
+        return "127.0.0.1";
     return cluster->n_members ? address_short(cluster->members[0]->address, buf) : "HOST";
 }
 

@@ -6,8 +6,8 @@
 #include "cli/client/context.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/core/local_node.h"
 #include "cli/core/project.h"
-#include "cli/node/migrate/journal.h"
 #include "cli/output/exit_logs.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
@@ -49,17 +49,12 @@ static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct aren
 static void correct_for_moves(const struct cli *cli, const char *app, Orlop__WhyAnswer *why,
                               struct arena *a) {
     char context[CONTEXT_NAME_MAX];
-    const char *name;
-    json_t *phase;
+    struct strv apps = {0};
     if (cli->tenant || context_current(cli, context)) return;
-    json_t *moves = journal_all(&cli->paths);
-    json_object_foreach(moves, name, phase) {
-        const char *word = json_string_value(phase);
-        bool early =
-            str_eq(word, journal_word(PHASE_STOPPING)) || str_eq(word, journal_word(PHASE_COPYING));
-        if (early && (!app || str_eq(app, name))) correct_for_move(why, name, a);
-    }
-    json_decref(moves);
+    local_node_migrating_apps(&cli->paths, &apps);
+    for (size_t i = 0; i < apps.n; i++)
+        if (!app || str_eq(app, apps.v[i])) correct_for_move(why, apps.v[i], a);
+    strv_fini(&apps);
 }
 
 int cmd_why(struct cli *cli, int argc, char **argv) {

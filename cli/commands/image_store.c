@@ -7,12 +7,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/build/build.h"
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/atomic_file.h"
 #include "cli/core/duration.h"
+#include "cli/core/local_node.h"
 #include "cli/images/image_filter.h"
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
@@ -20,7 +20,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "runtime/linux/build_cache.h"
 #include "subcommand.h"
 
 /* ---- load, save ---- */
@@ -207,11 +206,8 @@ struct prune {
 };
 
 static int prune_builds(struct cli *cli, uint64_t *freed) {
-    struct err err = {0};
     int r = cli_paths(cli);
-    if (!r && build_cache_remove(&cli->paths, freed, &err) < 0)
-        r = cli_fail(EXIT_FAILED, "%s", err.text);
-    return r;
+    return r ? r : local_node_prune_builds(&cli->paths, freed);
 }
 
 /* What the filters do not mean is to stay. An image that comes meanwhile was used since then. */

@@ -36,7 +36,8 @@ struct cli_reader {
 
 struct cli {
     const struct cli_reader *reader;   /* NULL: commands run normally */
-    const struct simulator *simulator; /* the planner, for `sim` */
+    const struct simulator *simulator; /* the planner; NULL except in orlop-sim */
+    char **argv;                       /* of the process */
     enum called called;
     bool code_is_the_commands;       /* pass on the container process's exit code unchanged */
     bool unknown_option;             /* EXIT_USAGE was caused by an unknown option */

@@ -135,7 +135,7 @@ anchor_killed() {
 # Another package: the new files lie under the old names, and it restarts the service.
 upgrade() {
     dpkg-deb -R /job/orlop.deb $work/package
-    for file in /usr/bin/orlop /usr/libexec/orlop/orlop-keeper; do echo new >>$work/package$file; done
+    for file in /usr/bin/orlop /usr/libexec/orlop/orlop-{daemon,keeper}; do echo new >>$work/package$file; done
     sed -i 's/^Version: .*/&+new/' $work/package/DEBIAN/control
     dpkg-deb -Znone -b $work/package $work/new.deb >/dev/null
     keeper=$(role_pid keeper)
@@ -145,7 +145,7 @@ upgrade() {
     expect "the keeper" "$keeper" "$(role_pid keeper)"
     unharmed "the keeper's upgrade"
     for role in anchor proxy; do expect "$role runs from" /usr/libexec/orlop/orlop-keeper "$(readlink "/proc/$(role_pid $role)/exe")"; done
-    for role in agent scheduler; do expect "$role runs from" /usr/bin/orlop "$(readlink "/proc/$(role_pid $role)/exe")"; done
+    for role in agent scheduler; do expect "$role runs from" /usr/libexec/orlop/orlop-daemon "$(readlink "/proc/$(role_pid $role)/exe")"; done
     # The keeper still learns how containers of before end: kernel 6.1 tells nobody but the parent.
     kill -KILL "$(sed -n 's/^count-polite-1 \([0-9]*\) .*/\1/p' $work/containers)"
     wait_until 60 grep -q 'name=count-polite-1 .*reason="killed by signal 9' /run/orlop/logs/agent.log || fail "nobody knows how it was killed"

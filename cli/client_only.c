@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Takes the place of cli/node and cli/build with ORLOP_CLIENT_ONLY: their commands are refused, and this host has no
+ * migrations, build cache or test cluster. */
+#include "cli/build/build.h"
+#include "cli/core/args.h"
+#include "cli/core/local_node.h"
+
+#define UNAVAILABLE "not available in this client-only build of Orlop"
+#define USE_NODE "run the command on a Linux host with the full installation"
+
+static int refuse(struct cli *cli, const char *command, int argc, char **argv) {
+    const struct usage usage = {.line = command, .summary = "This command is " UNAVAILABLE "."};
+    struct args args;
+    /* Completions and man pages only read the usage. */
+    if (cli->reader) return args_exit(args_parse(cli, &usage, NULL, false, argc, argv, &args));
+    return cli_fail(EXIT_FAILED, "'%s' is " UNAVAILABLE "; " USE_NODE, command);
+}
+
+#define NODE_COMMAND(name)                                                                         \
+    int cmd_##name(struct cli *cli, int argc, char **argv) {                                       \
+        return refuse(cli, #name, argc, argv);                                                     \
+    }
+
+NODE_COMMAND(build)
+NODE_COMMAND(dev)
+NODE_COMMAND(doctor)
+NODE_COMMAND(init)
+NODE_COMMAND(join)
+NODE_COMMAND(migrate)
+
+int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,
+                  const struct build_options *o) {
+    (void) cli;
+    (void) c;
+    (void) p;
+    (void) o;
+    return cli_fail(EXIT_FAILED,
+                    "cannot build the image of %s: builds are " UNAVAILABLE
+                    "; push the image to a registry and use --no-build, or " USE_NODE,
+                    service);
+}
+
+int local_node_exec(const char *program, char *const argv[]) {
+    (void) argv;
+    return cli_fail(EXIT_FAILED, "%s is " UNAVAILABLE "; " USE_NODE, program);
+}
+
+bool local_node_is_dev_cluster(const struct paths *p) {
+    (void) p;
+    return false;
+}
+
+void local_node_migrating_apps(const struct paths *p, struct strv *apps) {
+    (void) p;
+    (void) apps;
+}
+
+uint64_t local_node_build_cache_bytes(const struct paths *p) {
+    (void) p;
+    return 0;
+}
+
+int local_node_prune_builds(const struct paths *p, uint64_t *ret_freed) {
+    (void) p;
+    *ret_freed = 0;
+    return cli_fail(EXIT_FAILED, "the build cache is " UNAVAILABLE "; " USE_NODE);
+}

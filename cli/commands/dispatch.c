@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dispatch.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/core/args.h"
+#include "cli/core/mode.h"
+#include "cli/core/project.h"
+#include "help.h"
+#include "proto/base/mem.h"
+#include "proto/base/nearest.h"
+
+/* Docker's verbs that people try, and what does it here. */
+static const struct {
+    const char *verb, *instead;
+} elsewhere[] = {
+    {"history", "use 'orlop image history'"}, {"load", "use 'orlop image load'"},
+    {"rmi", "use 'orlop image rm'"},          {"rollback", "use 'orlop app rollback'"},
+    {"save", "use 'orlop image save'"},       {"tag", "use 'orlop image tag'"},
+};
+
+enum { VERBS_MAX = 128 };
+
+static int no_verb(const char *name) {
+    for (size_t i = 0; i < array_len(elsewhere); i++)
+        if (str_eq(elsewhere[i].verb, name))
+            return cli_fail(EXIT_USAGE, "unknown command '%s'; %s", name, elsewhere[i].instead);
+    const char *names[VERBS_MAX];
+    size_t n = 0;
+    for (const struct cli_command *v = cli_commands; v->name && n < VERBS_MAX; v++)
+        names[n++] = v->name;
+    const char *near = nearest_name(name, names, n);
+    if (near) return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", name, near);
+    return cli_fail(EXIT_USAGE, "unknown command '%s'; see 'orlop --help'", name);
+}
+
+static int run_verb(struct cli *cli, const struct args *a) {
+    if (a->n == 0) {
+        help_print(cli, stderr);
+        return EXIT_USAGE;
+    }
+    for (const struct cli_command *v = cli_commands; v->name; v++)
+        if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, a->operands);
+    return no_verb(a->operands[0]);
+}
+
+static bool is_docker_compose(const char *called) {
+    const char *slash = strrchr(called, '/');
+    return str_eq(slash ? slash + 1 : called, "docker-compose");
+}
+
+/* What is printed is the work of most verbs. Who reads no more, as `head`, knows why. */
+static int end_output(int r) {
+    bool wrong = ferror(stdout);
+    errno = 0;
+    wrong |= fflush(stdout) != 0;
+    if (!wrong || r != EXIT_OK) return r;
+    if (errno == EPIPE) return EXIT_FAILED;
+    return cli_fail(EXIT_FAILED, "cannot write to the output: %s",
+                    errno ? err_text(errno) : "incomplete write");
+}
+
+int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
+    struct cli cli = {.argv = argv, .simulator = simulator};
+    struct args args = {0};
+    (void) signal(SIGPIPE, SIG_IGN); /* a closed pipe is an error of the write */
+    /* Who started us may ignore it: then no end of a child would be known. */
+    (void) signal(SIGCHLD, SIG_DFL);
+    int r = 0;
+    if (is_docker_compose(argv[0]))
+        r = cmd_compose(&cli, argc, argv);
+    else if ((r = args_parse_global(&cli, argc, argv, &args)) == ARGS_HELP)
+        help_print(&cli, stdout);
+    else if (r == 0)
+        r = run_verb(&cli, &args);
+    mem_free(args.operands);
+    compose_frozen_free(cli.held);
+    strv_fini(&cli.project.files);
+    strv_fini(&cli.project.env_files);
+    strv_fini(&cli.project.profiles);
+    return mode_exit(&cli, end_output(args_exit(r)));
+}
