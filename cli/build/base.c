@@ -303,15 +303,14 @@ static json_t *document_if_here(const struct build_base *b, const char *digest) 
 }
 
 json_t *build_base_config(const struct build_base *b, const char *digest) {
-    json_t *manifest = document_if_here(b, digest);
+    json_auto_t *manifest = document_if_here(b, digest);
     json_t *config = document_if_here(
         b, json_string_value(json_object_get(json_object_get(manifest, "config"), "digest")));
-    json_decref(manifest);
     return config;
 }
 
 void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a) {
-    json_t *config = build_base_config(b, image->digest);
+    json_auto_t *config = build_base_config(b, image->digest);
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
     size_t n = json_array_size(diffs), i = 0;
     image->layers = need(arena_alloc(a, (n + 1) * sizeof *image->layers));
@@ -319,7 +318,6 @@ void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image,
          i++)
         image->layers[i] = need(arena_strdup(a, diff));
     image->n_layers = i == n ? n : 0;
-    json_decref(config);
 }
 
 void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {

@@ -257,7 +257,7 @@ static bool is_named(const struct build *b, const char *name) {
 
 int build__make(struct build *b) {
     char error[BUILD_SANDBOX_LINE_MAX];
-    struct strv args = {0}, env = {0};
+    auto_strv struct strv args = {0}, env = {0};
     int r;
     buildah_build_args(b->what, &b->places, &args, &env);
     for (;;) {
@@ -277,8 +277,6 @@ int build__make(struct build *b) {
         auto_free char *why = buildah_error(error);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
-    strv_fini(&args);
-    strv_fini(&env);
     return r ? EXIT_FAILED : 0;
 }
 
@@ -479,15 +477,12 @@ static char **merge_args(char **file, const struct strv *more, struct arena *a) 
 
 static int build_one(struct cli *cli, struct client *c, const struct compose_build *b,
                      const struct build_options *o, enum import_print says) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build one = *b;
     one.no_cache |= o->no_cache;
     one.pull |= o->pull;
     one.args = merge_args(b->args, o->args, &a);
-    int r = build_image(cli, c, &one, o->quiet, says);
-    arena_fini(&a);
-    return r;
+    return build_image(cli, c, &one, o->quiet, says);
 }
 
 /* "service:X" means that X's image is built first. */

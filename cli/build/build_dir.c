@@ -186,11 +186,9 @@ static int convert(struct arena *a, const char *dir, const char *dockerfile,
 int build_dir_run(struct cli *cli, struct client *c, const char *dir, const char *dockerfile,
                   const struct build_dir_options *f, const struct build_options *o) {
     struct compose_build b = {0};
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = check(dir, f);
     if (!r) r = convert(&a, dir, dockerfile, f, &b);
     if (!r) r = build_with(cli, c, &b, o);
-    arena_fini(&a);
     return r;
 }

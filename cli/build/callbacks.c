@@ -107,11 +107,10 @@ static int digest_of_image(struct build *b, const char *name, char ret[static FI
 
 static int digest_of_folder(const char *folder, const char *source, char ret[static FILES_HEX],
                             struct err *err) {
-    struct strv ignored = {0};
+    auto_strv struct strv ignored = {0};
     const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
     int r = ignore_read(folder, "", &ignored, err);
     if (r == 0) r = view_digest(&v, source, ret, err);
-    strv_fini(&ignored);
     return r;
 }
 
@@ -151,14 +150,13 @@ static int environment(void *ctx, const char *image, struct variables *ret) {
     int r = digest_of_image(b, image, hex);
     if (r < 0) return r;
     auto_free char *digest = need(mem_printf("sha256:%s", hex));
-    json_t *doc = build_base_config(&b->base, digest);
+    json_auto_t *doc = build_base_config(&b->base, digest);
     const json_t *config = json_object_get(doc, "config");
     ret->whole = doc && !json_array_size(json_object_get(config, "OnBuild"));
     json_array_foreach(json_object_get(config, "Env"), i, one) {
         const char *s = json_string_value(one);
         if (s && strchr(s, '=')) ensure(strv_add(&ret->all, s) == 0);
     }
-    json_decref(doc);
     return 0;
 }
 

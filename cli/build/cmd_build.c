@@ -10,7 +10,6 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
-#include "proto/base/mem.h"
 #include "step.h"
 
 static const struct opt others[] = {
@@ -37,40 +36,37 @@ static const struct usage usage = {
 /* Those that have none are left out, as with Docker Compose. */
 static int build_all(struct cli *cli, struct client *c, struct compose_project *p,
                      const struct args *args, bool deps, const struct build_options *o) {
-    struct strv services = {0};
+    auto_strv struct strv services = {0};
     const char *missing;
     int r = deps && args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
     if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
     for (int i = 0; !deps && i < args->n; i++) ensure(strv_add(&services, args->operands[i]) == 0);
     if (deps || !args->n) ensure(compose_services(p, &services) == 0);
     for (size_t i = 0; !r && i < services.n; i++) r = build_service(cli, c, p, services.v[i], o);
-    strv_fini(&services);
     return r;
 }
 
 static enum build_dir_choice choose(struct cli *cli, const struct build_dir_options *f,
                                     const struct args *args) {
-    struct strv services = {0};
+    auto_strv struct strv services = {0};
     if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
     enum build_dir_choice choice = build_dir_choose(f, args->operands, args->n, NULL);
     if (choice == BUILD_DIR_ASK) {
         (void) project_services(cli, true, &services); /* without a file there are none */
         choice = build_dir_choose(f, args->operands, args->n, &services);
     }
-    strv_fini(&services);
     return choice;
 }
 
 static int build_folder(struct cli *cli, const struct build_dir_options *f, const struct args *args,
                         const struct build_options *o) {
     const struct strv *files = &cli->project.files;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     if (args->n != 1 || files->n > 1)
         return args_error(&usage,
                           "these options require exactly one directory: 'orlop build -t NAME .'");
     int r = client_open(cli, &c);
     if (!r) r = build_dir_run(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
-    client_close(c);
     return r;
 }
 
@@ -78,7 +74,7 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
                           const struct build_options *o) {
     struct compose_options extra = {0};
     struct compose_project *p = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     for (int i = 0; i < args->n; i++) ensure(strv_add(&extra.services, args->operands[i]) == 0);
     extra.only = args->n > 0;
     extra.alone = !deps;
@@ -87,7 +83,6 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
         fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
     if (!r) r = client_open(cli, &c);
     if (!r) r = build_all(cli, c, p, args, deps, o);
-    client_close(c);
     compose_project_free(p);
     strv_fini(&extra.services);
     return r;
@@ -97,10 +92,10 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_FLAG))
         return build_sandbox_main(argc - 2, argv + 2);
     if (argc > 2 && str_eq(argv[1], STEP_FLAG)) return step_main(argc - 2, argv + 2);
-    struct strv values = {0}, done = {0};
+    auto_strv struct strv values = {0}, done = {0};
     struct build_options o = {.args = &values, .done = &done};
     struct build_dir_options f = {0};
-    struct args args;
+    auto_args struct args args = {0};
     bool deps = false, so_anyway = false;
     const char *progress = NULL;
     const struct opt opts[] = {
@@ -139,8 +134,5 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     r = choice == BUILD_DIR_YES ? build_folder(cli, &f, &args, &o)
                                 : build_services(cli, &args, deps, &o);
     build_dir_options_fini(&f);
-    strv_fini(&values);
-    strv_fini(&done);
-    mem_free(args.operands);
     return r;
 }

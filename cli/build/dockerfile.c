@@ -184,8 +184,8 @@ static int run(struct reader *r, const struct instruction *in, struct err *err) 
 
 /* Buildah would have /bin/sh run the words S. */
 static void put_command(struct reader *r, const char *keyword, const char *s) {
-    json_t *exec = *s == '[' ? json_loads(s, 0, NULL) : NULL,
-           *words = r->shell && !json_is_array(exec) ? json_loads(r->shell, 0, NULL) : NULL;
+    json_auto_t *exec = *s == '[' ? json_loads(s, 0, NULL) : NULL;
+    json_t *words = r->shell && !json_is_array(exec) ? json_loads(r->shell, 0, NULL) : NULL;
     if (json_is_array(words)) {
         dockerfile__put(r, "%s ", keyword);
         dockerfile__put_exec(r, words, s);
@@ -194,7 +194,6 @@ static void put_command(struct reader *r, const char *keyword, const char *s) {
         dockerfile__put(r, "%s %s\n", keyword, s);
     }
     json_decref(words);
-    json_decref(exec);
 }
 
 /* HEALTHCHECK [--interval=1s] CMD words */

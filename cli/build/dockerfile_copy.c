@@ -47,7 +47,7 @@ static int read_option(struct reader *r, struct copy *c, const char *s, struct e
 
 /* ["a b", "/c"], or words with blanks between. */
 static void read_words(struct copy *c) {
-    json_t *list = *c->rest == '[' ? json_loads(c->rest, 0, NULL) : NULL;
+    json_auto_t *list = *c->rest == '[' ? json_loads(c->rest, 0, NULL) : NULL;
     const json_t *one;
     size_t i, n;
     json_array_foreach(list, i, one) if (json_is_string(one))
@@ -56,7 +56,6 @@ static void read_words(struct copy *c) {
         n = strcspn(s, " \t");
         ensure(strv_take(&c->words, need(mem_strndup(s, n))) == 0);
     }
-    json_decref(list);
 }
 
 static int read_copy(struct reader *r, const struct instruction *in, struct copy *c,
@@ -116,7 +115,7 @@ static bool is_pattern(const char *s) {
 
 static void put_copy(struct reader *r, const struct copy *c, const char *from, const char *source,
                      const char *target) {
-    json_t *first = json_array();
+    json_auto_t *first = json_array();
     dockerfile__put(r, "COPY --from=%s%s%s ", from, c->owner ? "" : " --chown=0:0",
                     buf_str(&c->options));
     if (json_array_append_new(need(first), json_string(source)) == 0) /* a name may be no text */
@@ -124,7 +123,6 @@ static void put_copy(struct reader *r, const struct copy *c, const char *from, c
     else
         dockerfile__put(r, "%s %s", source, target);
     dockerfile__put(r, "\n");
-    json_decref(first);
 }
 
 /* All of PART to the target, which is a folder. TAKES what PART has. */
@@ -312,13 +310,12 @@ static bool settle_sources(const struct reader *r, struct copy *c) {
 }
 
 static void put_words(struct reader *r, const struct copy *c) {
-    json_t *sources = need(json_array());
+    json_auto_t *sources = need(json_array());
     for (size_t i = 0; i + 1 < c->words.n; i++)
         ensure(json_array_append_new(sources, json_string(c->words.v[i])) == 0);
     dockerfile__put(r, "%s%s ", c->in->keyword, buf_str(&c->options));
     dockerfile__put_exec(r, sources, c->words.v[c->words.n - 1]);
     dockerfile__put(r, "\n");
-    json_decref(sources);
 }
 
 int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err) {

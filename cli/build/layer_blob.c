@@ -126,10 +126,9 @@ static json_t *of_image(const struct build_base *b, const Orlop__ImageInfo *m, c
     while (at < m->n_layers && !str_eq(m->layers[at], diff)) at++;
     if (at == m->n_layers) return NULL;
     if (!build_base_is_public(b, m->digest) && !json_object_get(b->added, m->digest)) return NULL;
-    json_t *manifest = build_base_document(b, m->digest, &err);
+    json_auto_t *manifest = build_base_document(b, m->digest, &err);
     const json_t *said = json_array_get(json_object_get(manifest, "layers"), at);
     json_t *layer = if_it_is(b, json_string_value(json_object_get(said, "digest")), diff);
-    json_decref(manifest);
     return layer;
 }
 

@@ -111,7 +111,7 @@ static int give_volumes(const struct build_base *b, const json_t *base, json_t *
                         struct err *err) {
     const char *digest =
         json_string_value(json_object_get(json_object_get(base, "config"), "digest"));
-    json_t *old = digest ? build_base_document(b, digest, err) : NULL;
+    json_auto_t *old = digest ? build_base_document(b, digest, err) : NULL;
     json_t *volumes = json_object_get(json_object_get(old, "config"), "Volumes"),
            *to = json_object_get(config, "config");
     if (json_object_size(volumes)) {
@@ -120,9 +120,7 @@ static int give_volumes(const struct build_base *b, const json_t *base, json_t *
                                   json_object_get(to, "Volumes")); /* -1: it has none */
         ensure(json_object_set_new(to, "Volumes", all_volumes) == 0);
     }
-    int r = old ? 0 : -EBADMSG;
-    json_decref(old);
-    return r;
+    return old ? 0 : -EBADMSG;
 }
 
 static void give_start_interval(json_t *config) {
@@ -196,11 +194,10 @@ static int put_index(const char *dir, json_t *descriptor, const struct strv *nam
                    json_pack("{s:s}", "org.opencontainers.image.ref.name", names->v[i])) == 0);
         ensure(json_array_append_new(list, entry) == 0);
     }
-    json_t *index = need(json_pack("{s:i, s:o}", "schemaVersion", 2, "manifests", list));
+    json_auto_t *index = need(json_pack("{s:i, s:o}", "schemaVersion", 2, "manifests", list));
     char *text = need(json_dumps(index, JSON_COMPACT));
     int r = files_put(dir, text, strlen(text), err, "index.json");
     mem_free(text);
-    json_decref(index);
     return r;
 }
 
@@ -218,12 +215,12 @@ static void drop_empty(const struct build_base *b, const char *dir) {
 int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer *all,
                         const char *dir, const struct strv *names, struct err *err) {
     const char *digest;
-    json_t *index = index_of(dir, &digest, err);
-    json_t *manifest = index ? read_blob(dir, digest, err) : NULL;
+    json_auto_t *index = index_of(dir, &digest, err);
+    json_auto_t *manifest = index ? read_blob(dir, digest, err) : NULL;
     json_t *d = json_object_get(manifest, "config");
     digest = json_string_value(json_object_get(d, "digest"));
-    json_t *config = digest ? read_blob(dir, digest, err) : NULL;
-    json_t *entry = need(json_pack("{s:s}", "mediaType", OCI "manifest.v1+json"));
+    json_auto_t *config = digest ? read_blob(dir, digest, err) : NULL;
+    json_auto_t *entry = need(json_pack("{s:s}", "mediaType", OCI "manifest.v1+json"));
     const char *named = base_of(config);
     json_t *base = named ? json_object_get(b->added, named) : NULL;
     int r = config ? 0 : -EBADMSG;
@@ -241,9 +238,5 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
     }
     if (r == 0) r = put_index(dir, entry, names, err);
     if (r == 0) drop_empty(b, dir);
-    json_decref(entry);
-    json_decref(config);
-    json_decref(manifest);
-    json_decref(index);
     return r;
 }

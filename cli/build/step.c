@@ -315,7 +315,7 @@ static int narrow_devices(const char *name, struct err *err) {
 }
 
 static int prepare(const char *bundle, struct err *err) {
-    json_t *config = read_config(bundle);
+    json_auto_t *config = read_config(bundle);
     json_t *env = json_object_get(json_object_get(config, "process"), "env");
     const char *root = text(json_object_get(config, "root"), "path"),
                *home = get_variable(env, "HOME");
@@ -333,7 +333,6 @@ static int prepare(const char *bundle, struct err *err) {
     if (r == 0) r = files_put(bundle, buf_str(&left), left.len, err, "%s", left_file);
     if (r == 0) r = write_config(bundle, config, err);
     buf_fini(&left);
-    json_decref(config);
     return r;
 }
 

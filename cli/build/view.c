@@ -148,7 +148,7 @@ static int look_at_one(const struct layer *l, const char *path, const char *full
 
 /* PATH of the view, a folder: hide what of it is left out. *RET: whether that is all. */
 static int look(const struct layer *l, const char *path, enum seen *ret) {
-    struct strv names = {0}, out = {0};
+    auto_strv struct strv names = {0}, out = {0};
     auto_free char *whole = join(l->view->root, path), *dir = join(l->view->context, whole);
     struct stat st;
     *ret = *path && is_hidden(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
@@ -169,8 +169,6 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
         need(mem_printf("%s/%u/hidden/%s", l->dir, l->number, path + strlen(l->top)));
     if (r == 0 && (r = same_attributes(dir, upper)) < 0)
         (void) err_set(l->err, r, "create %s", upper);
-    strv_fini(&names);
-    strv_fini(&out);
     return r;
 }
 
@@ -283,14 +281,13 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     }
     if (r < 0) return err_set(err, r, "read %s", full);
     if (!S_ISDIR(st.st_mode)) return 0;
-    struct strv names = {0};
+    auto_strv struct strv names = {0};
     r = names_in(full, &names);
     if (r < 0) (void) err_set(err, r, "read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]);
         r = add(md, v, below, err);
     }
-    strv_fini(&names);
     return r;
 }
 
@@ -334,7 +331,7 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
     auto_free char *part = need(mem_strndup(glob, n)), *whole = join(v->root, at),
                    *dir = join(v->context, whole);
     const char *rest = glob + n + strspn(glob + n, "/");
-    struct strv names = {0};
+    auto_strv struct strv names = {0};
     if (!view_is_dir(v, at)) return 0;
     int r = names_in(dir, &names);
     if (r < 0) (void) err_set(err, r, "read directory %s", dir);
@@ -346,7 +343,6 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
         else if (!is_hidden(v, below) || may_have_more(v, below))
             ensure(strv_add(ret, below) == 0);
     }
-    strv_fini(&names);
     return r;
 }
 

@@ -29,6 +29,11 @@ must_use int client_dial(const char *url, const struct identity *id, unsigned wa
 must_use int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
                              struct client **ret, struct err *err);
 void client_close(struct client *c); /* NULL allowed */
+static inline void client__auto_close(struct client **c) {
+    client_close(*c);
+}
+/* Closing runs the callbacks of open streams, so their contexts must outlive the variable. */
+#define auto_client __attribute__((cleanup(client__auto_close)))
 /* Requests from now on are for TENANT; "": for none. */
 void client_act_for(struct client *c, const char *tenant);
 bool client_acts_for_tenant(const struct client *c);

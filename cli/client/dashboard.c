@@ -33,20 +33,17 @@ static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer
 
 int dashboard_open(struct cli *cli, const struct token_options *wish, struct dashboard *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     char context[CONTEXT_NAME_MAX];
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     *ret = (struct dashboard){0};
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q.base, &orlop__http_open_answer__descriptor,
                         &a, &answer);
     if (!r) r = choose_url(c, context_current(cli, context), answer, ret);
     if (!r) r = client_create_token(c, NULL, wish, ret->token);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 

@@ -31,11 +31,10 @@ static char *path_of(const char *name, const char *part, const char *rest) {
 static char *read_meta(const char *name, const char *outer, const char *inner, const char *last) {
     auto_free char *path = path_of(name, "meta", "/meta.json");
     if (access(path, F_OK) < 0) return NULL;
-    json_t *meta = json_load_file(path, 0, NULL);
+    json_auto_t *meta = json_load_file(path, 0, NULL);
     const json_t *at = json_object_get(json_object_get(meta, outer), inner);
     const char *text = json_string_value(last ? json_object_get(at, last) : at);
     char *ret = need(mem_strdup(text ? text : ""));
-    json_decref(meta);
     return ret;
 }
 

@@ -31,9 +31,8 @@ static const char *word_of(Orlop__DryRunChange__What what) {
 }
 
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_call(c, ORLOP__METHOD__DRY_RUN, &q->base, &orlop__dry_run_answer__descriptor, &a,
                         &answer);
     const Orlop__DryRunAnswer *m = r ? NULL : answer;
@@ -43,6 +42,5 @@ int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
         dry_run_print("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
                       placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
     }
-    arena_fini(&a);
     return r;
 }

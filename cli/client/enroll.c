@@ -187,7 +187,7 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     char full[ADDRESS_MAX], url[ADDRESS_MAX + 8];
     struct token t;
     struct identity *pinned = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     struct err err = {0};
     *ret = (struct admission){0};
     arena_init(&ret->arena, CLIENT_ARENA_MAX);
@@ -206,7 +206,6 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     struct host_ip lasting; /* a connection may have a temporary one */
     if (!r && host_is_v6(&ret->own_address) && host_source_ip(host_of(full, host, NULL), &lasting))
         ret->own_address = lasting;
-    client_close(c);
     return r;
 }
 

@@ -44,15 +44,13 @@ static void set_failed(struct candidate *c, const struct err *why) {
 
 static void on_probe_response(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct candidate *c = ctx;
-    struct arena a;
+    SCOPED_ARENA(a, RESPONSE_BYTES);
     (void) s;
-    arena_init(&a, RESPONSE_BYTES);
     const Orlop__MemberListAnswer *m =
         arena_unpack(&a, &orlop__member_list_answer__descriptor, body, len);
     c->health = LEADERLESS;
     for (size_t i = 0; m && i < m->n_members; i++)
         if (m->members[i]->leads && m->members[i]->heard) c->health = SERVING;
-    arena_fini(&a);
 }
 
 /* Tenants and expired certificates may not list the schedulers: their real request has to find out. */

@@ -45,7 +45,7 @@ static int query_scheduler(struct client *c, const char *name, struct arena *a, 
 }
 
 static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
-    struct client *c;
+    auto_client struct client *c = NULL;
     int64_t deadline = clock_mono_ms() + TIMEOUT_MS;
     int r = client_try_open(cli, TIMEOUT_MS, &c, err);
     if (r < 0) return r;
@@ -56,18 +56,16 @@ static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
         r = query_scheduler(c, name, &a, err);
         arena_fini(&a);
     } while (r < 0 && clock_mono_ms() < deadline && client_wait(c, POLL_INTERVAL_MS) == 0);
-    client_close(c);
     return r;
 }
 
 static int check_node(const struct cli *cli, const Orlop__Members *schedulers, struct err *err) {
     char dir[PATHS_FULL_MAX];
     struct identity *id;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = identity_load(paths_state(&cli->paths, "cluster", dir), &id, err);
     if (r < 0) return r;
     r = client_dial_any(schedulers, id, &c, err);
-    client_close(c);
     identity_free(id);
     return r;
 }

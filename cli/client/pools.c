@@ -24,25 +24,21 @@ int pools_set(struct client *c, const struct pools_options *w) {
     if (!w->networks && !w->vips) return 0;
     Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
     Orlop__RequestId id;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     client_request_id(c, &id);
     q.request = &id;
     q.networks = (char *) (uintptr_t) text(w->networks);
     q.vips = (char *) (uintptr_t) text(w->vips);
-    arena_init(&a, CLIENT_ARENA_MAX);
-    int r = client_call(c, ORLOP__METHOD__POOLS, &q.base, &orlop__write_answer__descriptor, &a,
-                        &answer);
-    arena_fini(&a);
-    return r;
+    return client_call(c, ORLOP__METHOD__POOLS, &q.base, &orlop__write_answer__descriptor, &a,
+                       &answer);
 }
 
 int pools_set_here(struct cli *cli, const struct pools_options *w) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     if (!w->networks && !w->vips) return 0;
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, w);
-    client_close(c);
     return r;
 }
 

@@ -7,7 +7,7 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
                         const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]) {
     struct token t;
     struct err err = {0};
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     uint8_t hash[TOKEN_HASH_LEN];
     void *answer;
     if ((cluster && cluster->pin.len != sizeof t.pin) || token_new(&t, &err) < 0)
@@ -24,11 +24,9 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     q.ttl_ms = wish->ttl_ms;
     q.uses = wish->uses;
     q.kind = wish->kind;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_call(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
                         &a, &answer);
     if (!r && wish->kind) token_api_print(t.secret, ret);
     if (!r && !wish->kind) token_print(&t, ret);
-    arena_fini(&a);
     return r;
 }

@@ -131,7 +131,7 @@ static int list(struct client *c, char *app, struct arena *a, json_t *ret) {
 int app_history(struct cli *cli, int argc, char **argv) {
     struct rows rows = {.usage = &history_usage, .fields = fields};
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only revision numbers"},
         ROWS_FORMAT(&rows.format),
@@ -139,20 +139,15 @@ int app_history(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
-    json_t *all = need(json_array());
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    json_auto_t *all = need(json_array());
     if (quiet) rows.only = "Revision";
     r = rows_check(&history_usage, rows.format);
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (!r) r = list(c, app, &a, all);
     if (!r) r = rows_print(&rows, json_incref(all));
-    json_decref(all);
-    client_close(c);
-    arena_fini(&a);
-    mem_free(args.operands);
     return r;
 }
 
@@ -243,28 +238,25 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
 /* Until SERVICES, or all that it has, are as OLD says, which is revision REVISION now. */
 static int follow(struct client *c, char *app, const Orlop__App *old, const struct args *services,
                   uint64_t revision, uint32_t timeout_s) {
-    struct strv all = {0};
+    auto_strv struct strv all = {0};
     for (size_t i = 0; i < old->n_services && !services->n; i++)
         ensure(strv_add(&all, old->services[i]->name) == 0);
-    int r = deploy_follow(c, &(struct deploy){.app = app,
-                                              .only = services->n ? services->operands : all.v,
-                                              .n_only = services->n ? (size_t) services->n : all.n,
-                                              .timeout_s = timeout_s,
-                                              .updates = true,
-                                              .revision = revision});
-    strv_fini(&all);
-    return r;
+    return deploy_follow(c, &(struct deploy){.app = app,
+                                             .only = services->n ? services->operands : all.v,
+                                             .n_only = services->n ? (size_t) services->n : all.n,
+                                             .timeout_s = timeout_s,
+                                             .updates = true,
+                                             .revision = revision});
 }
 
 static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach,
                        uint32_t timeout_s) {
     uint64_t revision = 0;
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     const Orlop__AppSpecAnswer *old = NULL;
     struct args services = args;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r && begins_with_app(cli, c, &args, &a)) {
         app = need(mem_strdup(args.operands[0]));
@@ -277,15 +269,13 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     /* Not against OLD: the scheduler decides what a rollback of single services restores. */
     if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a));
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
-    client_close(c);
-    arena_fini(&a);
     return r;
 }
 
 int app_rollback(struct cli *cli, int argc, char **argv) {
     struct app_snapshot how = {0};
     uint32_t to = 0;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "to", "REVISION", OPT_NUMBER, &to, "revision to roll back to"},
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
@@ -313,6 +303,5 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         r = args_error(&rollback_usage, "a name must not be empty");
     else
         r = app_snapshot_rollback(cli, &how);
-    mem_free(args.operands);
     return r;
 }

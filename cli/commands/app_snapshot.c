@@ -23,13 +23,12 @@ int app_snapshot_rollback(struct cli *cli, const struct app_snapshot *how) {
     Orlop__SnapRollbackRequest q = ORLOP__SNAP_ROLLBACK_REQUEST__INIT;
     Orlop__RequestId id;
     auto_free char *app = how->app ? need(mem_strdup(how->app)) : NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = app ? 0 : project_app(cli, how->snapshot != NULL, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (how->snapshot) q.snapshot = need(arena_strdup(&a, how->snapshot));
     q.undo = how->undo;
     q.accept = how->accept;
@@ -46,7 +45,5 @@ int app_snapshot_rollback(struct cli *cli, const struct app_snapshot *how) {
     if (!r && !how->detach && !how->accept) r = swap_follow(c, q.app, how->undo, how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
     if (before) app_changes_warn(before, app_changes_fetch(c, q.app, 0, &a));
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

@@ -84,7 +84,7 @@ static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
 
 int cmd_attach(struct cli *cli, int argc, char **argv) {
     struct attach x = {.proxy = true, .keys = "ctrl-p,ctrl-q"};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "index", "NUM", OPT_NUMBER, &x.index,
          "replica number, from 1 (default: the first running)"},
@@ -109,6 +109,5 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     if (!r) r = attach(cli, &x, app, args.operands[0]);
     client_close(x.client);
     arena_fini(&x.arena);
-    mem_free(args.operands);
     return r;
 }

@@ -10,7 +10,6 @@
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
-#include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/age.h"
 
@@ -106,7 +105,7 @@ int cmd_backup(struct cli *cli, int argc, char **argv) {
         {0, "recipient", "KEY", OPT_LIST, &choice.keys,
          "encrypt to an age public key, age1... (repeatable)"},
         {0}};
-    struct args args;
+    auto_args struct args args = {0};
     struct age_keys who = {0};
     char *passphrase = NULL;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
@@ -115,6 +114,5 @@ int cmd_backup(struct cli *cli, int argc, char **argv) {
     if (!r) r = backup(cli, args.operands[0], who.passphrase || who.n_keys ? &who : NULL);
     prompt_free_secret(passphrase);
     strv_fini(&choice.keys);
-    mem_free(args.operands);
     return r;
 }

@@ -25,16 +25,13 @@ static const struct usage revoke_usage = {
     .max = -1};
 
 static int show(struct cli *cli, uint32_t method, void (*print)(const Orlop__Cluster *)) {
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r) r = client_call(c, method, &q.base, &orlop__cluster__descriptor, &a, &answer);
     if (!r) print(answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -61,12 +58,11 @@ static void print_json(const Orlop__Cluster *m) {
 static int ca_ls(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
                                {0}};
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     r = args_format(&ls_usage, format, &json);
     return r ? r : show(cli, ORLOP__METHOD__CLUSTER_SHOW, json ? print_json : print_principals);
 }
@@ -85,10 +81,9 @@ static void print_rotation(const Orlop__Cluster *m) {
 }
 
 static int ca_rotate(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &rotate_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     return show(cli, ORLOP__METHOD__CA_ROTATE, print_rotation);
 }
 

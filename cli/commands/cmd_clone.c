@@ -5,7 +5,6 @@
 #include "cli/core/args.h"
 #include "cli/operations/up/swap_follow.h"
 #include "cli/output/render.h"
-#include "proto/base/mem.h"
 #include "snapshot_api.pb-c.h"
 #include "subcommand.h"
 
@@ -57,14 +56,12 @@ static void drop_snapshot(struct client *c, struct arena *a, char *name) {
 
 /* Without a snapshot the first request only looks: nobody stands still for what is refused. */
 static int begin_clone(struct client *c, Orlop__AppCloneRequest q) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = ask_for_clone(c, &a, q);
     if (!r && !*q.snapshot && (r = take_snapshot_for(c, &a, &q)) == 0) {
         r = ask_for_clone(c, &a, q);
         drop_snapshot(c, &a, q.snapshot);
     }
-    arena_fini(&a);
     return r;
 }
 
@@ -73,7 +70,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     char *snapshot = NULL, *node = NULL;
     uint32_t timeout_s = 0;
     bool detach = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot,
          "clone this snapshot instead of the current state"},
@@ -86,16 +83,14 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.app = args.operands[0];
     q.name = args.operands[1];
-    mem_free(args.operands);
     if (!*q.app || !*q.name || (snapshot && !*snapshot) || (node && !*node))
         return args_error(&clone_usage, "a name must not be empty");
     if (snapshot) q.snapshot = snapshot;
     if (node) q.node = node;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = client_open(cli, &c);
     if (r) return r;
     r = begin_clone(c, q);
     if (!r && !detach) r = swap_follow(c, q.name, false, timeout_s);
-    client_close(c);
     return r;
 }

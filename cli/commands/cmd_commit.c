@@ -72,7 +72,7 @@ static int find(struct commit *x, char *app, char *name) {
 static int tell(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
     if (r) return r;
     client_request_id(c, &id);
@@ -82,10 +82,8 @@ static int tell(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
     q.n_names = 1;
     q.verb = verb;
     void *answer;
-    r = client_call(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                    &x->arena, &answer);
-    client_close(c);
-    return r;
+    return client_call(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                       &x->arena, &answer);
 }
 
 static int write_layer(struct commit *x, const char *path) {
@@ -207,7 +205,7 @@ static int check_text(const char *option, const char *text) {
 
 int cmd_commit(struct cli *cli, int argc, char **argv) {
     struct commit x = {.pause = true};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "author", "NAME", OPT_TEXT, &x.author, "image author"},
         {'m', "message", "TEXT", OPT_TEXT, &x.message,
@@ -229,6 +227,5 @@ int cmd_commit(struct cli *cli, int argc, char **argv) {
     client_close(x.client);
     arena_fini(&x.arena);
     strv_fini(&x.changes);
-    mem_free(args.operands);
     return r;
 }

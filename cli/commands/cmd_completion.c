@@ -5,7 +5,6 @@
 #include "cli/core/args.h"
 #include "complete.h"
 #include "man.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .line = "completion bash|zsh|fish|man [DIR]",
@@ -84,11 +83,9 @@ static int run(struct cli *cli, const struct args *a) {
 }
 
 int cmd_completion(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     static const struct opt none[] = {{0}};
     int r = args_parse(cli, &usage, none, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = run(cli, &args);
-    mem_free(args.operands);
-    return r;
+    return run(cli, &args);
 }

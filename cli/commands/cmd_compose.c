@@ -5,7 +5,6 @@
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "help.h"
-#include "proto/base/mem.h"
 
 static int help(FILE *out, enum exit_code code) {
     fprintf(out, "usage: orlop compose [OPTIONS] COMMAND ...\n\n%s\n", help_compose);
@@ -13,7 +12,7 @@ static int help(FILE *out, enum exit_code code) {
 }
 
 int cmd_compose(struct cli *cli, int argc, char **argv) {
-    struct args args = {0};
+    auto_args struct args args = {0};
     if (cli->reader) {
         cli->reader->group(cli->reader->ctx, cli_commands);
         return 0;
@@ -33,6 +32,5 @@ int cmd_compose(struct cli *cli, int argc, char **argv) {
                     : cli_fail(EXIT_USAGE, "unknown command '%s'%s%s", args.operands[0],
                                why ? ": " : "", why ? why : "");
     }
-    mem_free(args.operands);
     return r;
 }

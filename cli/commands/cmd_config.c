@@ -67,10 +67,9 @@ static void print_images(json_t *tree) {
 }
 
 static int print_profiles(const struct compose_project *p) {
-    struct strv list = {0};
+    auto_strv struct strv list = {0};
     int r = compose_profiles(p, &list);
     for (size_t i = 0; i < list.n && !r; i++) puts(list.v[i]);
-    strv_fini(&list);
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot print the configuration: %s", err_text(r))
                  : EXIT_OK;
 }
@@ -149,10 +148,9 @@ static int print_variables(const struct config *c, const struct compose_project 
 }
 
 static int print_environment(const struct compose_project *p) {
-    struct strv list = {0};
+    auto_strv struct strv list = {0};
     int r = compose_environment(p, &list);
     for (size_t i = 0; i < list.n && !r; i++) puts(list.v[i]);
-    strv_fini(&list);
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot print the configuration: %s", err_text(r))
                  : EXIT_OK;
 }
@@ -240,11 +238,10 @@ static int refuse(const struct config *c, const struct compose_project *p, int c
 
 /* What each image's name means now, as `up` would pin it. One that nobody has here stays as it is. */
 static int pin_images(struct cli *cli, const struct config *c, struct compose_project *p) {
-    struct strv services = {0};
-    struct client *client = NULL;
-    struct arena a;
-    json_t *tree = need(tree_of(p));
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_strv struct strv services = {0};
+    auto_client struct client *client = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    json_auto_t *tree = need(tree_of(p));
     int r = client_open(cli, &client);
     if (!r && compose_services(p, &services) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     for (size_t i = 0; !r && i < services.n; i++) {
@@ -265,10 +262,6 @@ static int pin_images(struct cli *cli, const struct config *c, struct compose_pr
         if (compose_pin(p, services.v[i], pinned) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     }
     if (!r && c->lock && compose_keep_images(p) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
-    json_decref(tree);
-    strv_fini(&services);
-    arena_fini(&a);
-    client_close(client);
     return r;
 }
 
@@ -297,7 +290,7 @@ static int run(struct cli *cli, const struct config *c, const struct compose_opt
 int cmd_config(struct cli *cli, int argc, char **argv) {
     struct config c = {0};
     struct compose_options extra = {.only = true};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "format", "yaml|json", OPT_TEXT, &c.format,
          "output format; json prints {\"error\": ...} and exits with 1 for an invalid file"},
@@ -348,6 +341,5 @@ int cmd_config(struct cli *cli, int argc, char **argv) {
         r = run(cli, &c, &extra, &args);
     }
     strv_fini(&extra.services);
-    mem_free(args.operands);
     return r;
 }

@@ -134,7 +134,7 @@ static int create(const char *name, const char *host, const char *token) {
 
 static int context_create(struct cli *cli, int argc, char **argv) {
     const char *host = NULL, *token = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "scheduler address"},
         {0, "token", "TOKEN", OPT_TEXT, &token,
@@ -147,7 +147,6 @@ static int context_create(struct cli *cli, int argc, char **argv) {
                       : args_error(&create_usage, "--host and --token are required");
     if (!r) r = create(args.operands[0], host, own);
     prompt_free_secret(own);
-    mem_free(args.operands);
     return r;
 }
 
@@ -157,13 +156,11 @@ static int context_create(struct cli *cli, int argc, char **argv) {
 static char *docker_host_of(const char *dir, const char *port) {
     char host[HOST_MAX], *ret = NULL;
     const Orlop__Members *m;
-    struct arena a;
-    arena_init(&a, 1 << 20);
+    SCOPED_ARENA(a, 1 << 20);
     if (members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0) {
         host_of(m->members[0]->address, host, NULL);
         ret = need(mem_printf(strchr(host, ':') ? "tcp://[%s]:%s" : "tcp://%s:%s", host, port));
     }
-    arena_fini(&a);
     return ret;
 }
 
@@ -190,18 +187,16 @@ static int export(struct cli *cli, const char *name, const char *as, const char 
 static int context_export(struct cli *cli, int argc, char **argv) {
     const char *as = NULL, *port = "2376";
     uint32_t number = 0;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "as", "NAME", OPT_TEXT, &as, "name of the Docker context"},
         {0, "port", "PORT", OPT_TEXT, &port, "port set in ORLOP_DOCKER_TLS (default 2376)"},
         {0}};
     int r = args_parse(cli, &export_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = str_to_u32(port, UINT16_MAX, &number) == 0 && number
-            ? export(cli, args.operands[0], as, port)
-            : args_error(&export_usage, "--port must be between 1 and 65535");
-    mem_free(args.operands);
-    return r;
+    return str_to_u32(port, UINT16_MAX, &number) == 0 && number
+               ? export(cli, args.operands[0], as, port)
+               : args_error(&export_usage, "--port must be between 1 and 65535");
 }
 
 /* The cluster's own port is the usual one unless HOST says. */
@@ -236,16 +231,14 @@ static int import(const char *name, const char *as, const char *host) {
 
 static int context_import(struct cli *cli, int argc, char **argv) {
     const char *as = NULL, *host = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
                                {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
                                 "scheduler address (default: the Docker context's host)"},
                                {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = import(args.operands[0], as ? as : args.operands[0], host);
-    mem_free(args.operands);
-    return r;
+    return import(args.operands[0], as ? as : args.operands[0], host);
 }
 
 /* --- use, show ------------------------------------------------------------------------------- */
@@ -271,21 +264,19 @@ static int use(const char *name) {
 }
 
 static int context_use(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &use_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = use(args.operands[0]);
     if (!r) puts(args.operands[0]);
-    mem_free(args.operands);
     return r;
 }
 
 static int context_show(struct cli *cli, int argc, char **argv) {
     char name[CONTEXT_NAME_MAX];
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &show_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     puts(context_current(cli, name) ? name : "default");
     return 0;
 }
@@ -307,14 +298,12 @@ static json_t *row(const char *name, bool current, const char *role, const char 
 static void add_context(json_t *list, const char *name, bool current) {
     char dir[CONTEXT_PATH_MAX];
     struct identity *id;
-    struct arena a;
+    SCOPED_ARENA(a, 1 << 20);
     const Orlop__Members *m;
     if (!context_path(name, dir) || identity_load(dir, &id, NULL) < 0) return;
-    arena_init(&a, 1 << 20);
     bool known = members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0;
     ensure(json_array_append_new(list, row(name, current, role_name(identity_info(id)->role),
                                            known ? m->members[0]->address : "")) == 0);
-    arena_fini(&a);
     identity_free(id);
 }
 
@@ -325,12 +314,11 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
                             "table {{.Name}}{{if .Current}} *{{end}}\t{{.Role}}\t{{.Scheduler}}"};
     char dir[CONTEXT_PATH_MAX], current[CONTEXT_NAME_MAX];
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"}, ROWS_FORMAT(&rows.format), {0}};
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (quiet) rows.only = "Name";
     r = rows_check(&ls_usage, rows.format);
     if (!r) r = find_dir("", dir);
@@ -376,14 +364,13 @@ static int forget(const char *name) {
 }
 
 static int context_rm(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &rm_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     for (int i = 0; i < args.n; i++) {
         int e = forget(args.operands[i]);
         if (e) r = e;
     }
-    mem_free(args.operands);
     return r;
 }
 

@@ -110,7 +110,7 @@ static int across(struct cli *cli, const struct cp *x, const char *from, const c
 
 int cmd_cp(struct cli *cli, int argc, char **argv) {
     struct cp x = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "archive", NULL, OPT_FLAG, &x.owners, "preserve file ownership, where permitted"},
         {'L', "follow-link", NULL, OPT_FLAG, &x.follow,
@@ -132,6 +132,5 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
             : from_there           ? from_container(cli, &x, from, to)
                                    : to_container(cli, &x, from, to);
     mem_free(x.app);
-    mem_free(args.operands);
     return r;
 }

@@ -53,7 +53,7 @@ static int up(struct cli *cli, const struct create *x, const struct args *args) 
 
 int cmd_create(struct cli *cli, int argc, char **argv) {
     struct create x = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "build", NULL, OPT_FLAG, &x.build, "rebuild images even if they exist"},
         {0, "no-build", NULL, OPT_FLAG, &x.no_build,
@@ -72,6 +72,5 @@ int cmd_create(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = up(cli, &x, &args);
     strv_fini(&x.scale);
-    mem_free(args.operands);
     return r;
 }

@@ -3,7 +3,6 @@
 
 #include "cli/client/dashboard.h"
 #include "cli/core/args.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .line = "dashboard [OPTIONS]",
@@ -16,12 +15,11 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     struct token_options wish = {
         .role = "admin", .ttl_ms = DASHBOARD_LINK_MS, .kind = ORLOP__TOKEN_KIND__TOKEN_LINK};
     struct dashboard d;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &wish.role, "admin (default) or viewer"}, {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (cli->tenant && !*cli->tenant) return args_error(&usage, "--tenant needs a name");
     r = dashboard_open(cli, &wish, &d);
     if (r) return r;

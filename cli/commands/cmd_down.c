@@ -84,13 +84,12 @@ static int remove_left_volumes(struct client *c, const char *app, struct arena *
                         &orlop__volume_list_answer__descriptor, a, &answer);
     if (r) return r;
     const Orlop__VolumeListAnswer *list = answer;
-    struct strv told = {0};
+    auto_strv struct strv told = {0};
     for (size_t i = 0; i < list->n_volumes && !r; i++) {
         if (!str_eq(list->volumes[i]->app, app)) continue;
         r = remove_volume(c, list->volumes[i], &told, a);
         (*ret_n)++;
     }
-    strv_fini(&told);
     return r;
 }
 
@@ -116,30 +115,27 @@ static bool is_there(struct client *c, char *image, struct arena *a) {
 static void choose_of_file(struct cli *cli, struct client *c, const char *app, bool local,
                            struct arena *a, struct strv *ret) {
     struct compose_project *p = NULL;
-    struct strv named = {0};
+    auto_strv struct strv named = {0};
     Orlop__App *spec;
     if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, a, &spec) == 0)
         choose_of(spec, app, local, &named);
     for (size_t i = 0; i < named.n; i++)
         if (!strv_has(ret, named.v[i]) && is_there(c, named.v[i], a))
             ensure(strv_add(ret, named.v[i]) == 0);
-    strv_fini(&named);
     compose_project_free(p);
 }
 
 static int choose_images(struct cli *cli, struct client *c, char *app, bool local,
                          struct strv *ret) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     struct err err = {0};
     q.app = app;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
                        &answer, &err);
     if (r == 0) choose_of(((const Orlop__AppSpecAnswer *) answer)->app, app, local, ret);
     if (r == -ENOENT || (r == 0 && local)) choose_of_file(cli, c, app, local, &a, ret);
-    arena_fini(&a);
     return r < 0 && r != -ENOENT ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
@@ -170,7 +166,7 @@ struct down {
 
 static int remove_all(struct cli *cli, struct client *c, const struct down *d, char *app,
                       struct arena *a) {
-    struct strv images = {0};
+    auto_strv struct strv images = {0};
     int r = d->rmi ? choose_images(cli, c, app, str_eq(d->rmi, "local"), &images) : 0;
     if (!r) r = remove_app(c, app, d->volumes, cli->dry_run, a);
     if (cli->dry_run) {
@@ -188,7 +184,6 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
         if (r == EXIT_OK) say_kept(c, app, a);
         if (r == EXIT_OK) remove_images(c, &images);
     }
-    strv_fini(&images);
     return r;
 }
 
@@ -207,7 +202,7 @@ static int remove_services(struct cli *cli, const struct down *d, const char *ti
  * *RET_SOME: there is such, so the containers of the file's services alone were removed. */
 static int leave_orphans(struct cli *cli, const struct down *d, const char *timeout,
                          bool *ret_some) {
-    struct strv file = {0}, orphans = {0}, own = {0};
+    auto_strv struct strv file = {0}, orphans = {0}, own = {0};
     struct client *c = NULL;
     struct arena a;
     auto_free char *app = NULL;
@@ -234,9 +229,6 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
         fputs("orlop: volumes and images are kept while orphan containers exist\n", stderr);
     if (!r && own.n)
         r = remove_services(cli, d, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
-    strv_fini(&own);
-    strv_fini(&orphans);
-    strv_fini(&file);
     return r;
 }
 
@@ -244,7 +236,7 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     struct down d = {0};
     bool orphans = false;
     struct life stop = {.verb = ORLOP__LIFE_VERB__LIFE_STOP, .whole = true, .before_removal = true};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &stop.timeout,
          "time before a container is killed (default: its stop_grace_period)"},
@@ -270,17 +262,12 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     else if (!orphans)
         r = leave_orphans(cli, &d, stop.timeout, &some);
     if (!r && !some && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
-    mem_free(args.operands);
     if (r || some) return r;
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
-    r = remove_all(cli, c, &d, app, &a);
-    arena_fini(&a);
-    client_close(c);
-    return r;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    return remove_all(cli, c, &d, app, &a);
 }

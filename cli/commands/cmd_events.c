@@ -130,9 +130,8 @@ static void write_docker(struct events *ev, const Orlop__Event *e) {
 }
 
 static void write_own(struct events *ev, const Orlop__Event *e) {
-    json_t *row = render_json_of(&e->base);
+    json_auto_t *row = render_json_of(&e->base);
     write_row(ev, row);
-    json_decref(row);
 }
 
 static void write_text(struct events *ev, const Orlop__Event *e) {
@@ -173,8 +172,7 @@ static void leaving(struct sink *s) {
 
 static void on_message(struct sink *s, const uint8_t *body, size_t len) {
     struct events *ev = container_of(s, struct events, sink);
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__EventBatch *batch = arena_unpack(&a, &orlop__event_batch__descriptor, body, len);
     for (size_t i = 0; batch && i < batch->n_events; i++) {
         if (!is_new(ev, batch->events[i]) || !is_asked_for(ev, batch->events[i])) continue;
@@ -185,7 +183,6 @@ static void on_message(struct sink *s, const uint8_t *body, size_t len) {
         else
             write_text(ev, batch->events[i]);
     }
-    arena_fini(&a);
 }
 
 static int parse_time(const char *option, const char *text, int64_t *ret_unix_ms) {
@@ -222,7 +219,7 @@ int cmd_events(struct cli *cli, int argc, char **argv) {
     bool docker = mode_of(cli)->json_lines;
     struct events ev = {.rows = {.usage = &usage, .fields = docker ? docker_event_fields : fields},
                         .docker = docker};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "since", "TIME", OPT_TEXT, &since, "start at a timestamp or relative time (10m)"},
         {0, "until", "TIME", OPT_TEXT, &until, "stop at this time"},
@@ -245,6 +242,5 @@ int cmd_events(struct cli *cli, int argc, char **argv) {
     if (!r && ev.docker && !since) ev.request.since_unix_ms = clock_unix_ms();
     if (!r) r = run(cli, &ev, follow);
     if (ev.code) r = ev.code;
-    mem_free(args.operands);
     return r;
 }

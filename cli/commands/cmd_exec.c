@@ -86,7 +86,7 @@ static int connect_and_run(struct cli *cli, struct exec *x, const struct args *a
 
 int cmd_exec(struct cli *cli, int argc, char **argv) {
     struct exec x = {.interactive = true};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'T', "no-tty", NULL, OPT_FLAG, &x.no_tty, "do not allocate a terminal"},
         {'t', "tty", NULL, OPT_FLAG, &x.want_tty,
@@ -112,6 +112,5 @@ int cmd_exec(struct cli *cli, int argc, char **argv) {
     add_term(&x);
     if (!r) r = connect_and_run(cli, &x, &args);
     strv_fini(&x.env);
-    mem_free(args.operands);
     return r;
 }

@@ -48,7 +48,7 @@ static int export_to(struct cli *cli, char *name, uint32_t index, const char *pa
 int cmd_export(struct cli *cli, int argc, char **argv) {
     const char *file = NULL;
     uint32_t index = 0;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'o', "output", "FILE", OPT_TEXT, &file, "write to this file instead of stdout"},
         {0, "index", "NUM", OPT_NUMBER, &index, "replica number, from 1"},
@@ -62,6 +62,5 @@ int cmd_export(struct cli *cli, int argc, char **argv) {
         r = args_error(&usage, "cannot write a tar archive to a terminal; use '-o FILE'");
     else
         r = export(cli, args.operands[0], index, STDOUT_FILENO);
-    mem_free(args.operands);
     return r;
 }

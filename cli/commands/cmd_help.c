@@ -6,7 +6,6 @@
 #include "cli/output/markdown.h"
 #include "cli/output/term.h"
 #include "help.h"
-#include "proto/base/mem.h"
 #include "proto/base/nearest.h"
 
 enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 128 };
@@ -94,10 +93,8 @@ static int show(struct cli *cli, const struct args *a) {
 }
 
 int cmd_help(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = args.n ? show(cli, &args) : list_topics();
-    mem_free(args.operands);
-    return r;
+    return args.n ? show(cli, &args) : list_topics();
 }

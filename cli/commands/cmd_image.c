@@ -137,25 +137,23 @@ static int image_ls(struct cli *cli, int argc, char **argv) {
 }
 
 static int image_import(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     bool quiet = false;
     const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "only the digest"}, {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = client_open(cli, &c);
     if (!r)
         r = image_import_run(c, args.operands[0], args.n > 1 ? args.operands[1] : NULL,
                              quiet ? IMPORT_PRINT_DIGEST : IMPORT_PRINT_ALL);
-    client_close(c);
-    mem_free(args.operands);
     return r;
 }
 
 static int print_template(const char *template, const Orlop__ImageInfo *m) {
     struct err err = {0};
     struct buf out;
-    json_t *image = docker_image(m);
+    json_auto_t *image = docker_image(m);
     buf_init(&out, GO_TEMPLATE_OUT_MAX);
     int r = go_template_run(template, image, &out, &err);
     if (r < 0)
@@ -163,7 +161,6 @@ static int print_template(const char *template, const Orlop__ImageInfo *m) {
     else
         puts(buf_str(&out));
     buf_fini(&out);
-    json_decref(image);
     return r;
 }
 

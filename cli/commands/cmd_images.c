@@ -90,9 +90,8 @@ static int print(const struct images *q, const Orlop__TaskListAnswer *tasks,
 }
 
 static int ask(struct cli *cli, const struct images *q) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     static Orlop__ImageListAnswer none = ORLOP__IMAGE_LIST_ANSWER__INIT;
     void *all = &none;
     struct err err = {0};
@@ -106,15 +105,13 @@ static int ask(struct cli *cli, const struct images *q) {
     if (e == -EPERM) all = &none; /* a tenant is not told what nodes have */
     if (e < 0 && e != -EPERM) r = cli_fail(cli_exit_of(e), "%s", err.text);
     if (!r) r = print(q, tasks, all);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 int cmd_images(struct cli *cli, int argc, char **argv) {
     struct images q = {.rows = {.usage = &usage, .fields = fields}, .of = {.all = true}};
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"}, ROWS_FORMAT(&q.rows.format), {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
@@ -125,6 +122,5 @@ int cmd_images(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, true, &q.of.app);
     if (!r) r = ask(cli, &q);
     mem_free(q.of.app);
-    mem_free(args.operands);
     return r;
 }

@@ -121,7 +121,7 @@ static int check_type(const char *type) {
 }
 
 static int show(struct inspect *x, const char *type, const char *format, const struct args *args) {
-    json_t *all = need(json_array());
+    json_auto_t *all = need(json_array());
     int r = 0;
     for (int i = 0; i < args->n; i++) {
         x->err = (struct err){0};
@@ -140,22 +140,20 @@ static int show(struct inspect *x, const char *type, const char *format, const s
         if (e) r = e;
     }
     int e = format ? 0 : render_json(json_incref(all));
-    json_decref(all);
     return r ? r : e;
 }
 
 int cmd_inspect(struct cli *cli, int argc, char **argv) {
     const char *format = NULL, *type = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {INSPECT_FORMAT(&format),
                                {0, "type", "container|service|volume|network|node", OPT_TEXT, &type,
                                 "match only objects of this type"},
                                {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct inspect x = {.arena = &a};
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = inspect_check(&usage, format);
     if (format && str_eq(format, "json")) format = NULL;
     if (!r) r = check_type(type);
@@ -163,8 +161,6 @@ int cmd_inspect(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &x.client);
     if (!r) r = show(&x, type, format, &args);
     client_close(x.client);
-    arena_fini(&a);
     mem_free(x.app);
-    mem_free(args.operands);
     return r;
 }

@@ -83,7 +83,7 @@ static int print(struct rows *rows, const Orlop__JobListRequest *q, const Orlop_
 /* Of jobs, or with an operand of the runs of one. */
 static int list(struct cli *cli, struct rows *rows, const char *name, int argc, char **argv) {
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
                                ROWS_FORMAT(&rows->format),
                                {0}};
@@ -91,13 +91,11 @@ static int list(struct cli *cli, struct rows *rows, const char *name, int argc, 
     if (r) return args_exit(r);
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
     if (args.n) q.service = args.operands[0];
-    mem_free(args.operands);
     if (quiet) rows->only = name;
     auto_free char *app = NULL;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = rows_check(rows->usage, rows->format);
     if (!r && args.n && !*q.service)
         r = args_error(rows->usage, "the name of the service is empty");
@@ -108,8 +106,6 @@ static int list(struct cli *cli, struct rows *rows, const char *name, int argc, 
         r = client_call(c, ORLOP__METHOD__JOB_LIST, &q.base, &orlop__job_list_answer__descriptor,
                         &a, &answer);
     if (!r) r = print(rows, &q, answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -172,7 +168,7 @@ static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s,
 static int job_run(struct cli *cli, int argc, char **argv) {
     bool detach = false;
     uint32_t timeout_s = 0;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s,
@@ -183,15 +179,13 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     Orlop__JobRunRequest q = ORLOP__JOB_RUN_REQUEST__INIT;
     Orlop__RequestId id;
     q.service = args.operands[0];
-    mem_free(args.operands);
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     client_request_id(c, &id);
     q.request = &id;
     q.app = app;
@@ -204,8 +198,6 @@ static int job_run(struct cli *cli, int argc, char **argv) {
         fflush(stdout);
         if (!detach) r = wait_for(c, app, name, timeout_s, &a);
     }
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 

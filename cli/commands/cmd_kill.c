@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 #include "proto/platform/os_names.h"
 
 static const struct usage usage = {
@@ -14,7 +13,7 @@ static const struct usage usage = {
 int cmd_kill(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_KILL, .nothing = "no container to kill"};
     const char *signal = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'s', "signal", "SIGNAL", OPT_TEXT, &signal, "name or number (default: SIGKILL)"},
         {0, "remove-orphans", NULL, OPT_FLAG, &(bool){0}, NULL}, /* `up` has removed them */
@@ -28,6 +27,5 @@ int cmd_kill(struct cli *cli, int argc, char **argv) {
         if (l.signal < 0) r = args_error(&usage, "%s", err.text);
     }
     if (!r) r = lifecycle_run(cli, &usage, &l, &args);
-    mem_free(args.operands);
     return r;
 }

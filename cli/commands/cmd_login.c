@@ -45,8 +45,7 @@ static int read_stdin(char **ret) {
 /* Does the registry take it? Asked from a node: that is who will pull. */
 static int check(struct client *c, const char *key, const struct registry_login *l,
                  struct err *err) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__RegistryLogin q = ORLOP__REGISTRY_LOGIN__INIT;
     const char *registry = str_starts(key, "https://") ? "docker.io" : key;
     q.registry = need(arena_strdup(&a, registry));
@@ -56,10 +55,8 @@ static int check(struct client *c, const char *key, const struct registry_login 
         q.password = l->secret;
     if (!l->refresh) q.user = l->user;
     void *answer;
-    int r = client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q.base, &orlop__empty__descriptor, &a,
-                       &answer, err);
-    arena_fini(&a);
-    return r;
+    return client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q.base, &orlop__empty__descriptor, &a,
+                      &answer, err);
 }
 
 static int ask_for(const char *key, const char *user, bool from_stdin, struct registry_login *l) {
@@ -122,7 +119,7 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
 static int run(struct cli *cli, int argc, char **argv) {
     const char *user = NULL, *authfile = NULL;
     bool from_stdin = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "authfile", "FILE", OPT_TEXT, &authfile,
          "store credentials in this file, as Podman does"},
@@ -132,7 +129,7 @@ static int run(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     struct registry_auths auths = {0};
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     struct err err = {0};
     auto_free char *key = registry_key(args.n ? args.operands[0] : "");
     if (from_stdin && !user) r = args_error(&usage, "--password-stdin needs --username");
@@ -142,9 +139,7 @@ static int run(struct cli *cli, int argc, char **argv) {
         r = cli_fail(EXIT_FAILED, "%s", registry_auths_home(&auths)->flaw.text);
     if (!r) r = client_open(cli, &c);
     if (!r) r = login(c, &auths, key, user, from_stdin);
-    client_close(c);
     registry_auths_close(&auths);
-    mem_free(args.operands);
     return r;
 }
 

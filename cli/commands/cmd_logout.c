@@ -14,7 +14,7 @@ static const struct usage usage = {
     .max = 1};
 
 int cmd_logout(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     const char *authfile = NULL;
     const struct opt opts[] = {
         {0, "authfile", "FILE", OPT_TEXT, &authfile, "remove the credentials from this file"}, {0}};
@@ -32,6 +32,5 @@ int cmd_logout(struct cli *cli, int argc, char **argv) {
     const char *other = r == 0 || r == -ENOENT ? registry_auths_where(&auths, key) : NULL;
     if (other) fprintf(stderr, "orlop: %s still has credentials for %s\n", other, key);
     registry_auths_close(&auths);
-    mem_free(args.operands);
     return r == -ENOENT ? 0 : r;
 }

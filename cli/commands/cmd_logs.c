@@ -51,13 +51,12 @@ static int fill(const struct options *o, Orlop__LogsRequest *q) {
 static int choose_replica(struct cli *cli, uint32_t index, char *app, const struct args *args,
                           char **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     if (args->n != 1) return args_error(&usage, "--index requires exactly one service");
     int r = client_open(cli, &c);
     if (r) return r;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (app) q.app = app;
     q.services = args->operands;
     q.n_services = 1;
@@ -70,14 +69,12 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
             *ret = need(mem_strdup(list->tasks[i]->name));
     if (!r && !*ret)
         r = cli_fail(EXIT_NOT_FOUND, "service %s has no container %u", args->operands[0], index);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 int cmd_logs(struct cli *cli, int argc, char **argv) {
     struct options o = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "follow", NULL, OPT_FLAG, &o.follow, "follow new output until Ctrl-C"},
         {0, "since", "TIME", OPT_TEXT, &o.since,
@@ -112,6 +109,5 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
         r = logview_run(cli, o.how, &q);
         if (r == EXIT_NOT_FOUND && !args.n && mode_of(cli)->by_file) r = EXIT_OK; /* no app yet */
     }
-    mem_free(args.operands);
     return r;
 }

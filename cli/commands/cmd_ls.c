@@ -62,9 +62,8 @@ static int print(const struct ls *q, const Orlop__AppListAnswer *apps,
 }
 
 static int ask(struct cli *cli, const struct ls *q) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *apps;
     Orlop__TaskListAnswer *tasks;
     const struct containers_query of = {.all = q->all};
@@ -75,8 +74,6 @@ static int ask(struct cli *cli, const struct ls *q) {
                         &a, &apps);
     if (!r) r = containers_list(c, &of, &a, &tasks);
     if (!r) r = print(q, apps, tasks);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -97,7 +94,7 @@ int cmd_ls(struct cli *cli, int argc, char **argv) {
                             .json = mode_of(cli)->json_lines ? ROWS_DOCKER_ARRAY : ROWS_ARRAY}};
     const char *filter = NULL;
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "all", NULL, OPT_FLAG, &q.all, "include those that are not running"},
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
@@ -106,7 +103,6 @@ int cmd_ls(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (quiet) q.rows.only = "Name";
     r = rows_check(&usage, q.rows.format);
     if (!r) r = take_filter(&q, filter);

@@ -21,7 +21,7 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     Orlop__RequestId id;
     uint32_t timeout_s = 0;
     bool detach = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
@@ -30,23 +30,19 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.service = args.operands[0];
     q.node = args.operands[1];
-    mem_free(args.operands);
     if (!*q.service || !*q.node) return args_error(&move_usage, "a name must not be empty");
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     client_request_id(c, &id);
     q.request = &id;
     q.app = app;
     r = client_call(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base,
                     &orlop__write_answer__descriptor, &a, &answer);
     if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

@@ -128,7 +128,7 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     n.n_aux_addresses = k->aux.n;
     n.labels = subcommand_pairs(&k->labels, a);
     n.n_labels = k->labels.n;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
@@ -141,7 +141,6 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
                         a, &answer);
     }
     if (!r) puts(name);
-    client_close(c);
     return r;
 }
 
@@ -276,7 +275,7 @@ static int network_rm(struct cli *cli, int argc, char **argv) {
 }
 
 static int prune(struct cli *cli, struct arena *a) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     Orlop__NetworkListAnswer *m = NULL;
     int r = client_open(cli, &c);
     if (!r) r = list(c, NULL, a, &m);
@@ -287,24 +286,19 @@ static int prune(struct cli *cli, struct arena *a) {
         if (e < 0 && e != -EBUSY && e != -ENOENT) /* joined or removed meanwhile */
             r = cli_fail(cli_exit_of(e), "%s", err.text);
     }
-    client_close(c);
     return r;
 }
 
 static int network_prune(struct cli *cli, int argc, char **argv) {
     bool force = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "force", NULL, OPT_FLAG, &force, "do not prompt for confirmation"}, {0}};
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (!force && !subcommand_confirm("all unused manually created networks")) return 0;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
-    r = prune(cli, &a);
-    arena_fini(&a);
-    return r;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    return prune(cli, &a);
 }
 
 static const struct cli_command verbs[] = {

@@ -11,7 +11,6 @@
 #include "cli/output/render.h"
 #include "node_change.h"
 #include "node_placement.h"
-#include "proto/base/mem.h"
 #include "proto/model/disk_space.h"
 #include "subcommand.h"
 
@@ -171,12 +170,11 @@ static int parse_label(char *text, Orlop__NodeLabelRequest *q, struct arena *a) 
 }
 
 static int node_label(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &label_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__NodeLabelRequest q = ORLOP__NODE_LABEL_REQUEST__INIT;
     Orlop__RequestId id;
     q.node = args.operands[0];
@@ -191,9 +189,6 @@ static int node_label(struct cli *cli, int argc, char **argv) {
         r = client_call(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor, &a,
                         &answer);
     }
-    arena_fini(&a);
-    client_close(c);
-    mem_free(args.operands);
     return r;
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -11,13 +10,11 @@ static const struct usage usage = {
 
 int cmd_pause(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_PAUSE};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = lifecycle_run(cli, &usage, &l, &args);
-    mem_free(args.operands);
-    return r;
+    return lifecycle_run(cli, &usage, &l, &args);
 }

@@ -82,9 +82,8 @@ static int print(const struct port *q, const char *name, const Orlop__TaskListAn
 }
 
 static int ask(struct cli *cli, const struct port *q, char *name) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct args names = {.operands = &name, .n = 1};
     struct containers_query m = {.names = &names};
     Orlop__TaskListAnswer *list;
@@ -92,15 +91,13 @@ static int ask(struct cli *cli, const struct port *q, char *name) {
     if (!r) r = client_open(cli, &c);
     if (!r) r = containers_list(c, &m, &a, &list);
     if (!r) r = print(q, name, list);
-    arena_fini(&a);
-    client_close(c);
     mem_free(m.app);
     return r;
 }
 
 int cmd_port(struct cli *cli, int argc, char **argv) {
     struct port q = {.rows = {.usage = &usage, .fields = fields}, .protocol = "tcp"};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "index", "N", OPT_NUMBER, &q.index, "replica number (default: the first running)"},
         {0, "protocol", "tcp|udp", OPT_TEXT, &q.protocol, "protocol (default tcp)"},
@@ -117,6 +114,5 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
     if (!q.rows.format)
         q.rows.format = q.target ? "{{.Address}}" : "{{.TargetPort}}/{{.Protocol}} -> {{.Address}}";
     if (!r) r = ask(cli, &q, args.operands[0]);
-    mem_free(args.operands);
     return r;
 }

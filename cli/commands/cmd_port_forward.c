@@ -67,10 +67,9 @@ static void tell_way(int listener, const char *address, const char *container, u
 /* What would fail for every connection is said before the first. */
 static int probe_way(struct client *c, Orlop__PortForwardRequest q, int listener,
                      const char *address) {
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     q.probe = true;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_call(c, ORLOP__METHOD__PORT_FORWARD, &q.base,
                         &orlop__port_forward_data__descriptor, &a, &answer);
     if (!r) {
@@ -78,7 +77,6 @@ static int probe_way(struct client *c, Orlop__PortForwardRequest q, int listener
         if (*container) str_make_printable(container, "");
         tell_way(listener, address, container, q.port);
     }
-    arena_fini(&a);
     return r;
 }
 
@@ -96,7 +94,7 @@ static int find_scheduler(struct cli *cli, struct client **ret) {
 
 static int forward_port(struct cli *cli, const Orlop__PortForwardRequest *q, const char *address,
                         uint32_t local) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     auto_fd int listener = -1;
     int r = listen_at(address, local, &listener);
     if (!r) r = client_open(cli, &c);
@@ -107,7 +105,6 @@ static int forward_port(struct cli *cli, const Orlop__PortForwardRequest *q, con
         forwarder_run(c, listener, q);
         r = client_interrupted(c) ? EXIT_INTERRUPTED : find_scheduler(cli, &c);
     }
-    client_close(c);
     return r;
 }
 
@@ -116,7 +113,7 @@ int cmd_port_forward(struct cli *cli, int argc, char **argv) {
     const char *address = "127.0.0.1";
     auto_free char *app = NULL;
     uint32_t local;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "index", "N", OPT_NUMBER, &q.slot, "replica number (default: the first ready)"},
         {0, "address", "IP", OPT_TEXT, &address,
@@ -129,6 +126,5 @@ int cmd_port_forward(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, true, &app);
     if (app) q.app = app;
     if (!r) r = forward_port(cli, &q, address, local);
-    mem_free(args.operands);
     return r;
 }

@@ -86,9 +86,8 @@ static void note_unknown(struct cli *cli, struct client *c, const struct ps *ps,
 }
 
 static int list(struct cli *cli, struct ps *ps) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (ps->app) q.app = ps->app;
     q.services = ps->only;
@@ -102,8 +101,6 @@ static int list(struct cli *cli, struct ps *ps) {
     if (!r && ps->rows.format) ask_spec(c, ps, &a);
     if (!r && !((const Orlop__TaskListAnswer *) answer)->n_tasks) note_unknown(cli, c, ps, &a);
     if (!r) r = print(ps, answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -128,9 +125,9 @@ int cmd_ps(struct cli *cli, int argc, char **argv) {
                              .fields = docker_fields,
                              .table = mode->ps,
                              .json = mode->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY}};
-    struct strv filters = {0};
+    auto_strv struct strv filters = {0};
     bool orphans, quiet = false, services = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "all", NULL, OPT_FLAG, &ps.all, "include those that are not running"},
         {'q', "quiet", NULL, OPT_FLAG, &quiet,
@@ -155,9 +152,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv) {
     if (!r) r = take_status(&ps, &filters);
     if (!r) r = project_app(cli, !mode_of(cli)->docker_codes, &ps.app);
     if (!r) r = list(cli, &ps);
-    strv_fini(&filters);
     strv_fini(&ps.status);
     mem_free(ps.app);
-    mem_free(args.operands);
     return r;
 }

@@ -5,7 +5,6 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
-#include "proto/base/mem.h"
 
 enum { PATIENCE_MS = 30000 };
 
@@ -37,34 +36,28 @@ static int wait_until_it_leads(struct client *c) {
 }
 
 static int recover(struct cli *cli, struct strv *lost) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     q.lost = lost->v;
     q.n_lost = lost->n;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q.base, &orlop__write_answer__descriptor,
                         &a, &answer);
     if (!r) r = wait_until_it_leads(c);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 int cmd_recover(struct cli *cli, int argc, char **argv) {
-    struct strv lost = {0};
+    auto_strv struct strv lost = {0};
     const struct opt opts[] = {{0, "lost", "NODE", OPT_LIST, &lost,
                                 "a permanently lost scheduler; also accepted as arguments"},
                                {0}};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     for (int i = 0; i < args.n; i++) ensure(strv_add(&lost, args.operands[i]) == 0);
-    r = recover(cli, &lost);
-    strv_fini(&lost);
-    mem_free(args.operands);
-    return r;
+    return recover(cli, &lost);
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/operations/up/file_changed.h"
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -14,7 +13,7 @@ static const struct usage usage = {
 int cmd_restart(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_RESTART, .wait = LIFECYCLE_HEALTHY};
     bool wait = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
          "time before a container is killed (default: its stop_grace_period)"},
@@ -32,6 +31,5 @@ int cmd_restart(struct cli *cli, int argc, char **argv) {
     l.detach &= !wait;
     r = lifecycle_run(cli, &usage, &l, &args);
     if (!r && !cli->dry_run) file_changed_warn(cli, &args);
-    mem_free(args.operands);
     return r;
 }

@@ -55,17 +55,15 @@ static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed}
 /* Nodes that count as up, and have not told yet what they run. 0, too, when nobody says it. */
 static size_t count_unheard(struct client *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     size_t n = 0;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
                    &answer, NULL) == 0) {
         const Orlop__NodeListAnswer *list = answer;
         for (size_t i = 0; i < list->n_nodes; i++)
             n += str_eq(list->nodes[i]->state, "up") && !list->nodes[i]->connected;
     }
-    arena_fini(&a);
     return n;
 }
 
@@ -150,7 +148,7 @@ static int decrypt(const char *file, const struct choice *choice, struct upload 
 static int restore(struct cli *cli, const char *file, const struct choice *choice, bool force) {
     auto_free char *data = NULL;
     struct upload u = {0};
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = fd_read_file(AT_FDCWD, file, FILE_MAX, &data, &u.len);
     if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
     r = decrypt(file, choice, &u, &data);
@@ -158,7 +156,6 @@ static int restore(struct cli *cli, const char *file, const struct choice *choic
     u.data = data;
     r = client_open(cli, &c);
     if (!r) r = upload(c, &u, force);
-    client_close(c);
     return r;
 }
 
@@ -173,10 +170,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
         {0, "identity", "FILE", OPT_TEXT, &choice.identity,
          "decrypt with the age private key in FILE"},
         {0}};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = restore(cli, args.operands[0], &choice, force);
-    mem_free(args.operands);
-    return r;
+    return restore(cli, args.operands[0], &choice, force);
 }

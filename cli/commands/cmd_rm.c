@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -32,7 +31,7 @@ int cmd_rm(struct cli *cli, int argc, char **argv) {
                      .nothing = "No stopped containers",
                      .confirm = confirm};
     bool volumes;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "force", NULL, OPT_FLAG, &l.force,
          "do not prompt; kill running containers given by container name"},
@@ -45,7 +44,5 @@ int cmd_rm(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = lifecycle_run(cli, &usage, &l, &args);
-    mem_free(args.operands);
-    return r;
+    return lifecycle_run(cli, &usage, &l, &args);
 }

@@ -178,13 +178,10 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
 }
 
 static int run_routing(struct cli *cli, const struct routing_wish *w) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r) r = change_routing(c, w, &a);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -214,11 +211,10 @@ static int route_set(struct cli *cli, int argc, char **argv) {
 
 /* Each change of the settings ends the pauses, also one that changes nothing. */
 static int route_retry(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r =
         args_parse(cli, &route_retry_usage, (const struct opt[]){{0}}, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     return run_routing(cli, &(struct routing_wish){0});
 }
 

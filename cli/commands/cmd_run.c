@@ -92,7 +92,7 @@ static void say_issues(const struct compose_project *p, const struct strv *optio
 /* The options go over the files as one more of them. */
 static int load_options(struct cli *cli, struct run *x) {
     char *service = (char *) (uintptr_t) x->what.service;
-    struct strv options = {0};
+    auto_strv struct strv options = {0};
     x->more = oneoff_yaml(&x->what, &options);
     struct compose_options o = {.more = x->more, .only = true, .alone = x->what.no_deps};
     const char *missing;
@@ -104,7 +104,6 @@ static int load_options(struct cli *cli, struct run *x) {
         r = EXIT_USAGE;
     say_issues(x->changed, &options);
     strv_fini(&o.services);
-    strv_fini(&options);
     return r;
 }
 
@@ -128,7 +127,7 @@ static int knows(struct run *x, bool *ret) {
 }
 
 static int apply(struct run *x, const struct strv *only) {
-    struct strv keep = {0}, ranked = {0};
+    auto_strv struct strv keep = {0}, ranked = {0};
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id;
     client_request_id(x->client, &id);
@@ -149,15 +148,13 @@ static int apply(struct run *x, const struct strv *only) {
     if (!r)
         r = client_call(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
                         &orlop__app_apply_answer__descriptor, &x->arena, &answer);
-    strv_fini(&keep);
-    strv_fini(&ranked);
     return r;
 }
 
 /* A service that is not deployed yet is written without replicas: its networks and volumes are what
  * the container needs. */
 static int start_others(struct run *x) {
-    struct strv only = {0};
+    auto_strv struct strv only = {0};
     bool known;
     int r = knows(x, &known);
     for (size_t i = 0; !r && i < x->app->n_services; i++) {
@@ -179,7 +176,6 @@ static int start_others(struct run *x) {
     }
     const struct deploy d = {.app = x->app->name, .only = only.v, .n_only = others};
     if (!r && others) r = deploy_follow(x->client, &d);
-    strv_fini(&only);
     return r;
 }
 
@@ -375,7 +371,7 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
     struct run x = {.what.input = true};
     struct oneoff *w = &x.what;
     bool quiet_build = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &x.detach,
          "run in the background and print the container ID"},
@@ -433,6 +429,5 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
     struct strv *const lists[] = {&w->env,     &w->env_files, &w->labels,   &w->volumes,
                                   &w->publish, &w->cap_add,   &w->cap_drop, &w->new_volumes};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
-    mem_free(args.operands);
     return r;
 }

@@ -71,7 +71,7 @@ static void say_shared_volumes(const Orlop__App *app, Orlop__ScaleTo *const *to,
 int cmd_scale(struct cli *cli, int argc, char **argv) {
     bool detach = false, wait = false, no_deps;
     uint32_t timeout_s = 0;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
         {0, "wait", NULL, OPT_FLAG, &wait, "wait until ready (default; overrides -d)"},
@@ -81,8 +81,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     size_t n = (size_t) args.n;
     Orlop__ScaleTo **targets = need(arena_alloc(&a, n * sizeof *targets));
     char **names = need(arena_alloc(&a, n * sizeof *names));
@@ -94,7 +93,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
         replicas[i] = targets[i]->replicas;
     }
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     if (!r) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     const Orlop__App *before = r ? NULL : look_before(c, app, &a);
@@ -106,8 +105,5 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
                                               .n_only = n,
                                               .replicas = replicas,
                                               .timeout_s = timeout_s});
-    client_close(c);
-    arena_fini(&a);
-    mem_free(args.operands);
     return r;
 }

@@ -44,9 +44,8 @@ static int read_content(const char *path, char **ret, size_t *ret_len) {
 }
 
 static int create(struct cli *cli, Orlop__StoredContent *content) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r) {
         Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
@@ -59,16 +58,14 @@ static int create(struct cli *cli, Orlop__StoredContent *content) {
                         &a, &answer);
     }
     if (!r) puts(content->name);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 static int secret_create(struct cli *cli, int argc, char **argv) {
     Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
     bool config = false;
-    struct strv labels = {0};
-    struct args args;
+    auto_strv struct strv labels = {0};
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "config", NULL, OPT_FLAG, &config, "a config, not a secret"},
         {'l', "label", "KEY=VALUE", OPT_LIST, &labels, "set a label (repeatable)"},
@@ -76,8 +73,7 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     char *data = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     r = read_content(args.operands[1], &data, &content.data.len);
     if (!r && !content.data.len && !config)
         r = cli_fail(EXIT_USAGE, "the secret is empty; check the file or command that supplies it");
@@ -91,9 +87,6 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
         explicit_bzero(data, content.data.len);
     }
     mem_free(data);
-    arena_fini(&a);
-    strv_fini(&labels);
-    mem_free(args.operands);
     return r;
 }
 

@@ -259,11 +259,10 @@ int cmd_sim(struct cli *cli, int argc, char **argv) {
         {0, "format", "FORMAT", OPT_TEXT, &w.format,
          "table, json, or svg (a diagram of the final placement)"},
         {0}};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     r = check(cli, &w, &args);
     if (!r) r = cli->simulator ? simulate(cli, &w, &args) : local_node_exec("orlop-sim", cli->argv);
-    mem_free(args.operands);
     return r;
 }

@@ -50,7 +50,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     Orlop__RequestId id;
     const char *name = NULL;
     bool memory = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: the app name and the time)"},
         {0, "memory", NULL, OPT_FLAG, &memory,
@@ -59,17 +59,15 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &create_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (args.n) q.subject = args.operands[0];
-    mem_free(args.operands);
     if ((args.n && !*q.subject) || (name && !*name))
         return args_error(&create_usage, "a name must not be empty");
     auto_free char *app = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     r = project_app(cli, args.n > 0, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     client_request_id(c, &id);
     q.request = &id;
     q.memory = memory;
@@ -78,8 +76,6 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
                     &orlop__snap_info__descriptor, &a, &answer);
     if (!r) tell_of_snapshot(answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -12,7 +11,7 @@ static const struct usage usage = {
 int cmd_start(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_START};
     bool wait = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "wait", NULL, OPT_FLAG, &wait, "wait until the containers are healthy"},
         {'a', "attach", NULL, OPT_REFUSED, NULL, "'orlop logs -f' shows what they print"},
@@ -24,7 +23,5 @@ int cmd_start(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (wait) l.wait = LIFECYCLE_SUCCEEDED;
-    r = lifecycle_run(cli, &usage, &l, &args);
-    mem_free(args.operands);
-    return r;
+    return lifecycle_run(cli, &usage, &l, &args);
 }

@@ -89,7 +89,7 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
                                .json = mode_of(cli)->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY},
                       .live = {.rates = true, .stream = true, .print = print, .ctx = &q}};
     bool no_trunc, quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "all", NULL, OPT_FLAG, &q.live.of.all, "include those that are not running"},
         {0, "no-stream", NULL, OPT_CLEAR, &q.live.stream, "print one sample and exit"},
@@ -105,6 +105,5 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, true, &q.live.of.app);
     if (!r) r = usage_poll_run(cli, &q.live);
     mem_free(q.live.of.app);
-    mem_free(args.operands);
     return r;
 }

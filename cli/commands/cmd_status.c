@@ -6,7 +6,6 @@
 #include "cli/core/args.h"
 #include "cli/output/render.h"
 #include "problems.pb-c.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -65,25 +64,21 @@ static int print_status(const Orlop__ClusterStatus *st, bool json) {
 int cmd_status(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
                                {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     r = args_format(&usage, format, &json);
     if (r) return r;
     Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *response;
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q.base,
                         &orlop__cluster_status__descriptor, &a, &response);
     if (!r) r = print_status(response, json);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

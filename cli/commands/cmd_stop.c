@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/operations/up/lifecycle.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -12,7 +11,7 @@ static const struct usage usage = {
 
 int cmd_stop(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_STOP};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
          "time before a container is killed (default: its stop_grace_period)"},
@@ -24,7 +23,5 @@ int cmd_stop(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = lifecycle_run(cli, &usage, &l, &args);
-    mem_free(args.operands);
-    return r;
+    return lifecycle_run(cli, &usage, &l, &args);
 }

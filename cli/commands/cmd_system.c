@@ -163,20 +163,18 @@ static int print_json(const Orlop__ImageUsageAnswer *m, uint64_t builds) {
 static int system_df(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool each = false, json;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'v', "verbose", NULL, OPT_FLAG, &each, "each image, and each node's largest volumes"},
         {0, "format", "table|json", OPT_TEXT, &format, "output format"},
         {0}};
     int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     Orlop__ImageUsageRequest q = ORLOP__IMAGE_USAGE_REQUEST__INIT;
     q.state = true;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = args_format(&df_usage, format, &json);
     if (!r) r = cli_paths(cli);
     if (!r) r = client_open(cli, &c);
@@ -188,8 +186,6 @@ static int system_df(struct cli *cli, int argc, char **argv) {
         r = print_json(answer, builds);
     else if (!r)
         print_table(answer, each, builds);
-    client_close(c);
-    arena_fini(&a);
     return r;
 }
 
@@ -201,10 +197,9 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
             "'docker system dial-stdio' on HOST, where 'docker' can be a link to 'orlop'."};
     char path[PATHS_FULL_MAX];
     struct err err = {0};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (cli->context || cli->tenant)
         return args_error(&usage, "dial-stdio does not support --context or --tenant");
     r = cli_paths(cli);

@@ -33,14 +33,13 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
                         .table = "table {{.Task}}\t{{.Name}}\t{{.Node}}\t{{.Revision}}\t"
                                  "{{.Status}}\t{{.Image}}"};
     bool all = false, quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{'a', "all", NULL, OPT_FLAG, &all, "include finished tasks"},
                                {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"},
                                ROWS_FORMAT(&rows.format),
                                {0}};
     int r = args_parse(cli, &ls_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (quiet) rows.only = "Task";
     r = rows_check(&ls_usage, rows.format);
     if (r) return r;
@@ -48,9 +47,8 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
     bool one = cli->project.name || cli->project.files.n;
     r = one ? project_app(cli, false, &app) : 0;
     if (r) return r;
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.all = all;
@@ -60,8 +58,6 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
         r = client_call(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
                         &a, &answer);
     if (!r) r = print(&rows, answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 

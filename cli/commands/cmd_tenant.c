@@ -119,15 +119,14 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
     Orlop__RequestId id;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     struct tenant_support offers = {0};
     static char microvm[] = "microvm";
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     fresh.name = name;
     q.wanted = &fresh;
     q.create = create;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = create ? fill(u, w, &fresh) : 0; /* wrong usage needs no connection */
     if (!r) r = client_open(cli, &c);
     if (!r && !create) r = find(c, name, &a, &old);
@@ -145,8 +144,6 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
     if (!r && !create) tenant_support_warn(&offers, q.wanted);
     if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -158,7 +155,7 @@ static bool is_empty(const struct wish *w) {
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
     struct wish w = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
          "microvm (default if nodes support it), container or any"},
@@ -188,7 +185,6 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
         r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
         r = set(cli, u, &w, args.operands[0], create);
-    mem_free(args.operands);
     strv_fini(&w.hosts);
     return r;
 }

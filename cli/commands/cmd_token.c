@@ -14,7 +14,6 @@
 #include "cli/core/local_node.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
-#include "proto/base/mem.h"
 #include "proto/identity/token.h"
 #include "subcommand.h"
 
@@ -63,12 +62,11 @@ static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
 }
 
 static int create(struct cli *cli, const struct token_options *wish) {
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char text[TOKEN_TEXT_MAX];
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *cluster;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &a,
@@ -79,8 +77,6 @@ static int create(struct cli *cli, const struct token_options *wish) {
         fflush(stdout);
         say_how(cli, cluster, wish, text);
     }
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -105,7 +101,7 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     const char *ttl = "24h";
     int64_t ns;
     bool api = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &wish.role,
          "node (default), scheduler, admin or viewer; with --tenant: admin (default) or viewer"},
@@ -116,7 +112,6 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (cli->tenant && !*cli->tenant) return args_error(&create_usage, "--tenant needs a name");
     if (api && wish.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
     if (api && !wish.role) wish.role = "viewer";

@@ -69,7 +69,7 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     struct rows rows = {.usage = &usage, .fields = docker_process_fields};
     struct live q = {.processes = true, .print = print, .ctx = &rows};
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "stream", NULL, OPT_FLAG, &q.stream, "refresh every second until Ctrl-C"},
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only host PIDs"},
@@ -84,6 +84,5 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, true, &q.of.app);
     if (!r) r = usage_poll_run(cli, &q);
     mem_free(q.of.app);
-    mem_free(args.operands);
     return r;
 }

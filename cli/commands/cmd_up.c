@@ -12,7 +12,6 @@
 #include "cli/operations/up/shared_volumes.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/clock.h"
-#include "proto/base/mem.h"
 #include "proto/validate/check.h"
 
 static const struct opt others[] = {
@@ -96,7 +95,7 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
                       struct compose_project *p, struct arena *a) {
     Orlop__App *app;
     struct client *c = NULL;
-    struct strv only = {0}, keep = {0};
+    auto_strv struct strv only = {0}, keep = {0};
     int64_t begin = clock_unix_ns();
     int r = select_services(args, up->no_deps, p, &only);
     if (!r && compose_to_manifest(p, a, &app) < 0) r = EXIT_MANIFEST;
@@ -114,8 +113,6 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
         up_watch_go(&up->watcher);
         r = up_follow_logs(cli, p, app, &only, begin);
     }
-    strv_fini(&keep);
-    strv_fini(&only);
     return r;
 }
 
@@ -155,7 +152,7 @@ static int settle(const struct cli *cli, struct up *up) {
 int cmd_up(struct cli *cli, int argc, char **argv) {
     struct up up = {.usage = &usage};
     struct compose_options extra = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &up.detach, "return once the change is stored"},
         {0, "wait", NULL, OPT_FLAG, &up.wait, "wait until ready (default; overrides -d)"},
@@ -220,10 +217,9 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     bool beside = up.watch && !cli->dry_run && (up.attaches || up.follow);
     struct compose_project *p = NULL;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     if (!r && up.watch && !cli->dry_run) project_freeze(cli, &extra.services);
     if (!r && beside) r = up_watch_begin(cli, &args, &up.watcher);
-    arena_init(&a, CLIENT_ARENA_MAX);
     extra.only = args.n > 0;
     extra.alone = up.no_deps;
     if (!r) r = project_load(cli, &extra, &p);
@@ -231,12 +227,10 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     up_watch_end(&up.watcher);
     if (up.watch && !beside && !cli->dry_run && (!r || up_watch_stays(r)))
         r = up_watch(cli, &args, !r || r == EXIT_DEPLOYMENT ? UP_WATCH_RUNS : UP_WATCH_UNBUILT);
-    arena_fini(&a);
     compose_project_free(p);
     strv_fini(&up.scale);
     strv_fini(&up.attach);
     strv_fini(&up.no_attach);
     strv_fini(&extra.services);
-    mem_free(args.operands);
     return r;
 }

@@ -5,7 +5,6 @@
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/output/render.h"
-#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -27,7 +26,7 @@ static int print_docker(const char *version, bool json, bool brief) {
 int cmd_version(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json, brief = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "format", "table|json", OPT_TEXT, &format, "output format"},
         {0, "short", NULL, OPT_FLAG, &brief, "only the number"},
@@ -35,16 +34,14 @@ int cmd_version(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     const char *docker = mode_of(cli)->version;
     r = args_format(&usage, docker && format && str_eq(format, "pretty") ? NULL : format, &json);
     if (!r && docker) return print_docker(docker, json, brief);
     if (!r && brief) return puts(ORLOP_VERSION) < 0 ? EXIT_FAILED : EXIT_OK;
     if (!r) r = cli_paths(cli);
     if (r) return r;
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
     const char *server = NULL;
@@ -59,7 +56,5 @@ int cmd_version(struct cli *cli, int argc, char **argv) {
         printf("orlop      %s\n", ORLOP_VERSION);
         printf("scheduler  %s\n", server ? server : "not running");
     }
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

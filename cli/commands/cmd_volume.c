@@ -111,9 +111,8 @@ static char *made_up_name(struct arena *a) {
 
 static int create(struct cli *cli, const char *name, const struct strv *labels,
                   const struct strv *options) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
     q.unnamed = !name;
     q.name = name ? need(arena_strdup(&a, name)) : made_up_name(&a);
@@ -127,14 +126,12 @@ static int create(struct cli *cli, const char *name, const struct strv *labels,
         r = client_call(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &a,
                         &answer);
     if (!r) puts(q.name);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 static int volume_create(struct cli *cli, int argc, char **argv) {
     const char *driver = "local", *name = NULL;
-    struct strv labels = {0}, options = {0};
+    auto_strv struct strv labels = {0}, options = {0};
     struct args args;
     const struct opt opts[] = {
         {'d', "driver", "local", OPT_TEXT, &driver, "only the local driver is supported"},
@@ -151,8 +148,6 @@ static int volume_create(struct cli *cli, int argc, char **argv) {
                 : cli_fail(EXIT_USAGE, "--driver %s is not supported; use local", driver);
         mem_free(args.operands);
     }
-    strv_fini(&labels);
-    strv_fini(&options);
     return args_exit(r);
 }
 
@@ -194,9 +189,9 @@ static int volume_rm(struct cli *cli, int argc, char **argv) {
 
 /* What a node says of a volume decides about its own copy alone. */
 static int prune(struct cli *cli, bool all, struct arena *a) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     Orlop__VolumeListAnswer *m = NULL;
-    struct strv told = {0};
+    auto_strv struct strv told = {0};
     int r = client_open(cli, &c);
     if (!r) r = list(c, a, &m);
     for (size_t i = 0; !r && i < m->n_volumes; i++) {
@@ -214,29 +209,23 @@ static int prune(struct cli *cli, bool all, struct arena *a) {
         if (e < 0 && e != -EBUSY && e != -ENOENT) /* an app names it; removed meanwhile */
             r = cli_fail(cli_exit_of(e), "%s", err.text);
     }
-    strv_fini(&told);
-    client_close(c);
     return r;
 }
 
 static int volume_prune(struct cli *cli, int argc, char **argv) {
     bool force = false, all = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'a', "all", NULL, OPT_FLAG, &all, "also remove named volumes and their data"},
         {'f', "force", NULL, OPT_FLAG, &force, "do not prompt for confirmation"},
         {0}};
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (!force && !subcommand_confirm(all ? "all volumes that no app refers to, with their data"
                                           : "all unnamed volumes that no app refers to"))
         return 0;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
-    r = prune(cli, all, &a);
-    arena_fini(&a);
-    return r;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    return prune(cli, all, &a);
 }
 
 static const struct cli_command verbs[] = {{"create", "create an external volume", volume_create},

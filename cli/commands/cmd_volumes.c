@@ -109,9 +109,8 @@ static int print(const struct volumes *q, bool some, const Orlop__VolumeListAnsw
 }
 
 static int ask(struct cli *cli, struct volumes *q, const struct args *services) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     Orlop__Empty m = ORLOP__EMPTY__INIT;
     int r = client_open(cli, &c);
@@ -121,8 +120,6 @@ static int ask(struct cli *cli, struct volumes *q, const struct args *services) 
                         &orlop__volume_list_answer__descriptor, &a, &answer);
     if (!r) r = print(q, services->n > 0, answer);
     if (!r) subcommand_warn_down(c, &a);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -132,7 +129,7 @@ int cmd_volumes(struct cli *cli, int argc, char **argv) {
                  .fields = fields,
                  .json = mode_of(cli)->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY}};
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
                                ROWS_FORMAT(&q.rows.format),
                                {0}};
@@ -144,6 +141,5 @@ int cmd_volumes(struct cli *cli, int argc, char **argv) {
     if (!r) r = ask(cli, &q, &args);
     strv_fini(&q.only);
     mem_free(q.app);
-    mem_free(args.operands);
     return r;
 }

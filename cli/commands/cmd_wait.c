@@ -95,7 +95,7 @@ static int remove_app(struct client *c, char *app, struct arena *a) {
 
 int cmd_wait(struct cli *cli, int argc, char **argv) {
     bool down = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "down-project", NULL, OPT_FLAG, &down, "then remove the app, as 'orlop down' does"},
         {0},
@@ -114,7 +114,6 @@ int cmd_wait(struct cli *cli, int argc, char **argv) {
     if (!r && down) r = remove_app(c, app, &a);
     client_close(c);
     arena_fini(&a);
-    mem_free(args.operands);
     if (r) return r;
     cli->code_is_the_commands = true;
     return code;

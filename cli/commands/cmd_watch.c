@@ -187,9 +187,8 @@ static int add_container(struct watch *w, const Orlop__TaskInfo *t, struct found
 }
 
 static int find_containers(struct watch *w, const char *service, struct found *ret) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char *name = WORD(service);
     const struct args names = {.operands = &name, .n = 1};
     const struct containers_query q = {
@@ -198,8 +197,6 @@ static int find_containers(struct watch *w, const char *service, struct found *r
     int r = client_open(w->cli, &c);
     if (!r) r = containers_list(c, &q, &a, &list);
     for (size_t i = 0; !r && i < list->n_tasks; i++) r = add_container(w, list->tasks[i], ret);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -287,7 +284,7 @@ static bool is_rebuilt(const struct watch *w, const char *service, const struct 
 }
 
 static void act_all(struct watch *w, const struct strv *changed) {
-    struct strv rebuilt = {0};
+    auto_strv struct strv rebuilt = {0};
     for (size_t i = 0; i < w->n; i++) {
         const struct trigger *t = &w->triggers[i];
         struct strv own = {0};
@@ -302,16 +299,14 @@ static void act_all(struct watch *w, const struct strv *changed) {
         if (own.n && (!whole || first)) act(w, t, &own);
         strv_fini(&own);
     }
-    strv_fini(&rebuilt);
 }
 
 /* --- the beginning ---------------------------------------------------------------------------- */
 
 /* When the image of a service was made, in seconds; 0: it does not say. */
 static int64_t made_at(struct watch *w, const char *service) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char *name = WORD(service);
     const struct args names = {.operands = &name, .n = 1};
     const struct containers_query q = {
@@ -327,8 +322,6 @@ static int64_t made_at(struct watch *w, const char *service) {
                        &answer, &err) == 0)
             at = ((const Orlop__ImageInfo *) answer)->created_unix_ms / 1000;
     }
-    arena_fini(&a);
-    client_close(c);
     return at;
 }
 
@@ -358,10 +351,9 @@ static int list_all(struct watch *w, struct strv *files, struct err *err) {
 }
 
 static int begin(struct watch *w, struct err *err) {
-    struct strv files = {0};
+    auto_strv struct strv files = {0};
     int r = list_all(w, &files, err);
     if (r == 0 && !w->unbuilt) begin_with(w, &files);
-    strv_fini(&files);
     return r;
 }
 
@@ -420,7 +412,7 @@ int up_watch(struct cli *cli, const struct args *args, enum up_watch begin) {
 
 int cmd_watch(struct cli *cli, int argc, char **argv) {
     struct watch w = {.cli = cli, .prune = true};
-    struct args args;
+    auto_args struct args args = {0};
     bool no_up = false;
     const struct opt opts[] = {
         {0, "no-up", NULL, OPT_FLAG, &no_up, "do not build and start the services first"},
@@ -430,7 +422,5 @@ int cmd_watch(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     w.args = &args;
-    r = run(&w, no_up ? UP_WATCH_RUNS : UP_WATCH_FIRST);
-    mem_free(args.operands);
-    return r;
+    return run(&w, no_up ? UP_WATCH_RUNS : UP_WATCH_FIRST);
 }

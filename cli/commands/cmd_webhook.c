@@ -65,20 +65,16 @@ static void print_secret(const ProtobufCBinaryData *key) {
 static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
     Orlop__RequestId id;
-    struct client *c;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     int r = client_open(cli, &c);
     if (r) return r;
-    arena_init(&a, CLIENT_ARENA_MAX);
     client_request_id(c, &id);
     q.request = &id;
     q.webhook = w;
-    r = client_call(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base, &orlop__write_answer__descriptor, &a,
-                    &answer);
-    arena_fini(&a);
-    client_close(c);
-    return r;
+    return client_call(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base, &orlop__write_answer__descriptor, &a,
+                       &answer);
 }
 
 static int webhook_add(struct cli *cli, int argc, char **argv) {
@@ -87,7 +83,7 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     struct strv kinds = {0};
     const char *secret_file = NULL;
     auto_free char *url = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "kind", "KIND", OPT_LIST, &kinds,
          "send only these event kinds: node.down, 'task.*' (repeatable)"},
@@ -113,7 +109,6 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     if (!r && !secret_file) print_secret(&w.secret);
     explicit_bzero(key, sizeof key);
     strv_fini(&kinds);
-    mem_free(args.operands);
     return r;
 }
 

@@ -49,32 +49,29 @@ static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct aren
 static void correct_for_moves(const struct cli *cli, const char *app, Orlop__WhyAnswer *why,
                               struct arena *a) {
     char context[CONTEXT_NAME_MAX];
-    struct strv apps = {0};
+    auto_strv struct strv apps = {0};
     if (cli->tenant || context_current(cli, context)) return;
     local_node_migrating_apps(&cli->paths, &apps);
     for (size_t i = 0; i < apps.n; i++)
         if (!app || str_eq(app, apps.v[i])) correct_for_move(why, apps.v[i], a);
-    strv_fini(&apps);
 }
 
 int cmd_why(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
                                {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     char *subject = args.operands[0];
-    mem_free(args.operands);
     r = args_format(&usage, format, &json);
     if (r) return r;
     auto_free char *app = NULL;
     r = project_app(cli, subject != NULL, &app);
     if (r) return r;
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     r = client_open(cli, &c);
     if (!r) r = explain(c, app, subject, &a, &answer);
@@ -89,7 +86,5 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
             puts(why->lines[i]);
         }
     }
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

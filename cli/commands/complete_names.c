@@ -36,17 +36,14 @@ static void add_profiles(struct cli *cli, struct strv *ret) {
 static void ask(struct cli *cli, uint32_t method, const ProtobufCMessage *request,
                 const ProtobufCMessageDescriptor *desc,
                 void (*take)(const void *answer, struct strv *ret), struct strv *ret) {
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (client_open(cli, &c) == 0) {
         client_set_retry_ms(c, PATIENCE_MS);
         if (client_try(c, method, request, desc, &a, &answer, &err) == 0) take(answer, ret);
     }
-    arena_fini(&a);
-    client_close(c);
 }
 
 static void take_containers(const void *answer, struct strv *ret) {

@@ -65,7 +65,7 @@ static int end_output(int r) {
 
 int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
     struct cli cli = {.argv = argv, .simulator = simulator};
-    struct args args = {0};
+    auto_args struct args args = {0};
     (void) signal(SIGPIPE, SIG_IGN); /* a closed pipe is an error of the write */
     /* Who started us may ignore it: then no end of a child would be known. */
     (void) signal(SIGCHLD, SIG_DFL);
@@ -76,7 +76,6 @@ int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
         help_print(&cli, stdout);
     else if (r == 0)
         r = run_verb(&cli, &args);
-    mem_free(args.operands);
     compose_frozen_free(cli.held);
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);

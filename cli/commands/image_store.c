@@ -36,21 +36,19 @@ static const struct usage save_usage = {
 int cmd_image_load(struct cli *cli, int argc, char **argv) {
     const char *input = "-";
     bool quiet = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'i', "input", "FILE", OPT_TEXT, &input, "read from this file instead of stdin"},
         {'q', "quiet", NULL, OPT_FLAG, &quiet, NULL},
         {0}};
     int r = args_parse(cli, &load_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     auto_free char *source = need(mem_strdup(input));
     if (str_eq(input, "-") && isatty(STDIN_FILENO))
         r = args_error(&load_usage, "the standard input is a terminal: use --input FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = image_import_run(c, source, NULL, IMPORT_PRINT_LOADED);
-    client_close(c);
-    mem_free(args.operands);
     return r;
 }
 
@@ -60,8 +58,7 @@ static int write_piece(void *ctx, const uint8_t *body, size_t len) {
 
 /* Whoever moves images to machines of another kind wants to know. */
 static void say_platforms(struct client *c, const Orlop__ImageSaveRequest *saved) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     for (size_t i = 0; i < saved->n_names; i++) {
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
         void *answer;
@@ -70,7 +67,6 @@ static void say_platforms(struct client *c, const Orlop__ImageSaveRequest *saved
                        &answer, NULL) == 0)
             image_warn_platforms(q.name, answer, "saved");
     }
-    arena_fini(&a);
 }
 
 /* PATH NULL: to the standard output. */
@@ -88,7 +84,7 @@ static int save_to(struct client *c, const Orlop__ImageSaveRequest *q, const cha
 
 int cmd_image_save(struct cli *cli, int argc, char **argv) {
     const char *output = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'o', "output", "FILE", OPT_TEXT, &output, "write to this file instead of stdout"}, {0}};
     int r = args_parse(cli, &save_usage, opts, false, argc, argv, &args);
@@ -96,14 +92,12 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
     q.names = args.operands;
     q.n_names = (size_t) args.n;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     if (!output && isatty(STDOUT_FILENO))
         r = args_error(&save_usage, "the standard output is a terminal: use --output FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = save_to(c, &q, output);
     if (!r) say_platforms(c, &q);
-    client_close(c);
-    mem_free(args.operands);
     return r;
 }
 
@@ -113,24 +107,20 @@ static const struct usage tag_usage = {
     .line = "image tag IMAGE NAME", .summary = "Add a tag to IMAGE.", .min = 2, .max = 2};
 
 int cmd_image_tag(struct cli *cli, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0}};
     int r = args_parse(cli, &tag_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     q.name = args.operands[0];
     q.to = args.operands[1];
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &orlop__empty__descriptor, &a,
                         &answer);
-    client_close(c);
-    arena_fini(&a);
-    mem_free(args.operands);
     return r;
 }
 
@@ -155,8 +145,8 @@ static int64_t time_of(const char *text) {
 
 static int print_history(const struct history *h, const Orlop__ImageInfo *m) {
     static const char *const head[] = {"CREATED", "CREATED BY", "COMMENT"};
-    json_t *config = json_loads(m->config_json, 0, NULL),
-           *steps = json_object_get(config, "history");
+    json_auto_t *config = json_loads(m->config_json, 0, NULL);
+    json_t *steps = json_object_get(config, "history");
     struct table_out t;
     char age[RENDER_AGE_MAX];
     table_begin(&t, head, array_len(head));
@@ -172,7 +162,6 @@ static int print_history(const struct history *h, const Orlop__ImageInfo *m) {
         table_cell(&t, "%s", comment ? comment : "");
     }
     table_print(&t);
-    json_decref(config);
     return 0;
 }
 
@@ -234,10 +223,9 @@ static int prune_images(struct cli *cli, const struct prune *p, uint64_t unused_
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     q.all = p->all;
     q.unused_ms = unused_ms;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r && p->filters.n) r = keep_others(c, &p->filters, &a, &q);
     if (!r)
@@ -251,8 +239,6 @@ static int prune_images(struct cli *cli, const struct prune *p, uint64_t unused_
             printf("deleted %s\n", render_printable(done->deleted[i]));
         *freed = done->freed_bytes;
     }
-    client_close(c);
-    arena_fini(&a);
     return r;
 }
 

@@ -116,8 +116,7 @@ static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *
 
 /* -EAGAIN: it still has some; -EBUSY: those that stay. */
 static int look(struct drain *d, struct client *c, char *name) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
     void *answer;
@@ -130,7 +129,6 @@ static int look(struct drain *d, struct client *c, char *name) {
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
     }
-    arena_fini(&a);
     return r;
 }
 
@@ -247,15 +245,13 @@ int node_rebalance(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "dry-run", NULL, OPT_FLAG, &dry_run, "show the planned moves without applying them"},
         {0}};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, &rebalance_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__RequestId id;
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = client_open(cli, &c);
     if (!r) {
         client_request_id(c, &id);
@@ -265,7 +261,5 @@ int node_rebalance(struct cli *cli, int argc, char **argv) {
                         &orlop__node_rebalance_answer__descriptor, &a, &answer);
     }
     if (!r) print_moves(answer);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }

@@ -5,10 +5,9 @@
 
 int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *response = NULL;
     q.node = node;
-    arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &a,
                         &response);
     const Orlop__NodeInfo *info = response;
@@ -20,6 +19,5 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
                        "'orlop snapshot copy' for snapshots while %s is up.",
                        node);
     if (ret_any) *ret_any = n > 0;
-    arena_fini(&a);
     return r;
 }

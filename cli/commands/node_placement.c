@@ -6,7 +6,6 @@
 
 #include "cli/client/open.h"
 #include "cli/output/render.h"
-#include "proto/base/mem.h"
 #include "proto/model/limits.h"
 #include "subcommand.h"
 
@@ -76,24 +75,20 @@ int node_placement(struct cli *cli, int argc, char **argv) {
          "share of a node's memory that can be reserved"},
         {0, "format", "FORMAT", OPT_TEXT, &format, "table or json"},
         {0}};
-    struct args args;
+    auto_args struct args args = {0};
     Orlop__Placing p = ORLOP__PLACING__INIT;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     r = strategy_of(strategy, &p);
     if (!r) r = percent("cpu", cpu, &p.cpu_percent);
     if (!r) r = percent("memory", memory, &p.memory_percent);
     bool json = false;
     if (!r) r = args_format(&usage, format, &json);
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     if (!r) r = client_open(cli, &c);
     if (!r && (strategy || cpu || memory)) r = set(c, &p, &a);
     if (!r) r = show(c, json, &a);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 

@@ -95,8 +95,8 @@ static int export_to(struct client *c, char *name, const char *path) {
 }
 
 int snapshot_export(struct cli *cli, int argc, char **argv) {
-    struct args args;
-    struct client *c = NULL;
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
     int r = args_parse(cli, &export_usage, (struct opt[]){{0}}, false, argc, argv, &args);
     if (r) return args_exit(r);
     const char *path = str_eq(args.operands[1], "-") ? NULL : args.operands[1];
@@ -104,8 +104,6 @@ int snapshot_export(struct cli *cli, int argc, char **argv) {
         r = args_error(&export_usage, "the standard output is a terminal");
     if (!r) r = client_open(cli, &c);
     if (!r) r = export_to(c, args.operands[0], path);
-    client_close(c);
-    mem_free(args.operands);
     return r;
 }
 
@@ -225,7 +223,7 @@ static int import_from(struct cli *cli, const char *path, const struct import_ch
                        struct arena *a) {
     Orlop__SnapImportRequest q = ORLOP__SNAP_IMPORT_REQUEST__INIT;
     struct err err = {0};
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     auto_fd int own = str_eq(path, "-") ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     int fd = str_eq(path, "-") ? STDIN_FILENO : own;
     if (fd < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
@@ -240,14 +238,13 @@ static int import_from(struct cli *cli, const char *path, const struct import_ch
                          o->foreign || o->keys ? ORLOP__PACK_METHOD__SNAPSHOT_ADOPT
                                                : ORLOP__PACK_METHOD__SNAPSHOT_IMPORT,
                          &q, fd, a);
-    client_close(c);
     return r;
 }
 
 int snapshot_import(struct cli *cli, int argc, char **argv) {
     struct import_choice o = {0};
-    struct args args;
-    struct arena a;
+    auto_args struct args args = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &o.name, "snapshot name (default: its original name)"},
         {0, "foreign", NULL, OPT_FLAG, &o.foreign,
@@ -257,26 +254,21 @@ int snapshot_import(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    arena_init(&a, CLIENT_ARENA_MAX);
-    r = import_from(cli, args.operands[0], &o, &a);
-    arena_fini(&a);
-    mem_free(args.operands);
-    return r;
+    return import_from(cli, args.operands[0], &o, &a);
 }
 
 /* ---- copy ---- */
 
 int snapshot_copy(struct cli *cli, int argc, char **argv) {
     Orlop__SnapCopyRequest q = ORLOP__SNAP_COPY_REQUEST__INIT;
-    struct args args;
-    struct arena a;
-    struct client *c = NULL;
+    auto_args struct args args = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
     void *answer;
     int r = args_parse(cli, &copy_usage, (struct opt[]){{0}}, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.name = args.operands[0];
     q.to = args.operands[1];
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__PACK_METHOD__SNAPSHOT_COPY, &q.base,
@@ -284,8 +276,5 @@ int snapshot_copy(struct cli *cli, int argc, char **argv) {
     if (!r && str_starts(q.to, "s3:") && ((const Orlop__SnapInfo *) answer)->memory)
         fputs("not included: " SNAP_FILE_NO_MEMORY "\n", stderr);
     if (!r) printf("%s: copied to %s\n", q.name, q.to);
-    client_close(c);
-    arena_fini(&a);
-    mem_free(args.operands);
     return r;
 }

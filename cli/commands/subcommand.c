@@ -9,7 +9,6 @@
 #include "cli/client/open.h"
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
-#include "proto/base/mem.h"
 
 /* The answer's repeated messages, whatever their type. */
 static size_t items_of(const ProtobufCMessage *answer, ProtobufCMessage ***ret) {
@@ -78,7 +77,7 @@ struct list_options {
 
 static int parse_list(struct cli *cli, const struct list_command *verb, int argc, char **argv,
                       struct list_options *o) {
-    struct args args;
+    auto_args struct args args = {0};
     bool all = false;
     const struct opt opts[] = {ROWS_FORMAT(&o->format),
                                {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
@@ -89,7 +88,6 @@ static int parse_list(struct cli *cli, const struct list_command *verb, int argc
                                {0}};
     int r = args_parse(cli, verb->usage, opts, false, argc, argv, &args);
     if (r) return r;
-    mem_free(args.operands);
     if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
     for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
         r = add_filter(verb->usage, &o->filters, o->filter_texts.v[i]);
@@ -153,17 +151,14 @@ void subcommand_warn_down(struct client *c, struct arena *a) {
 
 static int list_items(struct cli *cli, const struct list_command *verb,
                       const struct list_options *o) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     int r = client_open(cli, &c);
     if (!r) r = client_call(c, verb->method, verb->request, verb->answer, &a, &answer);
     if (!r && verb->filter) r = verb->filter(verb->usage, &o->filter_texts, answer);
     if (!r) r = print_list(verb, o, answer);
     if (!r && verb->of_nodes) subcommand_warn_down(c, &a);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -179,38 +174,32 @@ int list_run(struct cli *cli, const struct list_command *verb, int argc, char **
 typedef int (*each_cb)(void *ctx, struct client *c, char *name, struct arena *a);
 
 static int each(struct cli *cli, const struct args *args, each_cb one, void *ctx) {
-    struct client *c = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     for (int i = 0; c && i < args->n && r != EXIT_INTERRUPTED; i++) {
         int e = one(ctx, c, args->operands[i], &a);
         if (e) r = e;
     }
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
 int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts, each_cb one,
              void *ctx, int argc, char **argv) {
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = each(cli, &args, one, ctx);
-    mem_free(args.operands);
-    return r;
+    return each(cli, &args, one, ctx);
 }
 
 int inspect_run(struct cli *cli, const struct usage *usage, each_cb one, int argc, char **argv) {
     const char *format = NULL;
     const struct opt opts[] = {INSPECT_FORMAT(&format), {0}};
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = inspect_check(usage, format);
     if (!r) r = each(cli, &args, one, &format);
-    mem_free(args.operands);
     return r;
 }
 

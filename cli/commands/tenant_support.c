@@ -32,16 +32,14 @@ static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orl
 void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenant_support *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     *ret = (struct tenant_support){0};
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
                    &answer, &err) == 0) {
         const Orlop__NodeListAnswer *list = answer;
         for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, t, list->nodes[i]);
     }
-    arena_fini(&a);
 }
 
 void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {

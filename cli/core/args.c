@@ -223,11 +223,14 @@ static int check_operands(const struct parser *p, const struct args *a) {
     return 0;
 }
 
-/* Whoever has no 0 has nothing to free. */
+void args_fini(struct args *a) {
+    mem_free(a->operands);
+    *a = (struct args){0};
+}
+
+/* After a failure the caller has nothing to free. */
 static int end(struct args *ret, int r) {
-    if (!r) return 0;
-    mem_free(ret->operands);
-    *ret = (struct args){0};
+    if (r) args_fini(ret);
     return r;
 }
 

@@ -42,6 +42,9 @@ struct args {
     int n;
 };
 
+void args_fini(struct args *a);
+#define auto_args __attribute__((cleanup(args_fini)))
+
 enum { ARGS_HELP = -1 }; /* help was printed; the command should exit with 0 */
 
 /* Parse ARGV[1..]. OPTS ends with a kind of 0; PROJECT adds -f -p --profile --env-file

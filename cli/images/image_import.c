@@ -193,8 +193,7 @@ static int say_result(struct import *m, enum import_print says) {
         return cli_fail(cli_exit_of(m->err.code) == EXIT_NOT_RUNNING ? EXIT_NOT_RUNNING
                                                                      : EXIT_FAILED,
                         "%s: %s", m->source, m->err.text[0] ? m->err.text : err_text(m->err.code));
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__ImageInfo *info =
         arena_unpack(&a, &orlop__image_info__descriptor, buf_str(&m->answer), m->answer.len);
     char size[RENDER_BYTES_MAX];
@@ -208,9 +207,7 @@ static int say_result(struct import *m, enum import_print says) {
                render_bytes(info->size_bytes, size));
     if (info && (says == IMPORT_PRINT_LOADED || says == IMPORT_PRINT_ALL))
         image_warn_platforms(name_of(m, info), info, "imported");
-    int r = info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
-    arena_fini(&a);
-    return r;
+    return info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
 }
 
 static int transfer(struct import *m, char *name) {
@@ -237,12 +234,10 @@ static int await_node(struct client *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
     void *answer;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     q.name = name;
     int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
                        &answer, &err);
-    arena_fini(&a);
     return r == -EINTR ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 

@@ -46,7 +46,7 @@ static bool is_missing(const char *out) {
 }
 
 static int parse(const char *name, const char *out, struct registry_login *ret, struct err *err) {
-    json_t *doc = json_loads(out, 0, NULL);
+    json_auto_t *doc = json_loads(out, 0, NULL);
     const char *user = json_string_value(registry_field(doc, "Username")),
                *secret = json_string_value(registry_field(doc, "Secret"));
     int r = 0;
@@ -56,7 +56,6 @@ static int parse(const char *name, const char *out, struct registry_login *ret, 
         *ret = (struct registry_login){.user = need(mem_strdup(user)),
                                        .secret = need(mem_strdup(secret)),
                                        .refresh = str_eq(user, "<token>")};
-    json_decref(doc);
     return r;
 }
 

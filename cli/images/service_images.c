@@ -9,7 +9,6 @@
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "image_pull.h"
-#include "proto/base/mem.h"
 
 struct how {
     struct image_pull image;
@@ -52,14 +51,13 @@ static int move_one(struct client *c, struct how *h, const struct compose_projec
 static int move_all(struct cli *cli, struct how *h, const struct args *args,
                     struct compose_project *p) {
     const char *missing = NULL;
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     h->dry_run = cli->dry_run;
-    struct strv done = {0};
-    struct arena a;
+    auto_strv struct strv done = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__App *app = NULL;
     int r = args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
     if (r < 0) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing ? missing : "");
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (compose_to_manifest(p, &a, &app) < 0) r = EXIT_MANIFEST;
     compose_print_issues(p, stderr);
     if (!r) r = client_open(cli, &c);
@@ -69,9 +67,6 @@ static int move_all(struct cli *cli, struct how *h, const struct args *args,
             named |= str_eq(args->operands[k], app->services[i]->name);
         if (named) r = move_one(c, h, p, app->services[i], &done, &a);
     }
-    strv_fini(&done);
-    client_close(c);
-    arena_fini(&a);
     return r;
 }
 
@@ -79,7 +74,7 @@ static int run(struct cli *cli, const struct usage *u, const struct opt *opts, s
                int argc, char **argv) {
     struct compose_options extra = {0};
     struct compose_project *p = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     int r = args_parse(cli, u, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (h->policy && !str_eq(h->policy, "missing") && !str_eq(h->policy, "always"))
@@ -90,7 +85,6 @@ static int run(struct cli *cli, const struct usage *u, const struct opt *opts, s
     if (!r) r = move_all(cli, h, &args, p);
     compose_project_free(p);
     strv_fini(&extra.services);
-    mem_free(args.operands);
     return r;
 }
 

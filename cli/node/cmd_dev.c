@@ -47,9 +47,8 @@ struct dev {
 
 /* On a machine that is only a node of a cluster nobody here knows: its agent is there. */
 static bool node_is_connected(const struct cli *cli, struct client *c) {
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
-    arena_init(&a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
     bool connected = false;
@@ -60,16 +59,14 @@ static bool node_is_connected(const struct cli *cli, struct client *c) {
     } else if (err.code == -ENOTCONN && bus_conn_is_up(client_conn(c))) {
         connected = anchor_holder(&cli->paths, "agent") > 0;
     }
-    arena_fini(&a);
     return connected;
 }
 
 /* The first of several schedulers that get their power back has nobody to lead with, and is ready all the
  * same: the others are started next. */
 static bool waits_for_others(const struct cli *cli, struct client *c) {
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     unsigned votes = 0, heard = 0, leaders = 0;
-    arena_init(&a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
     if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &q.base, &orlop__member_list_answer__descriptor,
@@ -89,7 +86,6 @@ static bool waits_for_others(const struct cli *cli, struct client *c) {
         else
             votes = 0;
     }
-    arena_fini(&a);
     return votes > 0;
 }
 
@@ -279,7 +275,7 @@ static int stop(struct cli *cli, const struct dev *d) {
 
 int cmd_dev(struct cli *cli, int argc, char **argv) {
     struct dev d = {.timeout_s = STOP_S, .cluster.nodes = DEV_ONE_MACHINE};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &d.detach, "run in the background; return when ready"},
         {0, "stop", NULL, OPT_FLAG, &d.stop, "stop Orlop and all containers"},
@@ -302,7 +298,6 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     if (d.keep && !d.stop) return args_error(&usage, "--keep requires --stop");
     if (d.docker && d.stop) return args_error(&usage, "--docker-api conflicts with --stop");
     if (d.shutdown && (!d.stop || d.keep))

@@ -77,12 +77,11 @@ int cmd_doctor(struct cli *cli, int argc, char **argv) {
     struct report report = {0};
     const char *format = NULL;
     bool json = false;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
                                {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     r = args_format(&usage, format, &json);
     if (!r && json) report.list = need(json_array());
     if (!r) r = look(cli, &report);

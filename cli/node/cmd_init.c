@@ -121,9 +121,8 @@ static bool has_address(const Orlop__Cluster *cluster, const char *address) {
 static int init(struct client *c, const char *address, bool given,
                 const struct pools_options *pools) {
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer = NULL;
-    arena_init(&a, CLIENT_ARENA_MAX);
     q.address = (char *) (uintptr_t) address;
     q.given = given;
     int r = pools_set(c, pools);
@@ -144,23 +143,21 @@ static int init(struct client *c, const char *address, bool given,
         r = print_command(c, cluster, "scheduler",
                           "To add a scheduler (three tolerate one failure)");
     if (!r) puts("\nBoth tokens are valid for 24 hours; 'orlop token create' creates more.");
-    arena_fini(&a);
     return r;
 }
 
 int cmd_init(struct cli *cli, int argc, char **argv) {
     const char *given = NULL;
     char own[ADDRESS_MAX], full[ADDRESS_MAX];
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     struct pools_options pools = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "address to advertise to other nodes"},
         POOLS_OPTIONS(pools),
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    mem_free(args.operands);
     r = pools_check_options(&pools, &usage);
     if (!r && !given) r = own_address(own);
     if (r) return r;
@@ -168,6 +165,5 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
         return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
     r = client_open(cli, &c);
     if (!r) r = init(c, full, given != NULL, &pools);
-    client_close(c);
     return r;
 }

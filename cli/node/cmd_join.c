@@ -113,15 +113,14 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
 /* No list has a machine that is only a node, and a scheduler that its cluster has given up: the apps
  * are the cluster's. */
 static int check_apps(struct cli *cli, const struct join *j) {
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
     void *answer;
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     q.everybody = true;
     int r = client_try_open(cli, ANSWER_MS, &c, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot reach the local Orlop: %s", err.text);
-    arena_init(&a, CLIENT_ARENA_MAX);
     r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
                    &answer, &err);
     const Orlop__AppListAnswer *list = answer;
@@ -134,8 +133,6 @@ static int check_apps(struct cli *cli, const struct join *j) {
         r = list->n_apps ? say_apps(list) : check_snapshots(c, &a, j);
     else
         r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -242,7 +239,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
 
 int cmd_join(struct cli *cli, int argc, char **argv) {
     struct join j = {0};
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
          "the token, or - for stdin (safer: other users can read arguments)"},
@@ -269,6 +266,5 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     paths_state(&cli->paths, "cluster", j.dir);
     if (!r) r = join(cli, &j, args.operands[0]);
     prompt_free_secret(token);
-    mem_free(args.operands);
     return r;
 }

@@ -30,7 +30,7 @@ static const struct usage usage = {
 
 static void print_apps(json_t *apps, json_t *moves) {
     static const char *const head[] = {"NAME", "KIND", "SERVICES", "RUNNING", "MOVE"};
-    struct strv names = {0};
+    auto_strv struct strv names = {0};
     struct table_out t;
     const char *name;
     json_t *each;
@@ -51,7 +51,6 @@ static void print_apps(json_t *apps, json_t *moves) {
         table_cell(&t, "%s", *phase ? phase : "not started");
     }
     table_print(&t);
-    strv_fini(&names);
 }
 
 static int list_movable(struct cli *cli, const char *host) {
@@ -95,7 +94,7 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     struct move m = {.cli = cli, .wait_s = WAIT_S};
     bool undo = false, confirm = false;
     const char *host = NULL;
-    struct args args;
+    auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "undo", NULL, OPT_FLAG, &undo, "remove the app from Orlop and restart it in Docker"},
         {0, "confirm", NULL, OPT_FLAG, &confirm,
@@ -131,6 +130,5 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     if (!r) r = check_here(cli);
     if (!r) r = m.name ? move_named(&m, host, undo, confirm) : list_movable(cli, host);
     strv_fini(&m.skipped);
-    mem_free(args.operands);
     return r;
 }

@@ -205,14 +205,13 @@ static json_t *command(struct run *r, json_t *last, bool live) {
             return NULL;
         }
     }
-    json_t *args = arguments(r, last, live);
+    json_auto_t *args = arguments(r, last, live);
     if (!args || !live)
         result = args ? need(json_null()) : NULL;
     else if (f)
         result = go_function_call(f, args, r->err);
     else
         result = json_array_size(args) ? look_up(r, first, args) : json_incref(first);
-    json_decref(args);
     json_decref(first);
     return result;
 }

@@ -110,17 +110,16 @@ static void write_json(struct view *l, const char *key, const Orlop__LogLine *li
     char stamp[DURATION_STAMP_MAX];
     const char *slash = strrchr(key, '/'); /* "task/stream" */
     size_t n = line->text.len, end = whole && n && line->text.data[n - 1] == '\n';
-    json_t *j = need(json_pack("{s:s, s:s, s:o, s:s, s:o}", "time",
-                               duration_stamp(line->time_unix_ns, stamp), "name", line->name,
-                               "task", json_stringn(key, (size_t) (slash - key)), "stream",
-                               str_eq(slash, "/2") ? "stderr" : "stdout", "text",
-                               json_text((const char *) line->text.data, n - end)));
+    json_auto_t *j = need(json_pack("{s:s, s:s, s:o, s:s, s:o}", "time",
+                                    duration_stamp(line->time_unix_ns, stamp), "name", line->name,
+                                    "task", json_stringn(key, (size_t) (slash - key)), "stream",
+                                    str_eq(slash, "/2") ? "stderr" : "stdout", "text",
+                                    json_text((const char *) line->text.data, n - end)));
     if (!whole) ensure(json_object_set_new(j, "partial", json_true()) == 0);
     char *text = need(json_dumps(j, JSON_COMPACT | (l->tamed ? JSON_ENSURE_ASCII : 0)));
     sink_write(&l->sink, text, strlen(text));
     sink_write(&l->sink, "\n", 1);
     free(text);
-    json_decref(j);
 }
 
 static void write_tamed(struct view *l, const ProtobufCBinaryData *text) {
@@ -217,14 +216,12 @@ static const ProtobufCMessage *rest(struct sink *s) {
 
 static void on_message(struct sink *s, const uint8_t *body, size_t len) {
     struct view *l = container_of(s, struct view, sink);
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__LogBatch *batch = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
     for (size_t i = 0; batch && i < batch->n_lines; i++)
         if (!l->counts || is_new(l, batch->lines[i])) take_line(l, batch->lines[i]);
     for (size_t i = 0; batch && i < batch->n_notes; i++)
         fprintf(stderr, "orlop: %s\n", batch->notes[i]);
-    arena_fini(&a);
 }
 
 /* What is left of lines whose end never came. Without names: the last bytes as they are. */
@@ -257,8 +254,7 @@ static void fini(struct view *l) {
 
 /* So that the names of those there already line up from the first line on. */
 static void measure(struct view *l, struct client *c, const Orlop__LogsRequest *of) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     q.app = of->app;
     q.services = of->services;
@@ -273,7 +269,6 @@ static void measure(struct view *l, struct client *c, const Orlop__LogsRequest *
             if (n > l->width) l->width = n;
         }
     }
-    arena_fini(&a);
 }
 
 void logview_message(struct sink *s, const char *fmt, ...) {

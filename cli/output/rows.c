@@ -199,10 +199,9 @@ static int print_lines(const struct rows *r, const char *template, json_t *list,
 /* --- the usual table, and one field alone ---------------------------------------------------- */
 
 static void print_field(const struct rows *r, const struct field *f, json_t *row, struct buf *b) {
-    json_t *value = field_shown(r, f, row);
+    json_auto_t *value = field_shown(r, f, row);
     buf_reset(b);
     go_print(value, b);
-    json_decref(value);
 }
 
 static void print_table(const struct rows *r, json_t *list) {

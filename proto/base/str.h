@@ -52,6 +52,7 @@ struct strv {
     size_t cap;
 };
 void strv_fini(struct strv *l);
+#define auto_strv __attribute__((cleanup(strv_fini)))
 must_use int strv_add(struct strv *l, const char *s); /* copies */
 must_use int strv_take(struct strv *l, char *s);      /* TAKES S on success */
 bool strv_has(const struct strv *l, const char *s);

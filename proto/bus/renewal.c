@@ -110,15 +110,13 @@ static bool needs_another(const struct renewal *r, const Orlop__RenewAnswer *m) 
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct renewal *r = ctx;
-    struct arena a;
+    SCOPED_ARENA(a, ANSWER_BUDGET);
     (void) s;
-    arena_init(&a, ANSWER_BUDGET);
     const Orlop__RenewAnswer *m = arena_unpack(&a, &orlop__renew_answer__descriptor, body, len);
     if (m && r->step == WANT && *m->cert)
         take(r, m);
     else if (m && r->step == ASK && needs_another(r, m))
         r->next = WANT;
-    arena_fini(&a);
 }
 
 static uint64_t some_time(void) {

@@ -22,6 +22,10 @@ struct arena {
 
 void arena_init(struct arena *a, size_t budget_bytes);
 void arena_fini(struct arena *a); /* frees everything that was unpacked */
+/* Declares and initialises the arena NAME, which is freed at the end of the scope. */
+#define SCOPED_ARENA(name, budget_bytes)                                                           \
+    __attribute__((cleanup(arena_fini))) struct arena name;                                        \
+    arena_init(&(name), budget_bytes)
 must_use void *arena_alloc(struct arena *a,
                            size_t n); /* zeroed, 16-byte aligned; NULL over budget */
 must_use char *arena_strdup(struct arena *a, const char *s);

@@ -116,10 +116,9 @@ static int found(struct cli *cli, void *ctx) {
     const struct token_options scheduler = {.role = "scheduler", .ttl_ms = TOKEN_MS},
                                node = {.role = "node", .ttl_ms = TOKEN_MS};
     char address[ADDRESS_MAX];
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     q.address = (char *) (uintptr_t) address_full(t->first, address);
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, &t->pools);
@@ -128,8 +127,6 @@ static int found(struct cli *cli, void *ctx) {
                         &answer);
     if (!r) r = client_create_token(c, answer, &scheduler, t->scheduler);
     if (!r) r = client_create_token(c, answer, &node, t->node);
-    arena_fini(&a);
-    client_close(c);
     return r;
 }
 
@@ -161,11 +158,10 @@ static int add_machine(const struct paths *p, unsigned number, struct tokens *t)
 
 /* All N are up, and those schedulers have a vote that will have one: never two. */
 static bool is_whole(struct client *c, unsigned n) {
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
     unsigned connected = 0, voters = 0;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
                    &answer, NULL) == 0) {
         const Orlop__NodeListAnswer *list = answer;
@@ -175,12 +171,11 @@ static bool is_whole(struct client *c, unsigned n) {
                       str_eq(list->nodes[i]->scheduler, "follower");
         }
     }
-    arena_fini(&a);
     return connected == n && voters == (n < MACHINES_SCHEDULERS ? 1 : MACHINES_SCHEDULERS);
 }
 
 static int wait_whole(struct cli *cli, unsigned n, int signals) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int64_t deadline_ms = clock_mono_ms() + READY_MS;
     int r = client_open(cli, &c);
     while (!r && !is_whole(c, n)) {
@@ -191,7 +186,6 @@ static int wait_whole(struct cli *cli, unsigned n, int signals) {
             r = cli_fail(EXIT_FAILED, "the nodes did not form a cluster within %d s",
                          READY_MS / 1000);
     }
-    client_close(c);
     return r;
 }
 

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "cli/client/open.h"
-#include "proto/base/mem.h"
 
 enum { FIRST_MS = 500, EACH_MS = 1000, SCREEN_BYTES = 64 << 10 };
 
@@ -64,7 +63,7 @@ static int follow(struct client *c, const struct live *l, struct arena arenas[st
 
 int usage_poll_run(struct cli *cli, const struct live *l) {
     static char screen[SCREEN_BYTES];
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     struct arena arenas[2];
     for (size_t i = 0; i < 2; i++) arena_init(&arenas[i], CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
@@ -74,6 +73,5 @@ int usage_poll_run(struct cli *cli, const struct live *l) {
     }
     if (!r) r = follow(c, l, arenas);
     for (size_t i = 0; i < 2; i++) arena_fini(&arenas[i]);
-    client_close(c);
     return r;
 }

@@ -196,11 +196,10 @@ static int finish(struct logview_hooks *b) {
 
 static void last(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
-    struct arena a;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = (char *) (uintptr_t) x->a->app;
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q.base,
                    &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
         const Orlop__AppStatusAnswer *now = answer;
@@ -212,7 +211,6 @@ static void last(struct logview_hooks *b, struct sink *s) {
                     x->code = attached_code(t);
             }
     }
-    arena_fini(&a);
 }
 
 static void say_attached(const struct attached *a) {

@@ -183,8 +183,7 @@ static struct tally show(struct progress *p, const struct deploy *d,
 }
 
 void deploy_print_why(struct client *c, const char *app, const char *service) {
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
     q.app = need(arena_strdup(&a, app));
     q.subject = need(arena_strdup(&a, service));
@@ -194,7 +193,6 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
         const Orlop__WhyAnswer *why = answer;
         for (size_t i = 0; i < why->n_lines; i++) render_message("  %s", why->lines[i]);
     }
-    arena_fini(&a);
 }
 
 /* A blocker that includes the detail adds the remedy to it. */

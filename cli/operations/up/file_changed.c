@@ -6,7 +6,6 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/project.h"
-#include "proto/base/mem.h"
 
 static const Orlop__Service *find(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
@@ -35,7 +34,7 @@ static bool is_meant(const struct args *names, const Orlop__DryRunChange *c) {
 }
 
 static void say(const Orlop__DryRunAnswer *a, const struct args *names) {
-    struct strv changed = {0};
+    auto_strv struct strv changed = {0};
     for (size_t i = 0; i < a->n_changes; i++)
         if (a->changes[i]->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED &&
             is_meant(names, a->changes[i]) && !strv_has(&changed, a->changes[i]->service))
@@ -45,7 +44,6 @@ static void say(const Orlop__DryRunAnswer *a, const struct args *names) {
                 i ? ", " : "orlop: the Compose file, or an env_file, has changed for ",
                 changed.v[i]);
     if (changed.n) fputs(": run 'orlop up' to apply it, a restart does not\n", stderr);
-    strv_fini(&changed);
 }
 
 static void compare(struct client *c, const struct compose_project *p, Orlop__App *app,
@@ -54,7 +52,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     Orlop__RequestId id;
-    struct strv keep = {0}, ranked = {0};
+    auto_strv struct strv keep = {0}, ranked = {0};
     void *answer;
     spec.app = app->name;
     if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor, a,
@@ -75,20 +73,15 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor, a,
                    &answer, NULL) == 0)
         say(answer, names);
-    strv_fini(&keep);
-    strv_fini(&ranked);
 }
 
 void file_changed_warn(struct cli *cli, const struct args *names) {
     struct compose_project *p = NULL;
-    struct client *c = NULL;
-    struct arena a;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__App *app;
-    arena_init(&a, CLIENT_ARENA_MAX);
     if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, &a, &app) == 0 &&
         client_open(cli, &c) == 0)
         compare(c, p, app, names, &a);
-    client_close(c);
-    arena_fini(&a);
     compose_project_free(p);
 }

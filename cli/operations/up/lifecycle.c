@@ -11,6 +11,7 @@
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "deploy.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -501,7 +502,7 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
     show(x, &p, verb);
     client_catch_interrupt(x->client);
     for (unsigned pause = POLL_FIRST_MS; r < 0;
-         pause = pause < POLL_MAX_MS / 2 ? 2 * pause : POLL_MAX_MS) {
+         pause = (unsigned) backoff_next(pause, POLL_FIRST_MS, POLL_MAX_MS)) {
         struct arena arena;
         arena_init(&arena, CLIENT_ARENA_MAX);
         r = look(x, &p, verb, &arena);

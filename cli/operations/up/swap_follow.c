@@ -120,8 +120,7 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
 int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     struct swap_watch w = {.client = c, .app = app, .wait = wait_start(timeout_s, clock_mono_ms())};
     const Orlop__Swap *m = NULL;
-    struct arena a;
-    arena_init(&a, CLIENT_ARENA_MAX);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     client_catch_interrupt(c);
     int r = await_files(&w, &a, &m);
     bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
@@ -135,6 +134,5 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
         tell_memories(&w, &a);
-    arena_fini(&a);
     return r;
 }

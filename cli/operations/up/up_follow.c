@@ -16,7 +16,7 @@
 int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop__App *app,
                    const struct strv *only, int64_t since_unix_ns) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    struct strv shown = {0};
+    auto_strv struct strv shown = {0};
     int r = EXIT_OK;
     for (size_t i = 0; i < app->n_services; i++) {
         const char *name = app->services[i]->name;
@@ -34,7 +34,6 @@ int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop
                 app->name);
         r = logview_run(cli, (struct logview){0}, &q);
     }
-    strv_fini(&shown);
     return r;
 }
 
@@ -52,7 +51,7 @@ static void find_jobs(const Orlop__App *app, const struct strv *judged, struct s
  * profiles. */
 static int follow(struct client *c, const struct up *up, const Orlop__App *app,
                   const struct strv *only) {
-    struct strv judged = {0};
+    auto_strv struct strv judged = {0};
     for (size_t i = 0; i < app->n_services; i++)
         if (only->n == 0 || strv_has(only, app->services[i]->name))
             ensure(strv_add(&judged, app->services[i]->name) == 0);
@@ -63,9 +62,7 @@ static int follow(struct client *c, const struct up *up, const Orlop__App *app,
                        .updates = true,
                        .starts = true,
                        .revision = up->revision};
-    int r = deploy_follow(c, &d);
-    strv_fini(&judged);
-    return r;
+    return deploy_follow(c, &d);
 }
 
 /* SERVICE's output is shown: not when the file or --no-attach says so; --attach says which alone. Of
@@ -104,7 +101,7 @@ int up_check_attached(const struct up *up, const Orlop__App *app, const struct s
 static int attach(struct cli *cli, struct up *up, const struct compose_project *p,
                   const struct args *args, const struct strv *started, const Orlop__App *app,
                   int64_t since_unix_ns) {
-    struct strv shown = {0}, names = {0}, jobs = {0};
+    auto_strv struct strv shown = {0}, names = {0}, jobs = {0};
     int r;
     find_jobs(app, started, &jobs);
     up->attached.jobs = &jobs;
@@ -129,9 +126,6 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
         r = attached_run(cli, up->usage, &up->attached);
     else
         r = cli_fail(EXIT_USAGE, "no service is left to attach to: use 'up -d'");
-    strv_fini(&jobs);
-    strv_fini(&names);
-    strv_fini(&shown);
     return r;
 }
 
@@ -166,10 +160,9 @@ static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App 
     enum { LINES = 10 };
     Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    struct strv failed = {0};
-    struct arena a;
+    auto_strv struct strv failed = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
     status.app = app->name;
     if (client_try(c, ORLOP__METHOD__APP_STATUS, &status.base,
                    &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
@@ -185,32 +178,27 @@ static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App 
     q.tail = LINES;
     q.since_unix_ns = begin;
     if (failed.n) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
-    strv_fini(&failed);
-    arena_fini(&a);
 }
 
 static int follow_start(struct client *c, const struct up *up, const Orlop__App *app,
                         const struct strv *services) {
-    struct strv jobs = {0};
+    auto_strv struct strv jobs = {0};
     find_jobs(app, services, &jobs);
-    int r = wait_started_run(c, &(struct started){.app = app->name,
-                                                  .services = services,
-                                                  .jobs = &jobs,
-                                                  .before = up->before,
-                                                  .timeout_s = up->timeout_s,
-                                                  .revision = up->revision});
-    strv_fini(&jobs);
-    return r;
+    return wait_started_run(c, &(struct started){.app = app->name,
+                                                 .services = services,
+                                                 .jobs = &jobs,
+                                                 .before = up->before,
+                                                 .timeout_s = up->timeout_s,
+                                                 .revision = up->revision});
 }
 
 /* Files are copied into containers that run. By a client of its own, which ends: it catches ^C, and that is for
  * the logs from then on. */
 static int wait_until_started(struct cli *cli, const struct up *up, const Orlop__App *app,
                               const struct strv *started) {
-    struct client *c = NULL;
+    auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
     if (!r) r = follow_start(c, up, app, started);
-    client_close(c);
     return r;
 }
 
@@ -218,7 +206,7 @@ static int wait_until_started(struct cli *cli, const struct up *up, const Orlop_
 int up_follow(struct cli *cli, struct client *c, struct up *up, const struct compose_project *p,
               const struct args *args, const Orlop__App *app, const struct strv *only,
               int64_t begin) {
-    struct strv started = {0};
+    auto_strv struct strv started = {0};
     int r = EXIT_OK;
     for (size_t i = 0; i < app->n_services; i++)
         if (only->n == 0 || strv_has(only, app->services[i]->name))
@@ -234,6 +222,5 @@ int up_follow(struct cli *cli, struct client *c, struct up *up, const struct com
         r = follow(c, up, app, only);
     if (r == EXIT_DEPLOYMENT && !up->attaches && !up->starts)
         show_last_lines(cli, c, app, &started, begin);
-    strv_fini(&started);
     return r;
 }

@@ -122,22 +122,20 @@ static int keep_definitions(struct client *c, const struct up *up, Orlop__App *a
 
 void up_leave_orphans(const Orlop__AppStatusAnswer *before, const Orlop__App *app,
                       const struct strv *keep, struct strv *only, struct strv *ret) {
-    struct strv file = {0};
+    auto_strv struct strv file = {0};
     for (size_t i = 0; i < keep->n; i++) ensure(strv_add(&file, keep->v[i]) == 0);
     for (size_t i = 0; i < app->n_services; i++)
         ensure(strv_add(&file, app->services[i]->name) == 0);
     orphans_find(before, &file, ret);
     for (size_t i = 0; ret->n && !only->n && i < app->n_services; i++)
         ensure(strv_add(only, app->services[i]->name) == 0);
-    strv_fini(&file);
 }
 
 static void leave_orphans(const struct up *up, const Orlop__App *app, const struct strv *keep,
                           struct strv *only) {
-    struct strv orphans = {0};
+    auto_strv struct strv orphans = {0};
     up_leave_orphans(up->before, app, keep, only, &orphans);
     orphans_warn(&orphans);
-    strv_fini(&orphans);
 }
 
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,

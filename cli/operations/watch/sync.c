@@ -165,11 +165,10 @@ int sync_pack(const struct trigger *t, const struct strv *changed, int out) {
     p->t = t;
     p->out = out;
     /* A copy of a file over itself is a change again, and the removal of a folder would take what is there by now. */
-    struct strv apart = {0};
+    auto_strv struct strv apart = {0};
     for (size_t i = 0; i < changed->n; i++)
         if (!trigger_is_mounted(t, changed->v[i])) ensure(strv_add(&apart, changed->v[i]) == 0);
     int r = pack(p, &apart) < 0 ? cli_fail(EXIT_FAILED, "%s", p->err.text) : 0;
-    strv_fini(&apart);
     strv_fini(&p->folders);
     mem_free(p);
     return r;
