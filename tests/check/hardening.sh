@@ -24,6 +24,8 @@ check() { # FILE KIND(dynamic|static)
     esac
 }
 check "$1/cli/orlop" dynamic
+check "$1/cli/orlop-daemon" dynamic
+check "$1/cli/orlop-sim" dynamic
 check "$1/runtime/image/archive/orlop-import" dynamic
 check "$1/runtime/fetch/orlop-fetch" dynamic
 check "$1/cli/gateway/orlop-http" dynamic

@@ -4,7 +4,7 @@ set -u
 bad=0
 # forbid FOLDER PATTERN: no file of FOLDER includes a header whose path matches PATTERN
 forbid() {
-    if grep -rnE --include='*.[ch]' "^#include \"($2)" "$1" | grep -v '^cli/main.c:'; then
+    if grep -rnE --include='*.[ch]' "^#include \"($2)" "$1" | grep -v '^cli/libexec/'; then
         echo "  ^ $1 must not include $2"
         bad=1
     fi
