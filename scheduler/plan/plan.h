@@ -51,7 +51,7 @@ struct plan {
     struct loads loads;
     struct gate_memo gates;
     struct preempting preempting;
-    struct index above;  /* by tenant: 1 + quota_is_exceeded() */
+    struct index above;  /* by tenant: 1 + is_over_quota() */
     struct index moving; /* moves in progress, by tenant; empty: not counted yet */
     struct index networks, picked, given, aux; /* address.h */
     int error;                                 /* -ENOMEM */

@@ -11,20 +11,20 @@
 #include "net_growth.h"
 #include "net_standalone.h"
 #include "place_policy.h"
+#include "policy.h"
 #include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "quota_nodes.h"
 #include "rules_update.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
-#include "scheduler/features/tenants/state/quota_net.h"
-#include "scheduler/features/tenants/state/quota_nodes.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "secret_store.h"
+#include "shares.h"
 
 enum {
     ANSWER_MAX = 64 << 10,
@@ -46,7 +46,7 @@ static int check_tenant(const struct state *s, const Orlop__Entry *e, struct err
                  e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE;
     const char *tenant =
         makes && s->rules >= RULES_GONE_MAKES_NOTHING ? apply_tenant_of(e, buf) : "";
-    if (!*tenant || tenants_find(s, tenant)) return 0;
+    if (!*tenant || state_tenant(s, tenant)) return 0;
     return err_say(why, -ENOENT, "there is no tenant %.64s", tenant);
 }
 
@@ -105,7 +105,7 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
 static int admit_network(const struct state *s, const Orlop__NetworkCreateRequest *r,
                          struct err *why) {
     int e = net_may_create(s, r, why);
-    return e ? e : quota_net_check_one(s, r->tenant, why);
+    return e ? e : state_policy.admit_request(s, ORLOP__ENTRY__WHAT_NETWORK_CREATE, r, why);
 }
 
 static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
@@ -266,10 +266,15 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     if (c && id->number < c->number)
         return err_say(why, -ESTALE, "request %lu is older than the client's last one",
                        (unsigned long) id->number);
+    /* Not remembered for the client, so that its retry is admitted again. */
+    if (e->admitted_idx && e->admitted_idx != s->applied_idx)
+        return err_say(why, -EAGAIN, "the request was admitted for another log index");
     struct buf answer;
     buf_init(&answer, ANSWER_MAX);
     int r = check_tenant(s, e, why);
+    s->admitted = e->admitted_idx != 0;
     if (!r) r = write_of(s, e, &answer, why);
+    s->admitted = false;
     if (r == -ENOMEM) goto out;
     if (r == 0 && !answer.len) r = default_answer(s, &answer);
     if (r == 0) r = buf_error(&answer);

@@ -11,23 +11,21 @@
 #include "locality.h"
 #include "net.h"
 #include "net_standalone.h"
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "quota_bytes.h"
+#include "quota_nodes.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/quota_bytes.h"
-#include "scheduler/features/tenants/state/quota_disk.h"
-#include "scheduler/features/tenants/state/quota_nodes.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "secret_store.h"
 #include "slots.h"
 #include "update.h"
 #include "volname.h"
 
-enum { KEPT_TEXT_MAX = 4096, TENANT_FILES_BYTES = 4 << 10 };
+enum { KEPT_TEXT_MAX = 4096 };
 
 /* --- what the new manifest says together with what stays ------------------------------------- */
 
@@ -157,39 +155,6 @@ static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
     return pa && pb && na == nb && memcmp(pa, pb, na) == 0;
 }
 
-/* In a pool that nobody has chosen, nodes make every network, also in the place of their own neighbours. */
-static bool takes_from_nodes(const struct state *s, const char *tenant, const Orlop__Network *def,
-                             uint32_t subnet, uint32_t len) {
-    const struct network *n = state_network_named(s, tenant, def->name);
-    bool is_there = def->external || (n && !n->retired && net_is_compatible(s, n, def));
-    return !s->pools.chosen && !is_there && net_is_reached(s, subnet, len);
-}
-
-/* Who chooses addresses freely may choose those of somebody whom the node, or another's task, wants to
- * reach: a tenant has those of the pool. */
-static int check_tenants_subnets(const struct state *s, const Orlop__App *a, struct err *why) {
-    const struct pools *p = &s->pools;
-    char pool[POOLS_CIDR_MAX];
-    uint32_t subnet, len;
-    for (size_t i = 0; *a->tenant && i < a->n_networks; i++) {
-        if (str_to_cidr4(a->networks[i]->subnet, &subnet, &len) < 0) continue;
-        if (!value_subnets_overlap(subnet, len, p->networks, p->networks_len))
-            return err_say(
-                why, -EINVAL,
-                "tenant %s must not have a subnet outside of %s: it would give access to the node",
-                a->tenant, pools_cidr(p->networks, p->networks_len, pool));
-        if (len < NET_SUBNET_PREFIX)
-            return err_say(why, -EINVAL,
-                           "tenant %s must not have a subnet larger than /%d: all tenants share %s",
-                           a->tenant, NET_SUBNET_PREFIX,
-                           pools_cidr(p->networks, p->networks_len, pool));
-        if (takes_from_nodes(s, a->tenant, a->networks[i], subnet, len))
-            return err_say(why, -EADDRINUSE, "subnet %s is taken: choose another one, or none",
-                           a->networks[i]->subnet);
-    }
-    return 0;
-}
-
 /* --- apply ----------------------------------------------------------------------------------- */
 
 static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyRequest *r,
@@ -214,7 +179,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
 
 static int check_whose(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
     if (!r->app) return err_say(why, -EINVAL, "the request has no app");
-    if (!*r->tenant || tenants_find(s, r->tenant)) return 0;
+    if (!*r->tenant || state_tenant(s, r->tenant)) return 0;
     return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
 }
 
@@ -222,7 +187,7 @@ static int check_whose(const struct state *s, const Orlop__AppApplyRequest *r, s
 static int check_merged(const struct state *s, const Orlop__App *app, bool asked, struct err *why) {
     int e = asked ? check_app(app, why) : check_app_kept(app, why);
     if (e < 0) return e;
-    return asked ? check_tenants_subnets(s, app, why) : apply__check_work(s, app, why);
+    return asked ? state_policy.admit_app(s, app, why) : apply__check_work(s, app, why);
 }
 
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
@@ -236,9 +201,8 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = check_merged(s, &merged, asked, why);
     if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);
     arena_fini(&arena);
-    if (!e) e = tenants_name_volumes(s, p);
-    if (!e) e = quota_disk_limit(s, p);
-    if (!e) e = quota_check(s, a, p->app, why);
+    if (!e) e = state_policy.complete_spec(s, p);
+    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = routes_take(s, a, p, asked, why);
     if (!e) e = spec_seal(p);
@@ -254,12 +218,6 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
 
 static bool is_same(const struct app *a, const struct spec *p) {
     return a && !a->removing && same_message(&a->spec->app->base, &p->app->base);
-}
-
-static int check_files(const Orlop__AppApplyRequest *r, struct err *why) {
-    if (!*r->app->tenant || strlen(r->files) <= TENANT_FILES_BYTES) return 0;
-    return err_say(why, -EINVAL, "the paths of a tenant's Compose files may total at most %d KiB",
-                   TENANT_FILES_BYTES >> 10);
 }
 
 static bool waits_for_routes(const struct spec *p) {
@@ -282,7 +240,7 @@ static int keep_unchanged(const struct state *s, const struct quota_nodes *q,
 
 int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
     int e = check_whose(s, r, why);
-    if (!e) e = check_files(r, why);
+    if (!e) e = state_policy.admit_request(s, ORLOP__ENTRY__WHAT_APP_APPLY, r, why);
     if (!e) e = check_app(r->app, why);
     if (!e) e = routes_admit(s, r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)
@@ -290,7 +248,7 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
             e = err_say(why, -EINVAL, "service %s is a one-off", r->app->services[i]->name);
     if (e < 0) return e;
     char key[TENANT_FULL_MAX];
-    const struct app *a = state_app(s, tenants_app_key(s, r->app, key));
+    const struct app *a = state_app(s, state_app_key(s, r->app, key));
     struct spec *p;
     e = swaps_check_none(s, key, why);
     if (!e) e = make_spec(s, a, r, true, &p, why);
@@ -346,7 +304,7 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
 int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                      struct err *why) {
     char key[TENANT_FULL_MAX];
-    int e = r->app ? swaps_check_none(s, tenants_app_key(s, r->app, key), why) : 0;
+    int e = r->app ? swaps_check_none(s, state_app_key(s, r->app, key), why) : 0;
     return e < 0 ? e : apply__take_app(s, r, answer, why);
 }
 
@@ -355,7 +313,7 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
     int e = check_whose(s, r, why);
     if (e < 0) return e;
     char key[TENANT_FULL_MAX];
-    struct app *a = state_app(s, tenants_app_key(s, r->app, key));
+    struct app *a = state_app(s, state_app_key(s, r->app, key));
     struct spec *p = NULL;
     struct credentials logins;
     e = credentials_merge(a ? &a->logins : NULL, r->logins, r->n_logins, &logins, why);
@@ -416,7 +374,7 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
     if (!e && apply__check_work(s, a->spec->app, NULL) == 0) e = apply__check_work(s, p->app, why);
-    if (!e) e = quota_check(s, a, p->app, why);
+    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);

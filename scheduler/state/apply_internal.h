@@ -5,8 +5,8 @@
 #define ORLOP_SCHEDULER_STATE_APPLY_INTERNAL_H
 
 #include "proto/base/buf.h"
+#include "quota_nodes.h"
 #include "rules.h"
-#include "scheduler/features/tenants/state/quota_nodes.h"
 #include "state.h"
 #include "tables.h"
 

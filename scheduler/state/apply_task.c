@@ -6,17 +6,15 @@
 #include "apply_internal.h"
 #include "locality.h"
 #include "net.h"
+#include "policy.h"
 #include "prefetch.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
+#include "quota_nodes.h"
 #include "rules_place.h"
 #include "rules_update.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/quota_net.h"
-#include "scheduler/features/tenants/state/quota_nodes.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "slots.h"
 #include "update.h"
 
@@ -271,7 +269,7 @@ int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct er
     if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
     if (t->node || !rule_final(t) || rule_started(t) || rule_is_gap(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not waiting for its first start", e->task);
-    int r = quota_check_place(t, n, why);
+    int r = state_policy.check_place(t, n, why);
     if (!r) r = quota_nodes_check_place(t, n, why);
     if (r < 0) return r;
     state__place(t, n, false);
@@ -444,11 +442,7 @@ static int may_go_back(const struct state *s, struct service *svc, struct update
     struct err why = {0};
     if (!update_can_roll_back(s, svc, NULL)) return 0;
     if (!tenant_len(svc->app->name) || s->rules < RULES_BACK_IN_QUOTA) return 1;
-    const struct spec *good = svc->update.good;
-    int r = tenants_check_isolation(s, good->app->tenant, spec_find(good, svc->name)->def,
-                                    rule_wanted(svc)->def, &why);
-    if (!r) r = quota_check_back(svc, &why);
-    if (!r) r = quota_net_check_back(svc, &why);
+    int r = state_policy.check_rollback(svc, &why);
     if (!r) r = quota_nodes_check_back(svc, &why);
     if (r == 0 || r == -ENOMEM) return r ? r : 1;
     size_t len = strnlen(c->reason, sizeof c->reason / 2);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
@@ -17,9 +18,6 @@ enum {
     LABELS_BYTES = 64 << 10, /* packed, with the name: they fit the budget however short each is */
     TENANT_LABELS_BYTES = 4 << 10,
     TENANT_CONTENTS_MAX = STATE_CONTENTS_MAX / 10, /* the store is one */
-    TENANT_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 8,
-    TENANTS_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 4 * 3, /* of all: administrators have room */
-    TENANTS_CONTENTS_MAX = STATE_CONTENTS_MAX / 4 * 3,
 };
 
 static const char *word(bool config) {
@@ -95,36 +93,13 @@ int secret_store_restore(struct state *s, const Orlop__StoredContent *m, struct 
     return 0;
 }
 
-/* What is stored already stays, however much it is. */
-static int check_share(const struct state *s, const char *tenant, size_t more, struct err *why) {
-    size_t own = more, all = more, n = 0;
-    void *value;
-    if (!*tenant || s->rules < RULES_SHARES) return 0;
-    for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) {
-        const Orlop__StoredContent *m = ((const struct stored_content *) value)->m;
-        if (!*m->tenant) continue;
-        if (str_eq(m->tenant, tenant)) own += m->data.len;
-        all += m->data.len;
-        n++;
-    }
-    if (own > TENANT_CONTENTS_BYTES)
-        return err_say(why, -EDQUOT,
-                       "the secrets and configs of a tenant have at most %d KiB: these would have "
-                       "%zu, and %zu are in use",
-                       TENANT_CONTENTS_BYTES >> 10, own >> 10, (own - more) >> 10);
-    if (n >= TENANTS_CONTENTS_MAX || all > TENANTS_CONTENTS_BYTES)
-        return err_say(why, -ENOSPC,
-                       "the store has no more room for secrets and configs of tenants");
-    return 0;
-}
-
 static int may_create(const struct state *s, const Orlop__ContentCreateRequest *r,
                       Orlop__StoredContent *ret, struct err *why) {
     if (!r->content) return err_say(why, -EINVAL, "the request has no content");
     *ret = *r->content;
     ret->created_unix_ms = s->now_ms;
     ret->tenant = r->tenant;
-    return check_share(s, r->tenant, ret->data.len, why);
+    return s->admitted ? 0 : state_policy.check_secret(s, r->tenant, ret->data.len, why);
 }
 
 int secret_store_admit(const struct state *s, const Orlop__ContentCreateRequest *r,

@@ -9,6 +9,7 @@
 #include "members.h"
 #include "net.h"
 #include "place_policy.h"
+#include "policy.h"
 #include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -60,7 +61,7 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     int r = make_spec(m->spec, m->revision, &p, err);
     if (r < 0) return r;
     char key[TENANT_FULL_MAX];
-    if (state_app(s, tenants_app_key(s, p->app, key))) {
+    if (state_app(s, state_app_key(s, p->app, key))) {
         spec_unref(p);
         return BAD(err, "duplicate app");
     }
