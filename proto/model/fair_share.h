@@ -11,6 +11,7 @@ enum { FAIR_SHARE_APP_MAX = 2 * TENANT_NAME_MAX + 1 };
 
 struct fair_share { /* an occupied slot */
     struct list node;
+    struct tenant_id owner;
     char app[FAIR_SHARE_APP_MAX]; /* "<tenant>@<app>" */
 };
 
@@ -39,6 +40,7 @@ static inline bool fair_share_is_free(const struct list *taken, const char *app,
 
 static inline void fair_share_take(struct list *taken, struct fair_share *s, const char *app) {
     snprintf(s->app, sizeof s->app, "%s", app);
+    s->owner = tenant_of(app);
     list_add_tail(taken, &s->node);
 }
 
