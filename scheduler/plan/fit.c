@@ -7,7 +7,7 @@
 
 #include "fit_query.h"
 #include "proto/base/mem.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/swap_locks.h"
 
 enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
 

@@ -7,12 +7,12 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 
@@ -187,7 +187,8 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_word(swap));
         return GATE_WAITS;
     }
-    enum gate worst = svc->oneoff && jobs_waits(svc, why) ? GATE_WAITS : GATE_OPEN;
+    enum gate worst =
+        svc->oneoff && STATE_FEATURES_CALL(oneoff_waits, svc, why) ? GATE_WAITS : GATE_OPEN;
     enum standing standing = STANDING_UNKNOWN;
     bool is_restart = false; /* once it has been found to be one */
     for (size_t i = 0; i < def->def->n_depends_on; i++) {

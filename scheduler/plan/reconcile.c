@@ -16,11 +16,11 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rollout.h"
-#include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
 static bool on_down_node(const struct task *t) {

@@ -18,13 +18,9 @@
 #include "proto/model/state_version.h"
 #include "quota_nodes.h"
 #include "rules_update.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/ingress/state/routes.h"
-#include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/features/webhooks/state/webhooks.h"
 #include "secret_store.h"
 #include "shares.h"
+#include "state_feature.h"
 
 enum {
     ANSWER_MAX = 64 << 10,
@@ -32,11 +28,30 @@ enum {
     ANSWERS_BYTES = 16 << 20, /* of the larger ones, tenants have their shares of this */
 };
 
+static int apply_in_feature(struct state *s, const Orlop__Entry *e, struct buf *answer,
+                            struct err *why) {
+    for (const struct state_feature *const *f = state_features; *f; f++) {
+        int r = (*f)->apply ? (*f)->apply(s, e, answer, why) : ENTRY_NOT_HANDLED;
+        if (r != ENTRY_NOT_HANDLED) return r;
+    }
+    return err_say(why, -ENOTSUP, "the log entry is from a newer release");
+}
+
 /* --- clients' writes: once per (client, number) ---------------------------------------------- */
+
+/* The message of a client write begins with a RequestId. *RET_ID is NULL if the client sent none. */
+static bool is_client_write(const Orlop__Entry *e, const Orlop__RequestId **ret_id) {
+    if (e->what_case == ORLOP__ENTRY__WHAT__NOT_SET) return false;
+    const ProtobufCMessage *m = (const void *) e->app_apply; /* any member of the oneof */
+    const ProtobufCFieldDescriptor *first = m->descriptor->fields;
+    if (!first || first->descriptor != &orlop__request_id__descriptor) return false;
+    *ret_id = *(Orlop__RequestId *const *) (const void *) ((const char *) m + first->offset);
+    return true;
+}
 
 static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
     int e = apply__app_remove(s, r, why);
-    return e < 0 ? e : apply__swap_without_app(s, r->app, r->volumes);
+    return e < 0 ? e : STATE_FEATURES_CALL(app_removing, s, r->app, r->volumes);
 }
 
 /* It may have been removed while E was on its way: the next one of its name would find what E makes. */
@@ -54,10 +69,6 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)
         return apply__app_apply(s, e->app_apply, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) return remove_app(s, e->app_remove, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE)
-        return apply__snap_remove(s, e->snap_remove, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
-        return apply__swap_begin(s, e->swap_begin, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) return apply__app_scale(s, e->app_scale, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_LABEL)
         return apply__node_label(s, e->node_label, why);
@@ -72,15 +83,9 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
         return apply__content_create(s, e->content_create, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE)
         return apply__content_remove(s, e->content_remove, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_ADD)
-        return apply__webhook_add(s, e->webhook_add, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE)
-        return apply__webhook_remove(s, e->webhook_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE)
         return apply__app_life(s, e->app_life, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return apply__app_run(s, e->app_run, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_JOB_RUN)
-        return apply__job_run(s, e->job_run, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE)
         return apply__network_create(s, e->network_create, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_REMOVE)
@@ -91,15 +96,10 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
         return apply__token_remove(s, e->token_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE)
         return apply__principal_remove(s, e->principal_remove, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_SET) {
-        routes_touch(s, NULL); /* it may get or lose hosts */
-        return apply__tenant_set(s, e->tenant_set, why);
-    }
-    if (e->what_case == ORLOP__ENTRY__WHAT_ROUTE_SET) return apply__route_set(s, e->route_set, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_POOLS_SET) return apply__pools_set(s, e->pools_set, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
-        return apply__tenant_remove(s, e->tenant_remove, why);
-    return apply__app_restart(s, e->app_restart, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART)
+        return apply__app_restart(s, e->app_restart, why);
+    return apply_in_feature(s, e, answer, why);
 }
 
 static int admit_network(const struct state *s, const Orlop__NetworkCreateRequest *r,
@@ -120,23 +120,17 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return apply_admits_app(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_SCALE) return apply_admits_scale(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_JOB_RUN) return apply__admits_job_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return apply__may_remove_snap(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__may_swap(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return secret_store_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return secret_store_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_WEBHOOK_ADD) return webhooks_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return ingress_admits(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
         return place_policy_is_known(s, "`orlop node placement`", why);
-    return 0; /* administrators': few */
+    return STATE_FEATURES_CALL(admit, s, what, r, why);
 }
 
 static int default_answer(const struct state *s, struct buf *answer) {
@@ -151,22 +145,20 @@ static int default_answer(const struct state *s, struct buf *answer) {
 }
 
 const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]) {
-    const char *app = "";
+    const char *app = "", *tenant = NULL;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY) return e->app_apply->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return e->content_create->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return e->content_remove->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return e->network_create->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return e->network_remove->tenant;
-    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return e->snap_remove->tenant;
-    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN && e->swap_begin->swap)
-        app = e->swap_begin->swap->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) app = e->app_remove->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) app = e->app_scale->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART) app = e->app_restart->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE) app = e->app_life->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) app = e->app_run->service;
-    if (e->what_case == ORLOP__ENTRY__WHAT_JOB_RUN) app = e->job_run->app;
-    snprintf(buf, TENANT_NAME_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    STATE_FEATURES_NOTIFY(entry_owner, e, &tenant, &app);
+    if (tenant) return tenant;
+    snprintf(buf, TENANT_NAME_MAX, "%.*s", TENANT_NAME_MAX - 1, tenant_of(app).name);
     return buf;
 }
 
@@ -328,85 +320,22 @@ static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
 }
 
 static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally, struct err *why) {
-    switch (e->what_case) {
+    const Orlop__RequestId *id;
+    switch ((int) e->what_case) {
     case ORLOP__ENTRY__WHAT_LEADER_START:
         return leader_start(s, e->leader_start);
     case ORLOP__ENTRY__WHAT_INCARNATION:
         return incarnation(s, e->incarnation, why);
     case ORLOP__ENTRY__WHAT_RULES:
         return rules(s, e->rules, why);
-    case ORLOP__ENTRY__WHAT_APP_APPLY:
-        return client_write(s, e, e->app_apply->request, why);
-    case ORLOP__ENTRY__WHAT_APP_REMOVE:
-        return client_write(s, e, e->app_remove->request, why);
-    case ORLOP__ENTRY__WHAT_APP_SCALE:
-        return client_write(s, e, e->app_scale->request, why);
-    case ORLOP__ENTRY__WHAT_APP_RESTART:
-        return client_write(s, e, e->app_restart->request, why);
-    case ORLOP__ENTRY__WHAT_APP_LIFE:
-        return client_write(s, e, e->app_life->request, why);
-    case ORLOP__ENTRY__WHAT_APP_RUN:
-        return client_write(s, e, e->app_run->request, why);
     case ORLOP__ENTRY__WHAT_RUN_REMOVE:
         return apply__run_remove(s, e->run_remove, why);
-    case ORLOP__ENTRY__WHAT_JOB_RUN:
-        return client_write(s, e, e->job_run->request, why);
-    case ORLOP__ENTRY__WHAT_SNAP_ADD:
-        return apply__snap_add(s, e->snap_add, why);
-    case ORLOP__ENTRY__WHAT_SNAP_COPY:
-        return apply__snap_copy(s, e->snap_copy, why);
-    case ORLOP__ENTRY__WHAT_SNAP_REMOVE:
-        return client_write(s, e, e->snap_remove->request, why);
-    case ORLOP__ENTRY__WHAT_SWAP_BEGIN:
-        return client_write(s, e, e->swap_begin->request, why);
-    case ORLOP__ENTRY__WHAT_SWAP_STEP:
-        return apply__swap_step(s, e->swap_step, why);
-    case ORLOP__ENTRY__WHAT_JOB_DUE:
-        return apply__job_due(s, e->job_due, why);
-    case ORLOP__ENTRY__WHAT_JOB_STOP:
-        return apply__job_stop(s, e->job_stop, why);
     case ORLOP__ENTRY__WHAT_AUTOSCALE:
         return apply__autoscale(s, e->autoscale, why);
-    case ORLOP__ENTRY__WHAT_NODE_LABEL:
-        return client_write(s, e, e->node_label->request, why);
-    case ORLOP__ENTRY__WHAT_NODE_MODE:
-        return client_write(s, e, e->node_mode->request, why);
-    case ORLOP__ENTRY__WHAT_NODE_PLACEMENT:
-        return client_write(s, e, e->node_placement->request, why);
-    case ORLOP__ENTRY__WHAT_NODE_REMOVE:
-        return client_write(s, e, e->node_remove->request, why);
-    case ORLOP__ENTRY__WHAT_NODE_REBALANCE:
-        return client_write(s, e, e->node_rebalance->request, why);
-    case ORLOP__ENTRY__WHAT_CONTENT_CREATE:
-        return client_write(s, e, e->content_create->request, why);
-    case ORLOP__ENTRY__WHAT_CONTENT_REMOVE:
-        return client_write(s, e, e->content_remove->request, why);
-    case ORLOP__ENTRY__WHAT_WEBHOOK_ADD:
-        return client_write(s, e, e->webhook_add->request, why);
-    case ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE:
-        return client_write(s, e, e->webhook_remove->request, why);
-    case ORLOP__ENTRY__WHAT_NETWORK_CREATE:
-        return client_write(s, e, e->network_create->request, why);
-    case ORLOP__ENTRY__WHAT_NETWORK_REMOVE:
-        return client_write(s, e, e->network_remove->request, why);
     case ORLOP__ENTRY__WHAT_NETWORK_GROW:
         return apply__network_grow(s, e->network_grow, why);
     case ORLOP__ENTRY__WHAT_MEMBER:
         return apply__member(s, e->member, why);
-    case ORLOP__ENTRY__WHAT_TOKEN_CREATE:
-        return client_write(s, e, e->token_create->request, why);
-    case ORLOP__ENTRY__WHAT_TOKEN_REMOVE:
-        return client_write(s, e, e->token_remove->request, why);
-    case ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE:
-        return client_write(s, e, e->principal_remove->request, why);
-    case ORLOP__ENTRY__WHAT_TENANT_SET:
-        return client_write(s, e, e->tenant_set->request, why);
-    case ORLOP__ENTRY__WHAT_TENANT_REMOVE:
-        return client_write(s, e, e->tenant_remove->request, why);
-    case ORLOP__ENTRY__WHAT_ROUTE_SET:
-        return client_write(s, e, e->route_set->request, why);
-    case ORLOP__ENTRY__WHAT_CERTIFICATE:
-        return apply__certificate(s, e->certificate, why);
     case ORLOP__ENTRY__WHAT_CA:
         return apply__ca(s, e->ca, why);
     case ORLOP__ENTRY__WHAT_PRINCIPAL:
@@ -415,8 +344,6 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         struct pools p = pools_take(e->pools);
         return apply__pools(s, &p, why);
     }
-    case ORLOP__ENTRY__WHAT_POOLS_SET:
-        return client_write(s, e, e->pools_set->request, why);
     case ORLOP__ENTRY__WHAT_RESTORE:
         return apply__restore(s, e->restore, why);
     case ORLOP__ENTRY__WHAT_NODE_REGISTER:
@@ -429,8 +356,6 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         return apply__node_up(s, e->node_up, why);
     case ORLOP__ENTRY__WHAT_VOLUME:
         return apply__volume(s, e->volume);
-    case ORLOP__ENTRY__WHAT_IMAGE_NAME:
-        return images_take(s, e->image_name, why);
     case ORLOP__ENTRY__WHAT_TASK_CREATE:
         return apply__task_create(s, e->task_create, why);
     case ORLOP__ENTRY__WHAT_TASK_ASSIGN:
@@ -458,11 +383,10 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         return apply__update_step(s, e->update_step, why);
     case ORLOP__ENTRY__WHAT_CLOCK_SET:
         return apply__clock_set(s, e->clock_set, why);
-    case ORLOP__ENTRY__WHAT__NOT_SET:
-    case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
-        break;
+    default:
+        return is_client_write(e, &id) ? client_write(s, e, id, why)
+                                       : apply_in_feature(s, e, NULL, why);
     }
-    return err_say(why, -ENOTSUP, "the log entry is from a newer release");
 }
 
 static bool replaces(const Orlop__Entry *e) {

@@ -18,10 +18,10 @@
 #include "proto/validate/check.h"
 #include "quota_bytes.h"
 #include "quota_nodes.h"
-#include "scheduler/features/ingress/state/routes.h"
-#include "scheduler/features/snapshots/state/swaps.h"
 #include "secret_store.h"
 #include "slots.h"
+#include "state_feature.h"
+#include "swap_locks.h"
 #include "update.h"
 #include "volname.h"
 
@@ -204,7 +204,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = state_policy.complete_spec(s, p);
     if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
-    if (!e) e = routes_take(s, a, p, asked, why);
+    if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, p, asked, why);
     if (!e) e = spec_seal(p);
     if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
@@ -242,7 +242,7 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     int e = check_whose(s, r, why);
     if (!e) e = state_policy.admit_request(s, ORLOP__ENTRY__WHAT_APP_APPLY, r, why);
     if (!e) e = check_app(r->app, why);
-    if (!e) e = routes_admit(s, r->app, why);
+    if (!e) e = STATE_FEATURES_CALL(admit_app, s, r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)
         if (r->app->services[i]->oneoff)
             e = err_say(why, -EINVAL, "service %s is a one-off", r->app->services[i]->name);

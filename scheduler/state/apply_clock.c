@@ -4,9 +4,7 @@
 
 #include "clock_set.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "state_feature.h"
 #include "tables.h"
 
 static void clamp(const struct state *s, int64_t *ms) {
@@ -30,18 +28,6 @@ static void clamp_task(const struct state *s, struct task *t) {
     clamp(s, &t->ended_ms);
 }
 
-static int clamp_swaps(struct state *s) {
-    const Orlop__Swap *w;
-    int r = 0;
-    for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) {
-        if (w->since_unix_ms <= s->now_ms) continue;
-        Orlop__Swap changed = *w;
-        changed.since_unix_ms = s->now_ms;
-        r = snaps__set_swap(s, &changed);
-    }
-    return r;
-}
-
 static int clamp_state(struct state *s) {
     void *value;
     clamp(s, &s->node_up_ms);
@@ -51,9 +37,7 @@ static int clamp_state(struct state *s) {
         clamp(s, &((struct node *) value)->down_ms);
     list_each (it, &s->resting) clamp(s, &list_entry(it, struct holding, rest)->released_ms);
     list_each (it, &s->clients_by_age) clamp(s, &list_entry(it, struct client, age)->time_ms);
-    tenants_clamp_times(s);
-    ingress_clamp_times(s);
-    return clamp_swaps(s);
+    return STATE_FEATURES_CALL(clamp_times, s);
 }
 
 int apply__clock_set(struct state *s, const Orlop__EntryClockSet *e, struct err *why) {

@@ -35,38 +35,7 @@ int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r
 int apply__run_remove(struct state *s, const Orlop__EntryRunRemove *e, struct err *why);
 /* Stops and deletes the one-off SVC; immediately if it has no tasks left. */
 int apply__drop_oneoff(struct state *s, struct service *svc);
-/* apply_job.c */
-int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,
-                   struct err *why);
-int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, struct err *why);
-int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why);
-int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *why);
-/* Suspends or resumes SVC's schedule, if it has one. */
-void apply__job_hold(struct state *s, struct service *svc, bool stopped);
-/* Call after A's spec has replaced OLD, before its services are updated. Likewise apply__take_scales(). */
 must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
-/* Restarts all schedules after a restore: runs due since the backup have probably happened. */
-void apply__reset_schedules(struct state *s);
-/* apply_snap.c */
-int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why);
-int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err *why);
-int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest *r,
-                           struct err *why);
-int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why);
-int apply__check_manifest(const Orlop__App *manifest, const char *app, struct err *why);
-void apply__emit_app(struct state *s, enum change_kind kind, const char *app,
-                     const char *text); /* APP may no longer exist */
-/* Record that N has lost, or regained, the disk with its snapshot store. */
-must_use int apply__snaps_lose_disk(struct state *s, const struct node *n);
-must_use int apply__snaps_find_disk(struct state *s, const struct node *n);
-/* apply_swap.c */
-int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
-int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
-int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err *why);
-/* Updates the swap of APP, which is being removed. VOLUMES: including its volumes. */
-must_use int apply__swap_without_app(struct state *s, const char *app, bool volumes);
-/* Drops all swaps after a restore, as nodes no longer have their files. */
-void apply__swaps_forget(struct state *s);
 /* apply__app_apply() and apply__app_remove() for use by a swap, which would otherwise block them. */
 int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                     struct err *why);

@@ -7,13 +7,14 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "job_state.h"
 #include "leftovers.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/swaps.h"
+#include "state_feature.h"
+#include "swap_locks.h"
 
 enum { ANSWER_LIST_MAX = 48 << 10, SIGNAL_MAX = 64 };
 
@@ -256,7 +257,8 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
                 (void) start(&l);
             n += l.touched;
         }
-        if (l.svc->job.stopped && includes(r, l.svc->name)) apply__job_hold(s, l.svc, false);
+        if (l.svc->job.stopped && includes(r, l.svc->name))
+            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, false);
         if (n) changed(s, l.svc);
         all += n;
     }
@@ -511,7 +513,7 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
         if ((starts(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
             (!r->n_names || map_get(&chosen, l.svc->name)))
-            apply__job_hold(s, l.svc, !starts(r));
+            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, !starts(r));
         e = one_service(&l, &out);
     }
     if (!e && !a->removing) e = oneoffs(s, a, r, &chosen, &out);
@@ -575,7 +577,8 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
             if (e < 0) return e;
             any |= l.touched;
         }
-        if (!l.svc->job.last_s && includes(r, l.svc->name)) apply__job_hold(s, l.svc, true);
+        if (!l.svc->job.last_s && includes(r, l.svc->name))
+            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, true);
         if (any) changed(s, l.svc);
     }
     return 0;

@@ -12,7 +12,8 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "state_feature.h"
+#include "swap_locks.h"
 #include "volname.h"
 
 static int by_id(const void *a, const void *b) {
@@ -54,13 +55,13 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
                        state_nodes_max(s));
     if (n && fresh) locality_lose_disk(s, n);
-    int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
+    int r = !n ? state__add_node(s, e->node, &n) : fresh ? STATE_FEATURES_CALL(disk_lost, s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
     if (!r) r = state__take_inventory(n, e->inventory);
     if (r < 0) return r;
     memcpy(n->store, e->store.data, 16);
-    if (fresh && apply__snaps_find_disk(s, n) < 0) return -ENOMEM;
+    if (fresh && STATE_FEATURES_CALL(disk_found, s, n) < 0) return -ENOMEM;
     n->boot = e->boot;
     if (fresh) n->up = false;
     if (fresh) n->returning_idx = 0;

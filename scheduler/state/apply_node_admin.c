@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "state_feature.h"
 
 /* What runs stays where it is: constraints are for what is placed from now on. */
 int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct err *why) {
@@ -108,7 +109,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
         e = apply__principal_remove(s, &p, why);
     }
     if (!e) e = empty(s, n);
-    if (!e) e = apply__snaps_lose_disk(s, n);
+    if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
     if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
     locality_forget_node(s, n->name);

@@ -13,7 +13,7 @@
 #include "proto/model/state_version.h"
 #include "rules.h"
 #include "rules_place.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
+#include "state_feature.h"
 
 enum { PORT_FIRST = 32768, PORT_LAST = 60999 };
 
@@ -155,11 +155,8 @@ static const struct published *taken(const struct ports *x, const Orlop__Port *p
     return p;
 }
 
-/* Who holds it while HAProxy is away, as after a reboot, gets the requests for all routes. */
-static bool is_kept_for_proxies(const struct ports *x, const Orlop__Port *port) {
-    const Orlop__Routing *r = ingress_settings(x->s)->routing;
-    return *x->own->app->tenant && r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&
-           (port->published == r->http_port || port->published == r->https_port);
+static bool is_reserved_port(const struct ports *x, const Orlop__Port *port) {
+    return *x->own->app->tenant && STATE_FEATURES_CALL(reserves_port, x->s, port);
 }
 
 static int say_taken(const struct ports *x, const Orlop__Port *port, const struct published *by,
@@ -193,7 +190,7 @@ static int check_ports(const struct state *s, const struct spec *p, bool of_stra
             const Orlop__Port *port = p->app->services[i]->ports[k];
             const struct published *by = taken(&x, port);
             if (by) r = say_taken(&x, port, by, why);
-            if (!r && is_kept_for_proxies(&x, port))
+            if (!r && is_reserved_port(&x, port))
                 r = err_say(why, -EADDRINUSE,
                             "port %u/tcp is reserved for routes: choose another one",
                             port->published);
@@ -242,7 +239,7 @@ static bool is_same_range(const Orlop__Port *a, const Orlop__Port *b) {
 /* Some are for the cluster itself. */
 static bool is_free(const struct ports *x, const Orlop__Port *port) {
     bool kept = x->s->rules >= RULES_OWN_PORTS && default_is_own_port(port->published);
-    return !kept && !is_kept_for_proxies(x, port) && !taken(x, port);
+    return !kept && !is_reserved_port(x, port) && !taken(x, port);
 }
 
 /* *SEARCHED: the port that was last searched for, or NULL. Of its range nothing before it is free:

@@ -12,8 +12,8 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "restore_running.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "state_codec.h"
+#include "state_feature.h"
 
 /* Does it decode? The state is given up only for one that does. */
 static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {
@@ -41,8 +41,8 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     void *ctx = s->observer_ctx;
     struct identities who = s->identities;
     memcpy(members, s->members, sizeof members);
-    struct map tenants = s->tenants;
-    bool parts = s->rules >= RULES_RESTORE_PARTS && map_len(&who.cas);
+    struct replaced_state replaced = {
+        .tenants = s->tenants, .users_kept = s->rules >= RULES_RESTORE_PARTS && map_len(&who.cas)};
     s->identities = (struct identities){0};
     s->tenants = (struct map){0};
     state_fini(s);
@@ -61,12 +61,11 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
         s->identities = who;
     else if (identities_forget_keys(s) < 0 || identities_vacate(s) < 0)
         return -ENOMEM;
-    if (tenants_after_restore(s, &tenants, parts) < 0) return -ENOMEM;
     s->next_member = next_member;
     s->members_idx = members_idx;
-    apply__swaps_forget(s); /* first: a service that one holds wants no container */
+    /* First, because a service that a swap keeps stopped would adopt no container. */
+    if (STATE_FEATURES_CALL(backup_restored, s, &replaced) < 0) return -ENOMEM;
     if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;
-    apply__reset_schedules(s);
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);
     return 0;

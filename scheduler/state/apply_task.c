@@ -14,8 +14,8 @@
 #include "quota_nodes.h"
 #include "rules_place.h"
 #include "rules_update.h"
-#include "scheduler/features/snapshots/state/swaps.h"
 #include "slots.h"
+#include "swap_locks.h"
 #include "update.h"
 
 /* --- planned entries ------------------------------------------------------------------------- */

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "swap_locks.h"
 #include "volname.h"
 
 enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "job_state.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "rules.h"
-#include "scheduler/features/jobs/state/jobs.h"
 
 enum { ID_MIN = 12 }; /* as people see them; a shorter one may be a word */
 

@@ -6,14 +6,14 @@
 
 #include "locality.h"
 #include "rules.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "state_feature.h"
 #include "volname.h"
 
-enum { ITEM_MAX = 1024, SUMMARY_MAX = 120 };
+enum { SUMMARY_MAX = 120 };
 
 /* KEY is a volume's name, or that of a per-node copy (locality_copy_key). */
 static int add_volume(struct strv *list, const char *key) {
-    char item[ITEM_MAX];
+    char item[ONLY_COPY_ITEM_MAX];
     snprintf(item, sizeof item, "volume %.*s", (int) strcspn(key, "/"), key);
     return strv_add(list, item);
 }
@@ -38,7 +38,7 @@ static int add_global_volumes(const struct node *n, const struct service *svc, s
     if (!def || !spec_is_global(def) || tenant_len(svc->app->name) || rule_allows(n, def, NULL) < 0)
         return 0;
     for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
-        char name[TEMPLATE_VOLUME_MAX], item[ITEM_MAX];
+        char name[TEMPLATE_VOLUME_MAX], item[ONLY_COPY_ITEM_MAX];
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->def->mounts[i]);
         if (!v || locality_is_remote(v)) continue;
         snprintf(item, sizeof item, "volume %s", volname_of(v, def->def, n->number, name));
@@ -52,7 +52,7 @@ static int add_anonymous_volumes(const struct node *n, struct strv *list) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         const char *app = t->service->app->name;
-        char name[STATE_NAME_MAX], item[ITEM_MAX];
+        char name[STATE_NAME_MAX], item[ONLY_COPY_ITEM_MAX];
         if (!t->status.anonymous || t->lost || t->forget || t->service->app->removing) continue;
         if (t->newer && t->newer->more->orders.swap) continue; /* moved, or rolled back */
         snprintf(item, sizeof item, "anonymous volumes of %.*s%s", (int) tenant_len(app), app,
@@ -62,40 +62,12 @@ static int add_anonymous_volumes(const struct node *n, struct strv *list) {
     return 0;
 }
 
-/* A holder that is down still counts: removing that node is checked in turn. */
-static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
-    bool here = false;
-    for (size_t i = 0; i < p->n_nodes; i++) {
-        if (str_eq(p->nodes[i], n->name))
-            here = true;
-        else if (state_node(n->state, p->nodes[i]))
-            return false;
-    }
-    return here;
-}
-
-static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv *list) {
-    char name[TENANT_FULL_MAX], item[ITEM_MAX];
-    bool any = false, volumes = false;
-    if (m->n_copies) return 0; /* an external store has it */
-    for (size_t i = 0; i < m->n_parts; i++) {
-        if (!is_only_on(n, m->parts[i])) continue;
-        any = true;
-        volumes |= snaps_is_volume_data(m->parts[i]->place);
-    }
-    if (!any) return 0;
-    snprintf(item, sizeof item, "snapshot %s (%s)", tenant_beside(m->app, m->name, name),
-             volumes ? "volume data" : "container files");
-    return strv_add(list, item);
-}
-
 int only_copy_list(const struct node *n, struct strv *ret) {
-    const Orlop__Snap *m;
     int r = add_anonymous_volumes(n, ret);
     if (!r) r = add_named_volumes(n, ret);
     list_each (it, &n->state->services_changed)
         if (!r) r = add_global_volumes(n, list_entry(it, struct service, changed), ret);
-    for (size_t i = 0; !r && (m = snaps_next(n->state, &i));) r = add_snapshot(n, m, ret);
+    if (!r) r = STATE_FEATURES_CALL(list_only_on, n, ret);
     strv_sort(ret);
     return r;
 }
@@ -122,19 +94,11 @@ int only_copy_check_node(const struct node *n, struct err *why) {
     return r;
 }
 
-/* Nodes delete snapshots that the state does not name. A volume stays on its disk, but without a
- * record of its node the next container may start on another one, with an empty volume. */
+/* A volume stays on its disk, but without a record of its node the next container may start on
+ * another one, with an empty volume. */
 static int list_missing(const struct state *s, const struct state *backup, struct strv *ret) {
-    char name[TENANT_FULL_MAX], item[ITEM_MAX];
-    const Orlop__Snap *m;
     const char *key;
-    int r = 0;
-    for (size_t i = 0; !r && (m = snaps_next(s, &i));) {
-        const Orlop__Snap *kept = snaps_find(backup, tenant_beside(m->app, m->name, name));
-        if (m->n_copies || (kept && kept->id == m->id)) continue;
-        snprintf(item, sizeof item, "snapshot %s", name);
-        r = strv_add(ret, item);
-    }
+    int r = STATE_FEATURES_CALL(list_not_in, s, backup, ret);
     for (size_t i = 0; !r && map_len(&s->nodes) > 1 && map_next(&s->homes, &i, &key, NULL);)
         if (!locality_is_lost(s, key) && !locality_is_on(backup, key, locality_node(s, key)))
             r = add_volume(ret, key);

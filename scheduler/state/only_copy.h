@@ -9,6 +9,8 @@
 #include "proto/base/str.h"
 #include "state.h"
 
+enum { ONLY_COPY_ITEM_MAX = 1024 };
+
 /* Fills RET, which starts empty, with one line for each item that only N has: "volume shop_data". -ENOMEM. */
 must_use int only_copy_list(const struct node *n, struct strv *ret);
 /* -EBUSY: removing N would lose data. -ENOMEM. */

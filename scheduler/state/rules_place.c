@@ -11,7 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
-#include "scheduler/features/snapshots/state/swaps.h"
+#include "swap_locks.h"
 #include "update.h"
 
 static int fits(uint64_t want, uint64_t reserved, uint64_t capacity) {
@@ -186,6 +186,30 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     if (!most || here < most) return 0;
     return err_say(why, -ENOSPC, "%s allows at most %u replicas on a node; node %s has %u",
                    svc->name, most, n->name, here);
+}
+
+static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
+            p->slot == slot && str_eq(p->service, svc->name))
+            return true;
+    }
+    return false;
+}
+
+/* A move has not succeeded until the replica has started on the requested node. */
+static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back) return false;
+    while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
+    return !t;
+}
+
+/* SLOT must wait for the node on which a swap has put its files, even if that node cannot run it. */
+static bool swaps_needs_node(const struct service *svc, uint32_t slot) {
+    const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
+    return w && (restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)));
 }
 
 /* The node on which a swap has put the files of SLOT. A replica without volume data is not pinned to

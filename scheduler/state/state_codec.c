@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "job_state.h"
 #include "members.h"
 #include "net.h"
 #include "place_policy.h"
@@ -13,13 +14,8 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "scale.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/features/webhooks/state/webhooks.h"
 #include "secret_store.h"
+#include "state_feature.h"
 
 /* A list of N new messages of TYPE in OUT->FIELD. */
 #define NEW_LIST(a, out, field, n, type)                                                           \
@@ -390,15 +386,11 @@ int state_encode_with_journal(const struct state *s, ProtobufCBinaryData journal
     if (!r) r = put_resting(&a, s, &m);
     if (!r) r = put_volumes(&a, s, &m);
     if (!r) r = put_contents(&a, s, &m);
-    if (!r) r = webhooks_put(&a, s, &m);
     if (!r) r = members_list(s, &a, &m.members, &m.n_members);
     m.next_member = s->next_member;
     if (!r) r = identities_put(&a, s, &m);
     if (!r) r = put_homes(&a, s, &m);
-    if (!r) r = tenants_put(&a, s, &m);
-    if (!r) r = ingress_put(&a, s, &m);
-    if (!r) r = images_put(&a, s, &m);
-    if (!r) r = snaps_put(&a, s, &m);
+    if (!r) r = STATE_FEATURES_CALL(save, &a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);
     if (!r && !*ret) r = -ENOMEM;
     if (!r) (void) sanitize_strings(m.base.descriptor, *ret, *ret_len);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "blocks.h"
+#include "job_state.h"
 #include "locality.h"
 #include "members.h"
 #include "net.h"
@@ -17,14 +18,9 @@
 #include "proto/validate/check.h"
 #include "rules.h"
 #include "scale.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/features/webhooks/state/webhooks.h"
 #include "secret_store.h"
 #include "state_codec.h"
+#include "state_feature.h"
 #include "tables.h"
 #include "update.h"
 
@@ -314,28 +310,7 @@ static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *e
 }
 
 static int get_content(struct state *s, const Orlop__StoredContent *m, struct err *err) {
-    int r = secret_store_restore(s, m, err);
-    return r < 0 && r != -ENOMEM ? BAD(err, "a secret or config is damaged") : r;
-}
-
-static int get_webhook(struct state *s, const Orlop__StoredWebhook *m, struct err *err) {
-    int r = webhooks_restore(s, m, err);
-    return r < 0 && r != -ENOMEM ? BAD(err, "a webhook is damaged") : r;
-}
-
-static int get_image(struct state *s, const Orlop__ImageName *m, struct err *err) {
-    int r = images_take(s, m, err);
-    return r < 0 && r != -ENOMEM ? BAD(err, "the name of an image is damaged") : r;
-}
-
-static int get_snaps(struct state *s, const Orlop__SnapState *m, struct err *err) {
-    int r = snaps_restore(s, m, err);
-    return r < 0 && r != -ENOMEM ? BAD(err, "a snapshot of an app is damaged") : r;
-}
-
-static int get_tenant(struct state *s, const Orlop__Tenant *m, struct err *err) {
-    int r = tenants_restore(s, m, err);
-    return r < 0 && r != -ENOMEM ? BAD(err, "a tenant is damaged") : r;
+    return state_load_result(secret_store_restore(s, m, err), "a secret or config", err);
 }
 
 /* Of a release that had one node, and nowhere else to look for a volume. */
@@ -362,7 +337,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     s->pools = pools_take(m->pools);
     if (place_policy_take(&s->placing, m->placing, NULL) < 0)
         return BAD(err, "the placement settings are damaged");
-    EACH(m->tenants, m->n_tenants, get_tenant);
+    r = STATE_FEATURES_CALL(load_before_apps, s, m, err);
     EACH(m->apps, m->n_apps, get_app);
     EACH(m->networks, m->n_networks, get_network);
     EACH(m->services, m->n_services, get_service);
@@ -375,10 +350,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->clients, m->n_clients, get_client);
     EACH(m->facts, m->n_facts, get_fact);
     EACH(m->contents, m->n_contents, get_content);
-    EACH(m->webhooks, m->n_webhooks, get_webhook);
-    EACH(m->images, m->n_images, get_image);
-    if (!r && m->snaps) r = get_snaps(s, m->snaps, err);
-    if (!r) r = ingress_restore(s, m, err);
+    if (!r) r = STATE_FEATURES_CALL(load, s, m, err);
     if (!r) r = identities_restore(s, m, err);
     for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_cooldown(s, m->resting[i]);
     if (!r) r = members_restore(s, m, err);

@@ -6,6 +6,8 @@
 #ifndef ORLOP_SCHEDULER_STATE_STATE_FEATURE_H
 #define ORLOP_SCHEDULER_STATE_STATE_FEATURE_H
 
+#include <errno.h>
+
 #include "proto/base/buf.h"
 #include "proto/base/str.h"
 #include "state.h"
@@ -21,8 +23,8 @@ struct replaced_state {
 struct state_feature {
     /* --- log entries --- */
 
-    /* Returns ENTRY_NOT_HANDLED for entries of other features. An entry whose message has a
-     * RequestId named `request` is a client write: it is applied once, and may fill RESPONSE. */
+    /* Returns ENTRY_NOT_HANDLED for entries of other features. An entry whose message begins with a
+     * RequestId is a client write: it is applied once, and may fill RESPONSE. */
     int (*apply)(struct state *s, const Orlop__Entry *e, struct buf *response, struct err *why);
     /* See apply_admits(). Returns 0 for requests of other features. */
     int (*admit)(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
@@ -75,6 +77,18 @@ struct state_feature {
     int (*check_tenant_removal)(const struct state *s, const char *tenant, struct err *why);
     void (*tenant_removed)(struct state *s, const char *tenant);
 };
+
+/* For loaders: turns the rejection R of a row, described by WHAT, into -EBADMSG. */
+static inline int state_load_result(int r, const char *what, struct err *why) {
+    return r < 0 && r != -ENOMEM ? err_say(why, -EBADMSG, "Raft snapshot: %s is damaged", what) : r;
+}
+
+/* For check_tenant_removal: TENANT still has WHAT, and `orlop COMMAND NAME` removes one. */
+static inline int state_tenant_in_use(struct err *why, const char *tenant, const char *what,
+                                      const char *command, const char *name) {
+    return err_say(why, -EBUSY, "tenant %s has %s: `orlop --tenant %s %s %s` removes one of them",
+                   tenant, what, tenant, command, tenant_bare(name));
+}
 
 /* NULL-terminated; defined in scheduler/features/state_features.c. */
 extern const struct state_feature *const state_features[];

@@ -5,7 +5,6 @@
 
 #include "proto/base/str.h"
 #include "rows.h"
-#include "rules.h"
 
 const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
     return map_len(&s->swaps) ? map_get(&s->swaps, app) : NULL;
@@ -84,29 +83,6 @@ const struct node *snaps_swap_node(const struct state *s, const struct service *
 bool swaps_has_anonymous(const struct task *t) {
     while (t && !t->status.anonymous) t = t->older;
     return t != NULL;
-}
-
-static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
-    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
-    for (size_t i = 0; i < w->n_fills; i++) {
-        const Orlop__SnapPlace *p = w->fills[i]->place;
-        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
-            p->slot == slot && str_eq(p->service, svc->name))
-            return true;
-    }
-    return false;
-}
-
-/* A move has not succeeded until the replica has started on the requested node. */
-static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
-    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back) return false;
-    while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
-    return !t;
-}
-
-bool swaps_needs_node(const struct service *svc, uint32_t slot) {
-    const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
-    return w && (restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)));
 }
 
 int swaps__order(const struct state *s, struct task *t) {

@@ -44,8 +44,6 @@ must_use int swaps_check_volume(const struct state *s, const char *volume, struc
 
 /* The node where a swap has left the files for the next task of SLOT; NULL: none has. */
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
-/* SLOT must wait for the node on which a swap has put its files, even if that node cannot run it. */
-bool swaps_needs_node(const struct service *svc, uint32_t slot);
 bool swaps_has_anonymous(const struct task *t); /* T or a predecessor has anonymous volumes */
 /* For apply: points the new task T at the files that a swap has prepared for it. */
 must_use int swaps__order(const struct state *s, struct task *t);

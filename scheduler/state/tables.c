@@ -10,12 +10,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rules_place.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/features/webhooks/state/webhooks.h"
 #include "secret_store.h"
+#include "state_feature.h"
 #include "update.h"
 
 static void free_task(struct task *t);
@@ -64,11 +60,7 @@ void state_fini(struct state *s) {
     for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) secret_store_free(value);
     for (size_t i = 0; map_next(&s->homes, &i, NULL, &value);) mem_free(value);
     map_fini(&s->homes);
-    images_fini(s);
-    snaps_fini(s);
-    webhooks_fini(s);
-    ingress_fini(s);
-    tenants_fini(s);
+    STATE_FEATURES_NOTIFY(fini, s);
     mem_free(s->numbered);
     map_fini(&s->contents);
     identities_fini(&s->identities);

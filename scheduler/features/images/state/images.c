@@ -8,28 +8,16 @@
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/rows.h"
 
 enum { ROW_BYTES = 4096, NAME_BYTES_MAX = 1024 };
 
-struct row {
-    struct arena arena;
-    Orlop__ImageName *m;
-};
-
-static void row_free(struct row *r) {
-    if (!r) return;
-    arena_fini(&r->arena);
-    mem_free(r);
-}
-
 const Orlop__ImageName *images_find(const struct state *s, const char *full) {
-    const struct row *r = map_get(&s->images, full);
-    return r ? r->m : NULL;
+    return map_get(&s->images, full);
 }
 
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos) {
-    void *row;
-    return map_next(&s->images, pos, NULL, &row) ? ((struct row *) row)->m : NULL;
+    return rows_next(&s->images, pos);
 }
 
 static int check(const Orlop__ImageName *m, struct err *why) {
@@ -43,17 +31,10 @@ static int check(const Orlop__ImageName *m, struct err *why) {
 int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
     const char *oldest;
     size_t first = 0;
+    void *row;
     int r = check(m, why);
+    if (!r) r = row_new(&m->base, ROW_BYTES, "the name of an image", &row, why);
     if (r < 0) return r;
-    struct row *row = mem_zalloc(sizeof *row);
-    if (!row) return -ENOMEM;
-    arena_init(&row->arena, ROW_BYTES);
-    row->m = arena_copy(&row->arena, &m->base);
-    if (!row->m) {
-        r = arena_error(&row->arena, "the name of an image", why);
-        row_free(row);
-        return r;
-    }
     row_free(map_del(&s->images, m->name)); /* it goes to the end */
     if (map_len(&s->images) >= STATE_IMAGES_MAX && map_next(&s->images, &first, &oldest, NULL))
         row_free(map_del(&s->images, oldest));
@@ -63,18 +44,12 @@ int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
 }
 
 int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    void *row;
-    out->images = arena_alloc(a, (map_len(&s->images) + 1) * sizeof *out->images);
-    if (!out->images) return -ENOMEM;
-    for (size_t i = 0; map_next(&s->images, &i, NULL, &row);)
-        out->images[out->n_images++] = ((struct row *) row)->m;
-    return 0;
+    out->images = rows_list(a, &s->images, &out->n_images);
+    return out->images ? 0 : -ENOMEM;
 }
 
 void images_fini(struct state *s) {
-    void *row;
-    for (size_t i = 0; map_next(&s->images, &i, NULL, &row);) row_free(row);
-    map_fini(&s->images);
+    rows_fini(&s->images, row_free);
 }
 
 const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest) {

@@ -4,26 +4,22 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
 #include "proto/model/state_version.h"
 #include "routes.h"
 #include "scheduler/state/changes.h"
+#include "scheduler/state/rows.h"
 
 enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
 #define ROUTING_LAST_S INT64_C(253402300799) /* of the year 9999, as X.509 has it */
 
-struct kept_certificate {
-    struct arena arena;
-    Orlop__StoredCertificate *m;
-};
-
 struct routing {
-    struct arena arena;
     Orlop__StoredRouting *m;
     uint64_t ver;
-    struct map certificates; /* host -> struct kept_certificate, the oldest first */
+    struct map certificates; /* host -> Orlop__StoredCertificate (rows.h), the oldest first */
 };
 
 /* --- settings -------------------------------------------------------------------------------- */
@@ -117,20 +113,17 @@ int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struc
 }
 
 static int keep_settings(struct state *s, const Orlop__StoredRouting *m, struct err *why) {
-    struct arena a;
-    arena_init(&a, ROUTING_BUDGET);
-    Orlop__StoredRouting *own = arena_copy(&a, &m->base);
-    int e = own ? 0 : arena_error(&a, "the settings of routes", why);
-    if (!e && !s->routing && !(s->routing = mem_zalloc(sizeof *s->routing))) e = -ENOMEM;
-    if (!own || e < 0) {
-        arena_fini(&a);
-        return e;
+    void *row;
+    int e = row_new(&m->base, ROUTING_BUDGET, "the settings of routes", &row, why);
+    if (e < 0) return e;
+    if (!s->routing && !(s->routing = mem_zalloc(sizeof *s->routing))) {
+        row_free(row);
+        return -ENOMEM;
     }
+    row_free(s->routing->m);
+    Orlop__StoredRouting *own = s->routing->m = row;
     if (!own->routing->http_port) own->routing->http_port = ROUTE_HTTP_PORT;
     if (!own->routing->https_port) own->routing->https_port = ROUTE_HTTPS_PORT;
-    if (s->routing->m) arena_fini(&s->routing->arena);
-    s->routing->arena = a; /* moved: nothing more is taken from it */
-    s->routing->m = own;
     s->routing->ver = s->applied_idx;
     return 0;
 }
@@ -143,7 +136,7 @@ int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct er
     if (!e) e = keep_settings(s, &m, why);
     if (e < 0) return e;
     for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
-        ((struct kept_certificate *) value)->m->refusals = 0; /* people may have mended it */
+        ((Orlop__StoredCertificate *) value)->refusals = 0; /* the cause may be fixed */
     routes_touch(s, NULL);
     str_join(r->wanted->nodes, r->wanted->n_nodes, nodes, sizeof nodes);
     snprintf(text, sizeof text, "proxies on %s; ACME server: %.200s", *nodes ? nodes : "no node",
@@ -155,18 +148,16 @@ int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct er
 /* --- certificates ---------------------------------------------------------------------------- */
 
 const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host) {
-    const struct kept_certificate *c = s->routing ? map_get(&s->routing->certificates, host) : NULL;
-    return c ? c->m : NULL;
+    return s->routing ? map_get(&s->routing->certificates, host) : NULL;
 }
 
 int64_t ingress_due_ms(const struct state *s, const char *host) {
     const Orlop__StoredCertificate *c = ingress_certificate(s, host);
     if (!c) return 0;
     const Orlop__EntryCertificate *last = c->last;
-    if (c->refusals) {
-        int64_t pause = (int64_t) INGRESS_PAUSE_MS << (c->refusals < 16 ? c->refusals - 1 : 15);
-        return c->refused_unix_ms + (pause < INGRESS_PAUSE_MAX_MS ? pause : INGRESS_PAUSE_MAX_MS);
-    }
+    if (c->refusals)
+        return c->refused_unix_ms +
+               backoff_nth(c->refusals - 1, INGRESS_PAUSE_MS, INGRESS_PAUSE_MAX_MS);
     if (!last->pem.len || !str_eq(last->server, ingress_settings(s)->routing->acme_server))
         return 0;
     return last->until_unix_s * 1000 - (last->until_unix_s - last->from_unix_s) * 1000 / 3;
@@ -208,11 +199,10 @@ const char *ingress_next_due(const struct state *s, int64_t now_ms,
     return d.host;
 }
 
-static void free_certificate(struct kept_certificate *c) {
-    if (!c) return;
-    if (c->m && c->m->last->pem.len) explicit_bzero(c->m->last->pem.data, c->m->last->pem.len);
-    arena_fini(&c->arena);
-    mem_free(c);
+static void free_certificate(void *row) {
+    Orlop__StoredCertificate *c = row;
+    if (c && c->last->pem.len) explicit_bzero(c->last->pem.data, c->last->pem.len);
+    row_free(c);
 }
 
 static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) {
@@ -224,14 +214,13 @@ static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) 
 }
 
 static int keep_certificate(struct routing *r, const Orlop__StoredCertificate *m, struct err *why) {
-    struct kept_certificate *c = mem_zalloc(sizeof *c);
-    if (!c) return -ENOMEM;
-    arena_init(&c->arena, ROUTING_BUDGET);
-    c->m = arena_copy(&c->arena, &m->base); /* M may borrow from the one before */
-    if (c->m) free_certificate(map_del(&r->certificates, c->m->last->host));
-    int e = c->m ? map_set(&r->certificates, c->m->last->host, c)
-                 : arena_error(&c->arena, "a certificate", why);
-    if (e < 0) free_certificate(c);
+    void *row;
+    int e = row_new(&m->base, ROUTING_BUDGET, "a certificate", &row, why);
+    if (e < 0) return e;
+    const Orlop__StoredCertificate *c = row; /* M may borrow from the row that is freed next */
+    free_certificate(map_del(&r->certificates, c->last->host));
+    e = map_set(&r->certificates, c->last->host, row);
+    if (e < 0) free_certificate(row);
     return e;
 }
 
@@ -288,14 +277,10 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
 /* --- snapshots ------------------------------------------------------------------------------- */
 
 int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    void *value;
     if (!s->routing) return 0;
     out->routing = s->routing->m;
-    out->certificates = arena_alloc(a, (map_len(&s->routing->certificates) + 1) * sizeof(void *));
-    if (!out->certificates) return -ENOMEM;
-    for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
-        out->certificates[out->n_certificates++] = ((struct kept_certificate *) value)->m;
-    return 0;
+    out->certificates = rows_list(a, &s->routing->certificates, &out->n_certificates);
+    return out->certificates ? 0 : -ENOMEM;
 }
 
 int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
@@ -311,20 +296,16 @@ int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) 
     return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "ingress settings") : e;
 }
 
-void ingress_clamp_times(struct state *s) {
-    void *value;
-    for (size_t i = 0; s->routing && map_next(&s->routing->certificates, &i, NULL, &value);) {
-        Orlop__StoredCertificate *c = ((struct kept_certificate *) value)->m;
+int ingress_clamp_times(struct state *s) {
+    Orlop__StoredCertificate *c;
+    for (size_t i = 0; s->routing && (c = rows_next(&s->routing->certificates, &i));)
         if (c->refused_unix_ms > s->now_ms) c->refused_unix_ms = s->now_ms;
-    }
+    return 0;
 }
 
 void ingress_fini(struct state *s) {
-    void *value;
     if (!s->routing) return;
-    for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
-        free_certificate(value);
-    map_fini(&s->routing->certificates);
-    arena_fini(&s->routing->arena);
+    rows_fini(&s->routing->certificates, free_certificate);
+    row_free(s->routing->m);
     mem_free(steal_ptr(&s->routing));
 }

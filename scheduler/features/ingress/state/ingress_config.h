@@ -41,6 +41,6 @@ must_use int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot
 must_use int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
 void ingress_fini(struct state *s);
 /* For clock_set.h: the back-off after a refused certificate. */
-void ingress_clamp_times(struct state *s);
+int ingress_clamp_times(struct state *s);
 
 #endif

@@ -5,13 +5,13 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "apply_job.h"
 #include "job_app.h"
 #include "jobs.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/features/tenants/state/quota_lingering.h"
-#include "scheduler/state/apply_internal.h"
 
 static int note(struct service *svc, const char *text) {
     mem_free(svc->job.text);
@@ -233,8 +233,4 @@ int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
         }
     }
     return e;
-}
-
-void apply__reset_schedules(struct state *s) {
-    list_each (it, &s->services_changed) list_entry(it, struct service, changed)->job.last_s = 0;
 }

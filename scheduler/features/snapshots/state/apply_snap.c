@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "apply_snap.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/apply_internal.h"
 #include "snaps_quota.h"
 
 void apply__emit_app(struct state *s, enum change_kind kind, const char *app, const char *text) {

@@ -10,10 +10,10 @@
  */
 #include <errno.h>
 
+#include "apply_snap.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/state/apply_internal.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
@@ -330,13 +330,4 @@ int apply__swap_without_app(struct state *s, const char *app, bool volumes) {
     if (w->phase < ORLOP__SWAP__PHASE__SWAPPING)
         return turn_back(s, *w, "the app is being removed");
     return volumes ? end_as_it_is(s, w) : 0;
-}
-
-void apply__swaps_forget(struct state *s) {
-    char app[TENANT_FULL_MAX];
-    const Orlop__Swap *w;
-    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
-        snprintf(app, sizeof app, "%s", w->app);
-        snaps__delete_swap(s, app);
-    }
 }

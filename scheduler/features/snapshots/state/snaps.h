@@ -73,7 +73,7 @@ must_use int snaps__stale(struct state *s, const char *node);
 must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
                                   char ret[static SNAPS_DIGEST_MAX]);
 
-/* For state_codec.c, state_decode.c and tables.c. */
+/* For Raft snapshots. */
 must_use int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 must_use int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why);
 void snaps_fini(struct state *s);

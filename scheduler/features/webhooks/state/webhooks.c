@@ -3,17 +3,16 @@
 
 #include <errno.h>
 
-#include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/rows.h"
 
 enum { WEBHOOK_BUDGET = 1 << 20, WEBHOOK_KIND_LEN = 64 };
 
 const Orlop__StoredWebhook *webhooks_find(const struct state *s, const char *name) {
-    const struct webhook *w = map_get(&s->webhooks, name);
-    return w ? w->m : NULL;
+    return map_get(&s->webhooks, name);
 }
 
 bool webhooks_kind_matches(const char *pattern, const char *kind) {
@@ -65,21 +64,19 @@ static int check_webhook(const struct state *s, const Orlop__StoredWebhook *m, s
     return check_address(m->url, why);
 }
 
-static void free_webhook(struct webhook *w) {
-    if (w->m) explicit_bzero(w->m->secret.data, w->m->secret.len);
-    arena_fini(&w->arena);
-    mem_free(w);
+static void free_webhook(void *row) {
+    Orlop__StoredWebhook *m = row;
+    explicit_bzero(m->secret.data, m->secret.len);
+    row_free(m);
 }
 
 int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
+    void *row;
     int r = check_webhook(s, m, why);
+    if (!r) r = row_new(&m->base, WEBHOOK_BUDGET, "webhook", &row, why);
     if (r < 0) return r;
-    struct webhook *w = mem_zalloc(sizeof *w);
-    if (!w) return -ENOMEM;
-    arena_init(&w->arena, WEBHOOK_BUDGET);
-    w->m = arena_copy(&w->arena, &m->base);
-    r = w->m ? map_set(&s->webhooks, m->name, w) : arena_error(&w->arena, "webhook", why);
-    if (r < 0) free_webhook(w);
+    r = map_set(&s->webhooks, m->name, row);
+    if (r < 0) free_webhook(row);
     return r;
 }
 
@@ -107,23 +104,17 @@ int apply__webhook_add(struct state *s, const Orlop__WebhookAddRequest *r, struc
 }
 
 int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRequest *r, struct err *why) {
-    struct webhook *w = map_del(&s->webhooks, r->name);
+    Orlop__StoredWebhook *w = map_del(&s->webhooks, r->name);
     if (!w) return err_say(why, -ENOENT, "there is no webhook %.64s", r->name);
     free_webhook(w);
     return 0;
 }
 
 int webhooks_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    void *w;
-    out->webhooks = arena_alloc(a, (map_len(&s->webhooks) + 1) * sizeof *out->webhooks);
-    if (!out->webhooks) return -ENOMEM;
-    for (size_t i = 0; map_next(&s->webhooks, &i, NULL, &w);)
-        out->webhooks[out->n_webhooks++] = ((struct webhook *) w)->m;
-    return 0;
+    out->webhooks = rows_list(a, &s->webhooks, &out->n_webhooks);
+    return out->webhooks ? 0 : -ENOMEM;
 }
 
 void webhooks_fini(struct state *s) {
-    void *w;
-    for (size_t i = 0; map_next(&s->webhooks, &i, NULL, &w);) free_webhook(w);
-    map_fini(&s->webhooks);
+    rows_fini(&s->webhooks, free_webhook);
 }

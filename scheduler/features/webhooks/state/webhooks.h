@@ -14,11 +14,6 @@ enum {
     WEBHOOK_SECRET_MAX = 64,
 };
 
-struct webhook {
-    struct arena arena;
-    Orlop__StoredWebhook *m;
-};
-
 /* Admission check. Strips unknown fields from R. */
 must_use int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r,
                             struct err *why);

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registers images with the state machine. */
+#include "images.h"
+#include "scheduler/state/state_feature.h"
+
+static int apply_images_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                              struct err *why) {
+    (void) response;
+    if (e->what_case == ORLOP__ENTRY__WHAT_IMAGE_NAME) return images_take(s, e->image_name, why);
+    return ENTRY_NOT_HANDLED;
+}
+
+static int load_images(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_images; i++) r = images_take(s, m->images[i], why);
+    return state_load_result(r, "the name of an image", why);
+}
+
+const struct state_feature images_state = {
+    .apply = apply_images_entry,
+    .save = images_put,
+    .load = load_images,
+    .fini = images_fini,
+};

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registers ingress with the state machine. */
+#include "ingress_config.h"
+#include "routes.h"
+#include "scheduler/state/state_feature.h"
+
+static int apply_ingress_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                               struct err *why) {
+    (void) response;
+    if (e->what_case == ORLOP__ENTRY__WHAT_ROUTE_SET) return apply__route_set(s, e->route_set, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_CERTIFICATE)
+        return apply__certificate(s, e->certificate, why);
+    return ENTRY_NOT_HANDLED;
+}
+
+static int admit_ingress_write(const struct state *s, Orlop__Entry__WhatCase what,
+                               const void *request, struct err *why) {
+    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return ingress_admits(s, request, why);
+    return 0;
+}
+
+/* A container that bound it while HAProxy is down, as after a reboot, would get the requests for
+ * all routes. */
+static bool is_proxy_port(const struct state *s, const Orlop__Port *port) {
+    const Orlop__Routing *r = ingress_settings(s)->routing;
+    return r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&
+           (port->published == r->http_port || port->published == r->https_port);
+}
+
+/* The tenant may gain or lose hosts. */
+static void resend_routes(struct state *s) {
+    routes_touch(s, NULL);
+}
+
+const struct state_feature ingress_state = {
+    .apply = apply_ingress_entry,
+    .admit = admit_ingress_write,
+    .save = ingress_put,
+    .load = ingress_restore,
+    .fini = ingress_fini,
+    .clamp_times = ingress_clamp_times,
+    .admit_app = routes_admit,
+    .prepare_revision = routes_take,
+    .reserves_port = is_proxy_port,
+    .tenant_changing = resend_routes,
+};

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registers snapshots with the state machine. */
+#include "apply_snap.h"
+#include "scheduler/state/only_copy.h"
+#include "scheduler/state/state_feature.h"
+#include "snaps.h"
+
+static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                                 struct err *why) {
+    (void) response;
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_ADD) return apply__snap_add(s, e->snap_add, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_COPY) return apply__snap_copy(s, e->snap_copy, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE)
+        return apply__snap_remove(s, e->snap_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
+        return apply__swap_begin(s, e->swap_begin, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_STEP) return apply__swap_step(s, e->swap_step, why);
+    return ENTRY_NOT_HANDLED;
+}
+
+static int admit_snapshots_write(const struct state *s, Orlop__Entry__WhatCase what,
+                                 const void *request, struct err *why) {
+    if (what == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return apply__may_remove_snap(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__may_swap(s, request, why);
+    return 0;
+}
+
+static void snapshot_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE) *tenant = e->snap_remove->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN && e->swap_begin->swap)
+        *app = e->swap_begin->swap->app;
+}
+
+static int load_snapshots(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    int r = m->snaps ? snaps_restore(s, m->snaps, why) : 0;
+    return state_load_result(r, "a snapshot of an app", why);
+}
+
+static int clamp_swaps(struct state *s) {
+    const Orlop__Swap *w;
+    int r = 0;
+    for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) {
+        if (w->since_unix_ms <= s->now_ms) continue;
+        Orlop__Swap changed = *w;
+        changed.since_unix_ms = s->now_ms;
+        r = snaps__set_swap(s, &changed);
+    }
+    return r;
+}
+
+/* Deletes the swaps of TENANT, which a later tenant of that name must not see. NULL: all swaps. */
+static void delete_swaps(struct state *s, const char *tenant) {
+    char app[TENANT_FULL_MAX];
+    const Orlop__Swap *w;
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (tenant && !str_eq(tenant_of(w->app).name, tenant)) continue;
+        snprintf(app, sizeof app, "%s", w->app);
+        snaps__delete_swap(s, app);
+    }
+}
+
+/* Nodes no longer have the files of the swaps in a backup. */
+static int delete_restored_swaps(struct state *s, struct replaced_state *old) {
+    (void) old;
+    delete_swaps(s, NULL);
+    return 0;
+}
+
+static int check_tenant_has_no_snapshots(const struct state *s, const char *tenant,
+                                         struct err *why) {
+    const Orlop__Snap *m;
+    const Orlop__Swap *w;
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (str_eq(tenant_of(m->app).name, tenant))
+            return state_tenant_in_use(why, tenant, "snapshots", "snapshot rm", m->name);
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));)
+        if (str_eq(tenant_of(w->app).name, tenant) && !snaps_swap_is_over(w))
+            return state_tenant_in_use(why, tenant, "a rollback", "app rollback --accept", w->app);
+    return 0;
+}
+
+/* A holder that is down still counts: removing that node is checked in turn. */
+static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
+    bool here = false;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        if (str_eq(p->nodes[i], n->name))
+            here = true;
+        else if (state_node(n->state, p->nodes[i]))
+            return false;
+    }
+    return here;
+}
+
+static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv *list) {
+    char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
+    bool any = false, volumes = false;
+    if (m->n_copies) return 0; /* an external store has it */
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (!is_only_on(n, m->parts[i])) continue;
+        any = true;
+        volumes |= snaps_is_volume_data(m->parts[i]->place);
+    }
+    if (!any) return 0;
+    snprintf(item, sizeof item, "snapshot %s (%s)", tenant_beside(m->app, m->name, name),
+             volumes ? "volume data" : "container files");
+    return strv_add(list, item);
+}
+
+static int list_snapshots_only_on(const struct node *n, struct strv *list) {
+    const Orlop__Snap *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(n->state, &i));) r = add_snapshot(n, m, list);
+    return r;
+}
+
+/* Nodes delete snapshots that the state does not name. */
+static int list_snapshots_not_in(const struct state *s, const struct state *backup,
+                                 struct strv *list) {
+    char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
+    const Orlop__Snap *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));) {
+        const Orlop__Snap *kept = snaps_find(backup, tenant_beside(m->app, m->name, name));
+        if (m->n_copies || (kept && kept->id == m->id)) continue;
+        snprintf(item, sizeof item, "snapshot %s", name);
+        r = strv_add(list, item);
+    }
+    return r;
+}
+
+const struct state_feature snapshots_state = {
+    .apply = apply_snapshots_entry,
+    .admit = admit_snapshots_write,
+    .entry_owner = snapshot_entry_owner,
+    .save = snaps_put,
+    .load = load_snapshots,
+    .fini = snaps_fini,
+    .clamp_times = clamp_swaps,
+    .backup_restored = delete_restored_swaps,
+    .app_removing = apply__swap_without_app,
+    .disk_lost = apply__snaps_lose_disk,
+    .disk_found = apply__snaps_find_disk,
+    .list_only_on = list_snapshots_only_on,
+    .list_not_in = list_snapshots_not_in,
+    .check_tenant_removal = check_tenant_has_no_snapshots,
+    .tenant_removed = delete_swaps,
+};

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registers tenants with the state machine. */
+#include "scheduler/state/state_feature.h"
+#include "tenants.h"
+
+static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                               struct err *why) {
+    (void) response;
+    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_SET) {
+        STATE_FEATURES_NOTIFY(tenant_changing, s);
+        return apply__tenant_set(s, e->tenant_set, why);
+    }
+    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
+        return apply__tenant_remove(s, e->tenant_remove, why);
+    return ENTRY_NOT_HANDLED;
+}
+
+static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase what,
+                               const void *request, struct err *why) {
+    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, request, why);
+    return 0;
+}
+
+static int load_tenants(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_tenants; i++) r = tenants_restore(s, m->tenants[i], why);
+    return state_load_result(r, "a tenant", why);
+}
+
+static int clamp_tenants(struct state *s) {
+    tenants_clamp_times(s);
+    return 0;
+}
+
+static int drop_replaced_tenants(struct state *s, struct replaced_state *old) {
+    return tenants_after_restore(s, &old->tenants, old->users_kept);
+}
+
+const struct state_feature tenants_state = {
+    .apply = apply_tenants_entry,
+    .admit = admit_tenants_write,
+    .save = tenants_put,
+    .load_before_apps = load_tenants,
+    .fini = tenants_fini,
+    .clamp_times = clamp_tenants,
+    .backup_restored = drop_replaced_tenants,
+};
