@@ -55,6 +55,11 @@ must_use int store_propose_vital(struct store *s, const uint8_t *data, size_t le
                                  void *cb_ctx);
 /* A quarter of that 1 MiB is used: the rest should go to entries that free the disk. */
 bool store_reserve_is_low(const struct store *s);
+/* Calls CB once, asynchronously, between two batches: every earlier batch is applied or aborted. What CB proposes
+ * precedes all queued proposals, and gets NEXT_IDX unless the leader or the membership is changing. A second call
+ * replaces the first. CB does not run after store_close(). */
+typedef void (*store_drained_cb)(void *ctx, uint64_t next_idx);
+void store_when_drained(struct store *s, store_drained_cb cb, void *ctx);
 bool store_is_leader(const struct store *s);
 uint64_t store_last_applied(const struct store *s);
 /* Confirms leadership for a linearizable read, without a disk write. CB runs asynchronously: with 0 once a quorum

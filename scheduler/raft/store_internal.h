@@ -60,9 +60,11 @@ struct store {
     size_t vital_left;   /* bytes that vital proposals may still take of a full disk */
     uint64_t flight_idx; /* index of the first of FLIGHT */
     uint64_t flight_term;
-    int64_t yield_ms; /* when store__yield last began a transfer */
-    unsigned yields;  /* since its last pause */
-    bool yielding;    /* proposals wait: C-Raft takes none during a transfer */
+    int64_t yield_ms;         /* when store__yield last began a transfer */
+    unsigned yields;          /* since its last pause */
+    bool yielding;            /* proposals wait: C-Raft takes none during a transfer */
+    store_drained_cb drained; /* or NULL */
+    void *drained_ctx;
     bool in_flight;
     bool leading;
     bool closing;

@@ -113,7 +113,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf) {
 static void on_pump(uv_idle_t *h);
 
 static void pump_later(struct store *s) {
-    if (!s->closing && !s->in_flight && !s->yielding && !list_empty(&s->queue))
+    if (!s->closing && !s->in_flight && !s->yielding && (s->drained || !list_empty(&s->queue)))
         uv_idle_start(&s->pump, on_pump);
 }
 
@@ -189,11 +189,29 @@ static void give_batch(struct store *s) {
     finish_all(s, &s->flight, -ECONNABORTED);
 }
 
+void store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
+    s->drained = cb;
+    s->drained_ctx = ctx;
+    pump_later(s);
+}
+
+static void call_drained(struct store *s) {
+    store_drained_cb cb = s->drained;
+    struct list queued;
+    s->drained = NULL;
+    list_init(&queued);
+    list_move_all(&queued, &s->queue);
+    cb(s->drained_ctx, raft_last_applied(&s->raft) + 1);
+    list_move_all(&s->queue, &queued);
+}
+
 static void on_pump(uv_idle_t *h) {
     struct store *s = container_of(h, struct store, pump);
     uv_idle_stop(h);
     store__turn(s);
-    if (s->in_flight || s->yielding || s->closing || list_empty(&s->queue)) return;
+    if (s->in_flight || s->yielding || s->closing) return;
+    if (s->drained) call_drained(s);
+    if (list_empty(&s->queue)) return;
     bool full = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
     if (full && store__yield(s)) return; /* the callers retry with the next leader */
     bool peers_full = store__needs_full_peer(s);
