@@ -243,7 +243,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     f->one = load_of(p->def);
     f->most = def->placement ? def->placement->max_replicas_per_node : 0;
     f->joined = joined;
-    f->of_tenant = tenant_len(p->svc->app->name);
+    f->of_tenant = p->svc->app->owner.set;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests ||
                        snaps_swap(p->s, p->svc->app->name);

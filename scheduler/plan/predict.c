@@ -195,7 +195,7 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
     r = map_set(&apps, app, &apps);
     for (int i = 0, quiet = 0; r >= 0 && i < PREDICT_ROUNDS_MAX && quiet < 3; i++) {
         r = round_of(copy, &apps, now_ms, &steps);
-        if (r >= 0 && tenant_len(app) && steps > PREDICT_TENANT_STEPS)
+        if (r >= 0 && tenant_of(app).set && steps > PREDICT_TENANT_STEPS)
             r = err_say(why, -E2BIG, "this change to app %s is too large for a tenant's dry run",
                         tenant_bare(app));
         quiet = r ? 0 : quiet + 1;

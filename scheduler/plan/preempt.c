@@ -157,7 +157,7 @@ static int look_at_nodes(struct search *s) {
         if (r < 0) return r;
         found += (size_t) r;
     }
-    s->p->preempting.in_vain += !s->best.node && tenant_len(s->x.svc->app->name);
+    s->p->preempting.in_vain += !s->best.node && s->x.svc->app->owner.set;
     return 0;
 }
 
@@ -167,7 +167,7 @@ static bool find(struct plan *p, const struct place *x, const struct task *t,
     const struct preemption *claim = t ? preemption_claim(t) : NULL;
     struct search s = {.p = p, .x = *x, .joined = place__is_joined(x)};
     s.x.claimant = t;
-    p->preempting.all += tenant_len(x->svc->app->name) > 0;
+    p->preempting.all += x->svc->app->owner.set;
     place__affinities(x, &s.leanings);
     int r = loads_sum_up(x->loads);
     if (!r) r = preemption_claimant(x->svc, &s.who);

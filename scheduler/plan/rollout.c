@@ -116,8 +116,8 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
 
 /* Each tenant has its own: a successor that never gets ready keeps its place for ever. */
 static uint64_t mover_of(const struct task *t) {
-    const char *app = t->service->app->name;
-    return str_hash(app, tenant_len(app));
+    const char *tenant = t->service->app->owner.name;
+    return str_hash(tenant, strlen(tenant));
 }
 
 static uintptr_t moves_beside(const struct plan *p, const struct task *t) {

@@ -133,15 +133,21 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     return STATE_FEATURES_CALL(admit, s, what, r, why);
 }
 
-static int default_answer(const struct state *s, struct buf *answer) {
+int apply__respond(const struct state *s, ProtobufCMessage *m, Orlop__Version **version,
+                   struct buf *answer) {
     Orlop__Version v = ORLOP__VERSION__INIT;
+    size_t len;
     v.inc = s->inc;
     v.idx = s->applied_idx;
-    Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
-    m.version = &v;
-    size_t len;
-    auto_free uint8_t *data = pb_pack(&m.base, &len);
+    *version = &v;
+    auto_free uint8_t *data = pb_pack(m, &len);
+    *version = NULL;
     return data ? buf_add(answer, data, len) : -ENOMEM;
+}
+
+static int default_answer(const struct state *s, struct buf *answer) {
+    Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
+    return apply__respond(s, &m.base, &m.version, answer);
 }
 
 const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]) {

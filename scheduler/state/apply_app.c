@@ -159,11 +159,7 @@ static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
 
 static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyRequest *r,
                         bool changed, struct credentials *logins, struct buf *answer) {
-    Orlop__Version v = ORLOP__VERSION__INIT;
-    v.inc = s->inc;
-    v.idx = s->applied_idx;
     Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
-    m.version = &v;
     m.revision = a->spec->revision;
     m.changed = changed;
     credentials_take(&a->logins, logins);
@@ -172,9 +168,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;
     if (r->renew_volumes && apply__renew_volumes(s, a) < 0) return -ENOMEM;
     m.started = r->start ? apply__start_again(s, a, r) : 0;
-    size_t len;
-    auto_free uint8_t *data = pb_pack(&m.base, &len);
-    return data ? buf_add(answer, data, len) : -ENOMEM;
+    return apply__respond(s, &m.base, &m.version, answer);
 }
 
 static int check_whose(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
@@ -559,7 +553,7 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
 
 static int delete_volumes(struct state *s, const struct app *a, struct buf *kept) {
     struct index older = {0};
-    bool more = false, counted = tenant_len(a->name) && s->rules >= RULES_VOLUMES_ON_NODES;
+    bool more = false, counted = a->owner.set && s->rules >= RULES_VOLUMES_ON_NODES;
     size_t left = counted ? CHECK_TENANT_VOLUMES : SIZE_MAX; /* one that is kept takes as long */
     /* A node keeps a volume until its last container has ended, which may take a day: so long a tenant's must count. */
     int r = counted ? volname_older(a, &older) : 0;

@@ -10,6 +10,10 @@
 #include "state.h"
 #include "tables.h"
 
+/* Encodes the response M into ANSWER, with the current log position in its field VERSION. */
+must_use int apply__respond(const struct state *s, ProtobufCMessage *m, Orlop__Version **version,
+                            struct buf *answer);
+
 /* Client writes. ANSWER receives the encoded response. */
 int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                      struct err *why);

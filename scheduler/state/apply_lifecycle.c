@@ -497,13 +497,9 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     if (e < 0) return e;
     struct app *a = state_app(s, r->app);
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__rename(s, a, r, why);
-    Orlop__Version v = ORLOP__VERSION__INIT;
-    v.inc = s->inc;
-    v.idx = s->applied_idx;
     struct map chosen = {0};
     struct answer out = {.m = ORLOP__APP_LIFE_ANSWER__INIT};
     arena_init(&out.arena, SPEC_BUDGET_BYTES);
-    out.m.version = &v;
     out.m.containers = arena_alloc(&out.arena, (ANSWER_LIST_MAX + 1) * sizeof(void *));
     e = out.m.containers ? choose(a, r, &chosen) : -ENOMEM;
     if (!e) e = kill_older(s, a, r);
@@ -518,9 +514,7 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     }
     if (!e && !a->removing) e = oneoffs(s, a, r, &chosen, &out);
     if (!e && !a->removing && hurries_undo(s, r)) e = hurry_leaving(s, a, r, &chosen);
-    size_t len;
-    auto_free uint8_t *data = e ? NULL : pb_pack(&out.m.base, &len);
-    if (!e) e = data ? buf_add(answer, data, len) : -ENOMEM;
+    if (!e) e = apply__respond(s, &out.m.base, &out.m.version, answer);
     arena_fini(&out.arena);
     map_fini(&chosen);
     return e;

@@ -145,11 +145,5 @@ int apply__node_rebalance(struct state *s, const Orlop__NodeRebalanceRequest *r,
         state__emit(s, CHANGE_TASK_MOVING, t->service->app, t->service, t, r->moves[i]->to);
     }
     m.moves = moves;
-    Orlop__Version v = ORLOP__VERSION__INIT;
-    v.inc = s->inc;
-    v.idx = s->applied_idx;
-    m.version = &v; /* an answer without a byte would be taken for none */
-    size_t len;
-    auto_free uint8_t *data = pb_pack(&m.base, &len);
-    return data ? buf_add(answer, data, len) : -ENOMEM;
+    return apply__respond(s, &m.base, &m.version, answer);
 }

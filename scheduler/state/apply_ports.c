@@ -114,7 +114,7 @@ static int ports_init(struct ports *x, const struct state *s, const struct spec 
         const struct app *a = value;
         if (a->removing) continue;
         bool same = is_same_app(a->spec->app, own->app); /* a new revision takes its place */
-        if (same && !tenant_len(a->name) && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;
+        if (same && !a->owner.set && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;
         if (!same || is_oneoffs(own)) add_app(x, a, resting || is_strangers(x, a->spec->app));
         add_besides(x, a, same && !is_oneoffs(own));
     }

@@ -441,7 +441,7 @@ static const char *phase_word(Orlop__UpdatePhase phase) {
 static int may_go_back(const struct state *s, struct service *svc, struct update_count *c) {
     struct err why = {0};
     if (!update_can_roll_back(s, svc, NULL)) return 0;
-    if (!tenant_len(svc->app->name) || s->rules < RULES_BACK_IN_QUOTA) return 1;
+    if (!svc->app->owner.set || s->rules < RULES_BACK_IN_QUOTA) return 1;
     int r = state_policy.check_rollback(svc, &why);
     if (!r) r = quota_nodes_check_back(svc, &why);
     if (r == 0 || r == -ENOMEM) return r ? r : 1;

@@ -153,7 +153,7 @@ void locality_forget_everywhere(struct state *s, const char *volume) {
     char key[LOCALITY_COPY_MAX];
     const char *node;
     locality_forget(s, volume);
-    for (size_t i = 0; tenant_len(volume) && map_next(&s->nodes, &i, &node, NULL);)
+    for (size_t i = 0; tenant_of(volume).set && map_next(&s->nodes, &i, &node, NULL);)
         locality_forget(s, locality_copy_key(volume, node, key));
 }
 
@@ -178,7 +178,7 @@ const char *locality_named_on(const struct state *s, const struct node *n) {
 static const char *to_forget(const struct state *s, const char *volume) {
     const char *name, *oldest = NULL, *own = NULL;
     size_t all = map_len(&s->homes), n = 0;
-    bool shares = tenant_len(volume) && s->rules >= RULES_VOLUMES_LEFT;
+    bool shares = tenant_of(volume).set && s->rules >= RULES_VOLUMES_LEFT;
     if (all < (shares ? PART : STATE_HOMES_MAX)) return NULL;
     for (size_t i = 0; map_next(&s->homes, &i, &name, NULL);) {
         if (!oldest) oldest = name;
@@ -190,7 +190,7 @@ static const char *to_forget(const struct state *s, const char *volume) {
 }
 
 bool locality_removal_is_final(const struct state *s, const char *volume) {
-    return tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES;
+    return tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES;
 }
 
 /* KEY is of a volume or of a copy, and new: a node that hears of its removal late would remove this one. */
@@ -261,7 +261,7 @@ int locality_record_task(struct state *s, const struct task *t) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         const char *key = t->def->def->mounts[i]->source;
-        if (volume && tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES)
+        if (volume && tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES)
             r = settle_counted(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
             r = locality_remember(s, volume, t->node->name, size_of(s, t->spec, key));
@@ -374,7 +374,7 @@ static bool is_unheard(const struct state *s, const char *volume, uint64_t acked
 
 int locality_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
     const struct state *s = t->service->app->state;
-    for (size_t i = 0; tenant_len(t->service->app->name) && i < t->def->def->n_mounts; i++) {
+    for (size_t i = 0; t->service->app->owner.set && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         if (volume && !locality_node(s, volume) && is_unheard(s, volume, acked_idx))

@@ -47,7 +47,7 @@ struct task *names_task(const struct state *s, const char *app, const char *name
     char full[TENANT_FULL_MAX];
     struct task *t = state_task(s, name);
     if (t && tenant_same(app, t->service->app->name)) return t;
-    t = strchr(name, '@') ? NULL : state_task_named(s, tenant_beside(app, name, full));
+    t = tenant_of(name).set ? NULL : state_task_named(s, tenant_beside(app, name, full));
     return t || strlen(name) < ID_MIN ? t : names_container(s, app, name);
 }
 

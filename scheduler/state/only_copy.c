@@ -35,7 +35,7 @@ static int add_named_volumes(const struct node *n, struct strv *list) {
 static int add_global_volumes(const struct node *n, const struct service *svc, struct strv *list) {
     const struct spec_service *def = rule_wanted(svc);
     int r = 0;
-    if (!def || !spec_is_global(def) || tenant_len(svc->app->name) || rule_allows(n, def, NULL) < 0)
+    if (!def || !spec_is_global(def) || svc->app->owner.set || rule_allows(n, def, NULL) < 0)
         return 0;
     for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
         char name[TEMPLATE_VOLUME_MAX], item[ONLY_COPY_ITEM_MAX];
@@ -51,12 +51,11 @@ static int add_global_volumes(const struct node *n, const struct service *svc, s
 static int add_anonymous_volumes(const struct node *n, struct strv *list) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        const char *app = t->service->app->name;
-        char name[STATE_NAME_MAX], item[ONLY_COPY_ITEM_MAX];
+        char name[STATE_NAME_MAX], full[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
         if (!t->status.anonymous || t->lost || t->forget || t->service->app->removing) continue;
         if (t->newer && t->newer->more->orders.swap) continue; /* moved, or rolled back */
-        snprintf(item, sizeof item, "anonymous volumes of %.*s%s", (int) tenant_len(app), app,
-                 state_task_name(t, name));
+        snprintf(item, sizeof item, "anonymous volumes of %s",
+                 tenant_full(t->service->app->owner.name, state_task_name(t, name), full));
         if (!strv_has(list, item) && strv_add(list, item) < 0) return -ENOMEM;
     }
     return 0;

@@ -49,7 +49,7 @@ static bool is_of_the_same(const struct service *a, const struct service *b) {
 
 uint32_t preemption_rank(const struct claimant *c, const struct service *victim) {
     if (is_of_the_same(c->svc, victim)) return preemption_choice(victim)->priority;
-    return tenant_len(c->svc->app->name) ? UINT32_MAX : 0;
+    return c->svc->app->owner.set ? UINT32_MAX : 0;
 }
 
 /* It would not come back by itself, or not alone. */

@@ -6,6 +6,7 @@
 
 #include "identities.h"
 #include "locality.h"
+#include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "proto/model/autoscale.h"
 #include "proto/model/constraint.h"
@@ -26,7 +27,7 @@ bool rule_oneoff_over(const struct service *svc) {
 
 const struct spec_service *rule_reverted_def(const struct service *svc) {
     if (!svc || state_spec_of(svc) == state_newest_spec(svc)) return NULL;
-    return tenant_len(svc->app->name) && state_version_at_least(svc, RULES_BACK_IN_QUOTA)
+    return svc->app->owner.set && state_version_at_least(svc, RULES_BACK_IN_QUOTA)
                ? rule_wanted(svc)
                : NULL;
 }
@@ -316,7 +317,5 @@ bool rule_has_ports(const struct service *svc) {
 
 int64_t rule_backoff_ms(const struct task *t) {
     if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return 0;
-    uint32_t doublings = t->tries < 6 ? t->tries : 6;
-    int64_t ms = INT64_C(1000) << doublings;
-    return ms < 60000 ? ms : 60000;
+    return backoff_nth(t->tries, 1000, 60000);
 }

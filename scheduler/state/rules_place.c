@@ -148,8 +148,8 @@ static int has_ports(const struct node *n, const struct service *svc,
         const struct task *other = port->host ? has_port(n, svc, port) : NULL;
         if (!port->host || (!here && !other)) continue;
         char name[STATE_NAME_MAX];
-        bool anothers = other && tenant_len(svc->app->name) &&
-                        !tenant_same(svc->app->name, other->service->app->name);
+        bool anothers =
+            other && svc->app->owner.set && !tenant_same(svc->app->name, other->service->app->name);
         if (anothers) /* whose is not for it to know */
             snprintf(name, sizeof name, "another container");
         else if (other || holder)

@@ -95,7 +95,7 @@ bool volname_of_task(const struct task *t, const char *name) {
 
 /* Nodes' copies of its volumes are known, and its placeholders are counted. */
 static bool is_counted(const struct app *a) {
-    return tenant_len(a->name) && a->state->rules >= RULES_VOLUMES_ON_NODES;
+    return a->owner.set && a->state->rules >= RULES_VOLUMES_ON_NODES;
 }
 
 static int add_known(const struct state *s, const struct app *a, const Orlop__Volume *v,
@@ -174,7 +174,7 @@ static bool is_in_good(const struct service *svc, const char *name, uint64_t has
 static bool names_volume(const struct app *a, const char *volume, uint64_t hash) {
     const struct spec *seen = NULL; /* the services of one update go back to the same */
     void *value;
-    if (tenant_len(a->name) && !tenant_same(a->name, volume)) return false;
+    if (a->owner.set && !tenant_same(a->name, volume)) return false;
     if (is_in(a->spec, volume, hash)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;

@@ -15,7 +15,7 @@ const struct spec_service *routes_def(const struct service *svc) {
 }
 
 bool routes_is_allowed(const struct state *s, const char *tenant, const char *host) {
-    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
     for (size_t i = 0; t && i < t->n_hosts; i++)
         if (route_matches_pattern(host, t->hosts[i])) return true;
     return !*tenant;

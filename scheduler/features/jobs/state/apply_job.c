@@ -125,15 +125,9 @@ int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *a
     int e = find_job(s, r->app, r->service, &job, why);
     if (!e) e = start_run(s, job, 0, name, why);
     if (e < 0) return e;
-    Orlop__Version v = ORLOP__VERSION__INIT;
     Orlop__JobRunAnswer m = ORLOP__JOB_RUN_ANSWER__INIT;
-    v.inc = s->inc;
-    v.idx = s->applied_idx;
-    m.version = &v;
     m.name = name;
-    size_t len;
-    auto_free uint8_t *data = pb_pack(&m.base, &len);
-    return data ? buf_add(answer, data, len) : -ENOMEM;
+    return apply__respond(s, &m.base, &m.version, answer);
 }
 
 int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *why) {

@@ -10,13 +10,12 @@
 #include "snaps_quota.h"
 
 void apply__emit_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
-    char tenant[TENANT_NAME_MAX];
-    snprintf(tenant, sizeof tenant, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    const struct tenant_id owner = tenant_of(app);
     const struct change c = {.kind = kind,
                              .idx = s->applied_idx,
                              .time_ms = s->now_ms,
                              .app = state_app(s, app),
-                             .tenant = tenant,
+                             .tenant = owner.name,
                              .text = text};
     if (s->observer) s->observer(s->observer_ctx, &c);
 }

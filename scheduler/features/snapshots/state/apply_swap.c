@@ -117,7 +117,7 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
 static int remember_copies(struct state *s, const Orlop__Swap *w) {
     char key[LOCALITY_COPY_MAX];
     int r = 0;
-    for (size_t i = 0; !r && tenant_len(w->app) && i < w->n_fills; i++) {
+    for (size_t i = 0; !r && tenant_of(w->app).set && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const char *volume = f->place->volume;
         if (w->kind == ORLOP__SWAP__KIND__MOVE || !*volume) continue;
@@ -253,7 +253,7 @@ static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *w
 
 /* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */
 static int check_volumes(const struct state *s, const Orlop__Swap *next, struct err *why) {
-    for (size_t i = 0; tenant_len(next->app) && i < next->n_fills; i++) {
+    for (size_t i = 0; tenant_of(next->app).set && i < next->n_fills; i++) {
         const Orlop__SwapFill *f = next->fills[i];
         const char *volume = f->place->volume;
         const Orlop__Swap *other = snaps_swap_of_volume(s, volume);

@@ -140,7 +140,7 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
                        def->def->name);
     int r = add_clone_fill(c, p, def, &f, why);
     if (f && def->def->resources &&
-        (p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT || tenant_len(c->swap->app)))
+        (p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT || tenant_of(c->swap->app).set))
         f->limit_bytes = def->def->resources->root_bytes;
     return r;
 }

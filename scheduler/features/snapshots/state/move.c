@@ -165,7 +165,7 @@ static int move_files(struct moving *m, const struct task *t, const struct spec_
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     Orlop__SwapFill *f = add_pair(m, &place, t->node);
-    if (f && tenant_len(m->app->name)) f->limit_bytes = root_bytes;
+    if (f && m->app->owner.set) f->limit_bytes = root_bytes;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (f && str_eq(t->def->hash, def->hash) && (f = add_pair(m, &place, t->node)) != NULL)
         f->limit_bytes = root_bytes;
@@ -275,12 +275,10 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
 const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
     char what[LOCALITY_TEXT_MAX];
     if (t->service->oneoff || locality_is_bound(t->def->def, what)) return "";
-    const char *app = t->service->app->name;
-    size_t n =
-        tenant_len(app); /* without --tenant, an app of that name would be the reader's own */
-    snprintf(buf, MOVE_HINT_MAX,
-             "; `orlop %s%.*s%smove -p %.64s %.64s NODE` moves it with its data",
-             n ? "--tenant " : "", n ? (int) n - 1 : 0, app, n ? " " : "", tenant_bare(app),
-             t->service->name);
+    const struct app *a = t->service->app;
+    /* Without --tenant, the command would act on the administrator's app of that name. */
+    snprintf(buf, MOVE_HINT_MAX, "; `orlop %s%s%smove -p %.64s %.64s NODE` moves it with its data",
+             a->owner.set ? "--tenant " : "", a->owner.name, a->owner.set ? " " : "",
+             tenant_bare(a->name), t->service->name);
     return buf;
 }

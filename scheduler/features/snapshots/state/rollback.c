@@ -172,7 +172,7 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     if (f->place->machine != microvm_wanted(def->def))
         return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
                        def->def->name);
-    if (def->def->resources && (is_root || tenant_len(b->snap->app)))
+    if (def->def->resources && (is_root || tenant_of(b->snap->app).set))
         f->limit_bytes = def->def->resources->root_bytes;
     return 0;
 }

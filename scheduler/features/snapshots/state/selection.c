@@ -255,9 +255,9 @@ int selection_subject(const struct state *s, const char *app, const char *subjec
     const struct spec_service *def = here ? spec_find(here->spec, subject) : NULL;
     *ret_service = def ? def->def->name : NULL;
     *ret_slot = 0;
-    *ret = def || !*subject       ? here
-           : strchr(subject, '@') ? NULL
-                                  : state_app(s, tenant_beside(app, subject, full));
+    *ret = def || !*subject         ? here
+           : tenant_of(subject).set ? NULL
+                                    : state_app(s, tenant_beside(app, subject, full));
     if (*ret) return 0;
     if (!*subject) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(app));
     const struct task *t = names_task(s, app, subject);

@@ -42,7 +42,7 @@ const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
 
 static void count_use(struct snaps_uses *u, const char *of, const char *app,
                       struct snaps_use more) {
-    struct snaps_use *const sums[] = {&u->all, tenant_len(app) ? &u->tenants : NULL,
+    struct snaps_use *const sums[] = {&u->all, tenant_of(app).set ? &u->tenants : NULL,
                                       tenant_same(of, app) ? &u->own : NULL};
     for (size_t i = 0; i < array_len(sums); i++) {
         if (!sums[i]) continue;
@@ -117,7 +117,8 @@ bool snaps_is_tree(const char *hex) {
 }
 
 static bool is_app_name(const char *app) {
-    return tenant_len(app) <= TENANT_NAME_MAX && check_is_name(tenant_bare(app), CHECK_NAME_MAX);
+    return strlen(tenant_of(app).name) < TENANT_NAME_MAX &&
+           check_is_name(tenant_bare(app), CHECK_NAME_MAX);
 }
 
 /* Of APP's tenant, too. */
@@ -243,7 +244,7 @@ int snaps__delete(struct state *s, const char *name) {
 static int lock_volumes(struct state *s, Orlop__Swap *w) {
     int r = 0;
     for (size_t i = 0; !r && i < w->n_fills; i++)
-        if (tenant_len(w->fills[i]->place->volume))
+        if (tenant_of(w->fills[i]->place->volume).set)
             r = map_set(&s->locked_volumes, w->fills[i]->place->volume, w);
     return r;
 }

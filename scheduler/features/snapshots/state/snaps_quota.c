@@ -6,8 +6,8 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/shares.h"
 #include "swaps.h"
 
 static bool is_of_series(const Orlop__Snap *a, const Orlop__Snap *b) {
@@ -35,8 +35,8 @@ bool snaps_quota_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
 
 static bool fits_share(const char *app, size_t more, size_t own, size_t tenants, size_t all,
                        size_t max) {
-    return all + more <= max && (!tenant_len(app) || (own + more <= shares_one(max) &&
-                                                      tenants + more <= shares_all(max)));
+    return all + more <= max && (!tenant_of(app).set || (own + more <= shares_one(max) &&
+                                                         tenants + more <= shares_all(max)));
 }
 
 static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t more,
@@ -51,12 +51,11 @@ static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t
 
 static int check_owner(const struct state *s, const char *app, const Orlop__Tenant **ret,
                        struct err *why) {
-    char name[TENANT_NAME_MAX];
-    snprintf(name, sizeof name, "%.*s", (int) strcspn(app, "@"), app);
-    *ret = tenant_len(app) ? tenants_find(s, name) : NULL;
+    const struct tenant_id owner = tenant_of(app);
+    *ret = owner.set ? state_tenant(s, owner.name) : NULL;
     if (s->rules < RULES_SNAPSHOTS)
         return err_say(why, -ENOTSUP, "snapshots require all schedulers to be upgraded");
-    return *ret || !tenant_len(app) ? 0 : err_say(why, -ENOENT, "there is no tenant %s", name);
+    return *ret || !owner.set ? 0 : err_say(why, -ENOENT, "there is no tenant %s", owner.name);
 }
 
 int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
@@ -111,7 +110,7 @@ static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlo
 /* A move has each place twice. */
 uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w) {
     uint64_t bytes = 0;
-    for (size_t i = 0; tenant_len(w->app) && i < w->n_fills; i++) {
+    for (size_t i = 0; tenant_of(w->app).set && i < w->n_fills; i++) {
         if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
         if (__builtin_add_overflow(bytes, aside_of(s, w, w->fills[i]), &bytes)) return UINT64_MAX;
     }

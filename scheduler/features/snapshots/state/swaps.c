@@ -66,7 +66,7 @@ static int check_volumes_are_left(const struct state *s, const Orlop__Swap *w,
     int r = 0;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        const struct node *n = tenant_len(f->place->volume) ? state_node(s, f->node) : NULL;
+        const struct node *n = tenant_of(f->place->volume).set ? state_node(s, f->node) : NULL;
         if (n && slots_add(&seen, n->number)) r = check_left_on(n, w, filled, why);
     }
     return r;
