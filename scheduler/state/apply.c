@@ -12,7 +12,6 @@
 #include "net_standalone.h"
 #include "place_policy.h"
 #include "policy.h"
-#include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"

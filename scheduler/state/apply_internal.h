@@ -46,6 +46,7 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
 must_use int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequest *r);
 /* apply_scale.c */
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why);
+/* Call after A's spec has replaced OLD, before its services are updated. */
 void apply__take_scales(struct state *s, struct app *a, const struct spec *old);
 /* For `up`: starts the stopped and exited containers of the services in R. */
 uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
@@ -79,6 +80,7 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
 int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct quota_tally *tally,
                       struct err *why);
 int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct err *why);
+int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why);
 void apply__drain_task(struct state *s, struct task *t);
 int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why);
 int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err *why);

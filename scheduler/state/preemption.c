@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "apply_internal.h"
 #include "place_policy.h"
 #include "proto/base/mem.h"
 #include "proto/model/shared_ns.h"
@@ -121,77 +120,4 @@ int preemption__claim(struct task *t, struct node *n) {
     list_add_tail(&n->claims, &p->link);
     derived_mark_dirty(n);
     return 0;
-}
-
-/* --- the entry ------------------------------------------------------------------------------- */
-
-static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
-    for (size_t i = 0; i < e->n_victims; i++)
-        if (strcmp(e->victims[i], t->id) == 0) return true;
-    return false;
-}
-
-/* All that are named may be taken, and T fits on N once they have gone. */
-static int makes_room(const struct claimant *c, const struct task *t, const struct node *n,
-                      const Orlop__EntryTaskClaim *e, struct err *why) {
-    struct node then = rule_node_for(n, t);
-    size_t found = 0;
-    list_each (it, &n->tasks) {
-        const struct task *o = list_entry(it, struct task, node_link);
-        bool taken = is_named(e, o) && preemption_may_take(c, o);
-        found += taken;
-        if (!taken && !preemption_is_leaving(c, o)) continue;
-        then.cpu_reserved_millis -= rule_room(o->def).cpu_millis;
-        then.memory_reserved_bytes -= rule_room(o->def).memory_bytes;
-    }
-    if (found != e->n_victims)
-        return err_say(why, -ESTALE, "some victims on node %s cannot be preempted for task %s",
-                       n->name, t->id);
-    return rule_fits(&then, t->def, why);
-}
-
-static int may_claim(const struct task *t, const struct node *n, const Orlop__EntryTaskClaim *e,
-                     struct err *why) {
-    struct claimant c;
-    if (!n || !n->up) return err_say(why, -EHOSTDOWN, "node %s is down or gone", e->node);
-    if (e->n_victims > PREEMPTION_VICTIMS_MAX)
-        return err_say(why, -EINVAL, "more than %d victims", PREEMPTION_VICTIMS_MAX);
-    if (!rule_current(t) || !rule_wants(t->service, t->slot))
-        return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
-    int r = rule_belongs(n, t->service, t->def, 0, why);
-    if (!r) r = preemption_claimant(t->service, &c);
-    if (r) return r;
-    r = c.priority ? makes_room(&c, t, n, e, why)
-                   : err_say(why, -ECANCELED, "task %s has no priority", t->id);
-    preemption_claimant_fini(&c);
-    return r;
-}
-
-static int take(struct state *s, struct task *victim, const struct task *t) {
-    char name[STATE_NAME_MAX], whom[STATE_NAME_MAX + 32] = "a container of a higher priority";
-    char text[sizeof whom + 8];
-    if (is_of_the_same(t->service, victim->service))
-        snprintf(whom, sizeof whom, "%s, which has priority %u", state_task_name(t, name),
-                 preemption_choice(t->service)->priority);
-    if (preemption__mark(victim, whom) < 0) return -ENOMEM;
-    snprintf(text, sizeof text, "for %s", whom);
-    state__emit(s, CHANGE_TASK_PREEMPTED, victim->service->app, victim->service, victim, text);
-    apply__drain_task(s, victim);
-    return 0;
-}
-
-int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why) {
-    struct task *t = state_task(s, e->task);
-    struct node *n = state_node(s, e->node);
-    int r = place_policy_is_known(s, "priorities", why);
-    if (r < 0) return r;
-    if (!t || t->node || !rule_lives(t))
-        return err_say(why, -ECANCELED, "task %s is not pending", e->task);
-    if (!*e->node) {
-        preemption__give_up(t);
-        return 0;
-    }
-    r = may_claim(t, n, e, why);
-    for (size_t i = 0; i < e->n_victims && !r; i++) r = take(s, state_task(s, e->victims[i]), t);
-    return r < 0 ? r : preemption__claim(t, n);
 }

@@ -50,6 +50,5 @@ must_use int preemption__claim(struct task *t, struct node *n);
 must_use int preemption__mark(struct task *t, const char *left_for);
 void preemption__give_up(struct task *t); /* its claim, if it has one */
 void preemption__free(struct task *t);
-must_use int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why);
 
 #endif

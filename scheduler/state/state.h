@@ -91,7 +91,7 @@ struct update {
     int64_t since_ms;
 };
 
-/* The state of a job, or of one of its runs: jobs.h. */
+/* The state of a job, or of one of its runs: job_state.h. */
 struct job {
     int64_t last_s; /* last scheduled time handled; 0: not started */
     uint64_t runs, skipped;
@@ -121,7 +121,7 @@ struct service {
     uint64_t fresh_from;    /* --force-recreate: files of older generations are not reused */
     uint64_t restarted_idx; /* idx of the last restart; equal for services restarted together */
     bool removed;           /* not in app->spec any more */
-    bool held;              /* kept stopped while its files are swapped: swaps.h */
+    bool held;              /* kept stopped while its files are swapped: swap_locks.h */
     struct slots resting;   /* replicas that a user stopped or removed */
     uint32_t n_resting;
     struct vip *vips; /* one for each network */
