@@ -42,7 +42,7 @@ struct reader {
     struct variables seen;             /* OWN plus the base image's ENV */
     bool asks_images;                  /* SEEN is needed */
     struct kept *kept;                 /* of the stages so far */
-    size_t n_kept;
+    size_t n_kept, kept_cap;
     struct strv arguments; /* the current stage's ARGs: "NAME" or "NAME=DEFAULT" */
     bool start_interval;   /* a HEALTHCHECK set it, so later ones must override it */
 };

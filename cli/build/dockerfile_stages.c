@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "dockerfile_lines.h"
+#include "proto/base/vec.h"
 
 struct stage {
     const char *begin; /* of its FROM, in the text */
@@ -18,6 +19,7 @@ struct stage {
 struct survey {
     struct reader reader; /* has the stages' names */
     struct stage *stages;
+    size_t stages_cap;
     bool only_unseen; /* what FROM and a plain COPY take does not count */
 };
 
@@ -33,7 +35,7 @@ static void begin_stage(struct survey *s, const struct instruction *in) {
     struct from from;
     size_t n = s->reader.stages.n;
     dockerfile__read_from(in->rest, &from);
-    s->stages = need(mem_resize(s->stages, n + 1, sizeof *s->stages));
+    ensure(array_grow(&s->stages, &s->stages_cap, n + 1) == 0);
     s->stages[n] = (struct stage){.begin = in->raw};
     ensure(strv_add(&s->reader.stages, from.name) == 0);
     if (!s->only_unseen) take(s, &s->reader.global, from.image, strlen(from.image));

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dockerfile_lines.h"
+#include "proto/base/vec.h"
 
 /* ---- where it is written ---- */
 
@@ -226,9 +227,8 @@ void dockerfile__learn(struct reader *r, const struct instruction *in) {
 
 void dockerfile__keep_variables(struct reader *r) {
     if (!r->stages.n) return;
-    struct kept *kept = mem_resize(r->kept, r->stages.n, sizeof *kept);
-    r->kept = need(kept);
-    kept[r->stages.n - 1] = (struct kept){r->own, r->seen, r->arguments};
+    ensure(array_grow(&r->kept, &r->kept_cap, r->stages.n) == 0);
+    r->kept[r->stages.n - 1] = (struct kept){r->own, r->seen, r->arguments};
     r->n_kept = r->stages.n;
     r->own = r->seen = (struct variables){0};
     r->arguments = (struct strv){0};

@@ -109,8 +109,9 @@ static int check_volumes(const Orlop__App *a, bool stored, struct err *err) {
     for (size_t i = 0; i < a->n_volumes && !r; i++) {
         const Orlop__Volume *v = a->volumes[i];
         r = value_volume(v->key, err);
-        bool own = *a->tenant && tenant_len(v->name) == strlen(a->tenant) + 1 &&
-                   str_starts(v->name, a->tenant); /* as the scheduler keeps it */
+        const struct tenant_id owner =
+            tenant_of(v->name); /* the scheduler stores qualified names */
+        bool own = *a->tenant && str_eq(owner.name, a->tenant);
         if (!r && !(stored && own && was_cut(v->name)))
             r = value_volume(own ? tenant_bare(v->name) : v->name, err);
         if (!r) r = check__volume_options(a, v, err);
