@@ -326,10 +326,11 @@ static bool is_passing(const struct client *c, uint32_t method, int code) {
     return lost && is_repeatable(method);
 }
 
-static bool is_write(const ProtobufCMessage *request) {
+/* NULL unless REQUEST is a write. */
+static const ProtobufCFieldDescriptor *request_id_field(const ProtobufCMessage *request) {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "request");
-    return f && f->descriptor == &orlop__request_id__descriptor;
+    return f && f->descriptor == &orlop__request_id__descriptor ? f : NULL;
 }
 
 int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
@@ -343,7 +344,7 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
             if (r < 0 && unsure) write_outcome_warn(err);
             return r;
         }
-        unsure = unsure || (is_write(request) && write_outcome_unknown(err));
+        unsure = unsure || (request_id_field(request) && write_outcome_unknown(err));
         r = client_wait(c, RETRY_MS);
         if (r < 0) return err_say(err, r, "interrupted");
         /* A recovery makes the scheduler that receives it the only one: it must not move on to another. */
@@ -377,4 +378,22 @@ void client_request_id(struct client *c, Orlop__RequestId *id) {
     orlop__request_id__init(id);
     id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
     id->number = ++c->requests;
+}
+
+int client_call_write(struct client *c, uint32_t method, ProtobufCMessage *request,
+                      const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret) {
+    const ProtobufCFieldDescriptor *f = request_id_field(request);
+    ensure(f);
+    Orlop__RequestId id, **field = (void *) ((char *) request + f->offset);
+    client_request_id(c, &id);
+    *field = &id;
+    int r = client_call(c, method, request, desc, a, ret);
+    *field = NULL;
+    return r;
+}
+
+int client_write(struct client *c, uint32_t method, ProtobufCMessage *request) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response = NULL;
+    return client_call_write(c, method, request, &orlop__write_answer__descriptor, &a, &response);
 }

@@ -60,6 +60,11 @@ must_use int client_try(struct client *c, uint32_t method, const ProtobufCMessag
 /* Like client_try, but prints errors and returns an exit code. */
 must_use int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
                          const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
+/* Like client_call, for a request with a RequestId field, which holds a new ID during the call. */
+must_use int client_call_write(struct client *c, uint32_t method, ProtobufCMessage *request,
+                               const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
+/* The same, where the response is a WriteAnswer that the caller does not need. */
+must_use int client_write(struct client *c, uint32_t method, ProtobufCMessage *request);
 
 /* A stream whose every DATA message goes to ON_DATA until it is over; returns 0 or negative errno.
  * ON_DATA < 0 cancels the stream; that code is returned. */

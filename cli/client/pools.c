@@ -23,15 +23,9 @@ int pools_check_options(const struct pools_options *w, const struct usage *u) {
 int pools_set(struct client *c, const struct pools_options *w) {
     if (!w->networks && !w->vips) return 0;
     Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
-    Orlop__RequestId id;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.networks = (char *) (uintptr_t) text(w->networks);
     q.vips = (char *) (uintptr_t) text(w->vips);
-    return client_call(c, ORLOP__METHOD__POOLS, &q.base, &orlop__write_answer__descriptor, &a,
-                       &answer);
+    return client_write(c, ORLOP__METHOD__POOLS, &q.base);
 }
 
 int pools_set_here(struct cli *cli, const struct pools_options *w) {

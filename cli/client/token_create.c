@@ -7,25 +7,19 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
                         const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]) {
     struct token t;
     struct err err = {0};
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     uint8_t hash[TOKEN_HASH_LEN];
-    void *answer;
     if ((cluster && cluster->pin.len != sizeof t.pin) || token_new(&t, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s",
                         err.text[0] ? err.text : "the scheduler's response is malformed");
     if (cluster) memcpy(t.pin, cluster->pin.data, sizeof t.pin);
     (wish->kind ? token_api_hash : token_hash)(t.secret, hash);
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(c, &id);
-    q.request = &id;
     q.role = (char *) (uintptr_t) wish->role;
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = wish->ttl_ms;
     q.uses = wish->uses;
     q.kind = wish->kind;
-    int r = client_call(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
-                        &a, &answer);
+    int r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q.base);
     if (!r && wish->kind) token_api_print(t.secret, ret);
     if (!r && !wish->kind) token_print(&t, ret);
     return r;

@@ -212,20 +212,17 @@ static bool begins_with_app(struct cli *cli, struct client *c, const struct args
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
                  struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
     for (int i = 0; i < names->n; i++)
         if (!service_of(old->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
                             (unsigned long long) old->revision, names->operands[i]);
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = old->app;
     q.remove_orphans = names->n == 0;
     q.only = names->operands;
     q.n_only = (size_t) names->n;
     void *answer;
-    int r = client_call(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-                        a, &answer);
+    int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q.base,
+                              &orlop__app_apply_answer__descriptor, a, &answer);
     if (r) return r;
     const Orlop__AppApplyAnswer *done = answer;
     *ret_revision = done->revision;

@@ -87,22 +87,10 @@ static int ca_rotate(struct cli *cli, int argc, char **argv) {
     return show(cli, ORLOP__METHOD__CA_ROTATE, print_rotation);
 }
 
-static int revoke_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    Orlop__PrincipalRemoveRequest q = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
-    (void) ctx;
-    client_request_id(c, &id);
-    q.request = &id;
-    q.name = name;
-    int r = client_call(c, ORLOP__METHOD__PRINCIPAL_REMOVE, &q.base,
-                        &orlop__write_answer__descriptor, a, &answer);
-    if (!r) puts(name);
-    return r;
-}
-
 static int ca_revoke(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &revoke_usage, NULL, revoke_one, NULL, argc, argv);
+    Orlop__PrincipalRemoveRequest q = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
+    struct remove_command rm = {ORLOP__METHOD__PRINCIPAL_REMOVE, &q.base, &q.name};
+    return remove_run(cli, &revoke_usage, &rm, argc, argv);
 }
 
 static const struct cli_command verbs[] = {{"ls", "list certificate holders", ca_ls},

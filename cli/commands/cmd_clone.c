@@ -18,23 +18,17 @@ static const struct usage clone_usage = {
     .max = 2};
 
 static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
-    Orlop__RequestId id;
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
-    return client_call(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base,
-                       &orlop__write_answer__descriptor, a, &answer);
+    return client_call_write(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base,
+                             &orlop__write_answer__descriptor, a, &answer);
 }
 
 static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
-    Orlop__RequestId id;
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = clone->app;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
-                        &orlop__snap_info__descriptor, a, &answer);
+    int r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
+                              &orlop__snap_info__descriptor, a, &answer);
     if (!r) clone->snapshot = ((Orlop__SnapInfo *) answer)->name;
     return r;
 }

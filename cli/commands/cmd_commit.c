@@ -71,19 +71,16 @@ static int find(struct commit *x, char *app, char *name) {
 /* By a client that ^C does not interrupt: the container must not stay paused. */
 static int tell(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
     if (r) return r;
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = x->from->info->app;
     q.names = &x->from->info->name;
     q.n_names = 1;
     q.verb = verb;
     void *answer;
-    return client_call(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                       &x->arena, &answer);
+    return client_call_write(c, ORLOP__METHOD__APP_LIFE, &q.base,
+                             &orlop__app_life_answer__descriptor, &x->arena, &answer);
 }
 
 static int write_layer(struct commit *x, const char *path) {

@@ -177,7 +177,6 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &run_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__JobRunRequest q = ORLOP__JOB_RUN_REQUEST__INIT;
-    Orlop__RequestId id;
     q.service = args.operands[0];
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
@@ -186,11 +185,9 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = app;
-    r = client_call(c, ORLOP__METHOD__JOB_RUN, &q.base, &orlop__job_run_answer__descriptor, &a,
-                    &answer);
+    r = client_call_write(c, ORLOP__METHOD__JOB_RUN, &q.base, &orlop__job_run_answer__descriptor,
+                          &a, &answer);
     if (!r) {
         auto_free char *name = need(mem_strdup(((Orlop__JobRunAnswer *) answer)->name));
         str_make_printable(name, "");

@@ -18,7 +18,6 @@ static const struct usage move_usage = {
 
 int cmd_move(struct cli *cli, int argc, char **argv) {
     Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
-    Orlop__RequestId id;
     uint32_t timeout_s = 0;
     bool detach = false;
     auto_args struct args args = {0};
@@ -36,13 +35,8 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = app;
-    r = client_call(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base,
-                    &orlop__write_answer__descriptor, &a, &answer);
+    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base);
     if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
     return r;
 }

@@ -132,13 +132,8 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     int r = client_open(cli, &c);
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
-        Orlop__RequestId id;
-        client_request_id(c, &id);
-        q.request = &id;
         q.network = &n;
-        void *answer;
-        r = client_call(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
+        r = client_write(c, ORLOP__METHOD__NETWORK_CREATE, &q.base);
     }
     if (!r) puts(name);
     return r;

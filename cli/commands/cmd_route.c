@@ -157,7 +157,6 @@ static void say_routing_losses(const struct routing_wish *w, const Orlop__Routin
 static int change_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
     Orlop__RouteListRequest list = ORLOP__ROUTE_LIST_REQUEST__INIT;
     Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
-    Orlop__RequestId id;
     void *answer;
     int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &list.base,
                         &orlop__route_list_answer__descriptor, a, &answer);
@@ -168,11 +167,9 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     if (!w) say_routing(now);
     const Orlop__Routing was = *now->routing;
     if (!w || (r = take_wish(w, a, now->routing))) return r;
-    client_request_id(c, &id);
-    q.request = &id;
     q.wanted = now->routing;
-    r = client_call(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
-                    &answer);
+    r = client_call_write(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
+                          &answer);
     if (!r) say_routing_losses(w, &was, q.wanted);
     return r;
 }

@@ -129,13 +129,10 @@ static int knows(struct run *x, bool *ret) {
 static int apply(struct run *x, const struct strv *only) {
     auto_strv struct strv keep = {0}, ranked = {0};
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(x->client, &id);
     ensure(compose_inactive(x->project, &keep) == 0);
     ensure(compose_ranked(x->project, &ranked) == 0);
     q.ranked = ranked.v;
     q.n_ranked = ranked.n;
-    q.request = &id;
     q.app = x->app;
     q.remove_orphans = x->remove_orphans;
     q.only = only->v;
@@ -146,8 +143,8 @@ static int apply(struct run *x, const struct strv *only) {
     void *answer;
     int r = route_compat_check(x->client, x->app, &x->arena);
     if (!r)
-        r = client_call(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
-                        &orlop__app_apply_answer__descriptor, &x->arena, &answer);
+        r = client_call_write(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
+                              &orlop__app_apply_answer__descriptor, &x->arena, &answer);
     return r;
 }
 
@@ -198,15 +195,10 @@ static void take_images(const Orlop__App *from, Orlop__App *to) {
 
 static int create(struct run *x, char **ret_name) {
     Orlop__AppRunRequest q = ORLOP__APP_RUN_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
     take_images(x->app, x->own);
-    client_request_id(x->client, &id);
-    q.request = &id;
     q.app = x->own;
     q.service = x->created = oneoff_make(&x->what, x->own, &x->arena, ret_name);
-    return client_call(x->client, ORLOP__METHOD__APP_RUN, &q.base, &orlop__write_answer__descriptor,
-                       &x->arena, &answer);
+    return client_write(x->client, ORLOP__METHOD__APP_RUN, &q.base);
 }
 
 /* The scheduler still has what the container is made of. */

@@ -45,17 +45,11 @@ static int read_content(const char *path, char **ret, size_t *ret_len) {
 
 static int create(struct cli *cli, Orlop__StoredContent *content) {
     auto_client struct client *c = NULL;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
     if (!r) {
         Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
-        Orlop__RequestId id;
-        client_request_id(c, &id);
-        q.request = &id;
         q.content = content;
-        void *answer;
-        r = client_call(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &orlop__write_answer__descriptor,
-                        &a, &answer);
+        r = client_write(c, ORLOP__METHOD__CONTENT_CREATE, &q.base);
     }
     if (!r) puts(content->name);
     return r;
@@ -129,14 +123,10 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
 static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const bool *config = ctx;
     Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(c, &id);
-    q.request = &id;
+    (void) a;
     q.name = name;
     q.config = *config;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
+    int r = client_write(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base);
     if (!r) puts(name);
     return r;
 }

@@ -47,7 +47,6 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
 
 static int snapshot_create(struct cli *cli, int argc, char **argv) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
-    Orlop__RequestId id;
     const char *name = NULL;
     bool memory = false;
     auto_args struct args args = {0};
@@ -68,13 +67,11 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.memory = memory;
     if (app) q.app = app;
     if (name) q.name = need(arena_strdup(&a, name));
-    r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
-                    &orlop__snap_info__descriptor, &a, &answer);
+    r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
+                          &orlop__snap_info__descriptor, &a, &answer);
     if (!r) tell_of_snapshot(answer);
     return r;
 }
@@ -133,22 +130,10 @@ static int snapshot_inspect(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_snapshot, argc, argv);
 }
 
-static int remove_snapshot(void *ctx, struct client *c, char *name, struct arena *a) {
-    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
-    (void) ctx;
-    client_request_id(c, &id);
-    q.request = &id;
-    q.name = name;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
-                        &orlop__write_answer__descriptor, a, &answer);
-    if (!r) puts(name);
-    return r;
-}
-
 static int snapshot_rm(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &rm_usage, NULL, remove_snapshot, NULL, argc, argv);
+    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    struct remove_command rm = {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base, &q.name};
+    return remove_run(cli, &rm_usage, &rm, argc, argv);
 }
 
 static const struct cli_command verbs[] = {

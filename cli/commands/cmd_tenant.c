@@ -118,12 +118,10 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
-    Orlop__RequestId id;
     auto_client struct client *c = NULL;
     struct tenant_support offers = {0};
     static char microvm[] = "microvm";
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
     fresh.name = name;
     q.wanted = &fresh;
     q.create = create;
@@ -135,10 +133,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
-        client_request_id(c, &id);
-        q.request = &id;
-        r = client_call(c, ORLOP__METHOD__TENANT_SET, &q.base, &orlop__write_answer__descriptor, &a,
-                        &answer);
+        r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
     }
     if (!r) puts(name);
     if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
@@ -303,22 +298,10 @@ static int tenant_inspect(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &inspect_usage, NULL, inspect_one, NULL, argc, argv);
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
-    (void) ctx;
-    client_request_id(c, &id);
-    q.request = &id;
-    q.name = name;
-    int r = client_call(c, ORLOP__METHOD__TENANT_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
-    if (!r) puts(name);
-    return r;
-}
-
 static int tenant_rm(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
+    Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
+    struct remove_command rm = {ORLOP__METHOD__TENANT_REMOVE, &q.base, &q.name};
+    return remove_run(cli, &rm_usage, &rm, argc, argv);
 }
 
 static const struct cli_command verbs[] = {{"create", "create a tenant", tenant_create},

@@ -177,22 +177,10 @@ static int token_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int remove_one(void *ctx, struct client *c, char *id, struct arena *a) {
-    Orlop__TokenRemoveRequest q = ORLOP__TOKEN_REMOVE_REQUEST__INIT;
-    Orlop__RequestId request;
-    void *answer;
-    (void) ctx;
-    client_request_id(c, &request);
-    q.request = &request;
-    q.id = id;
-    int r = client_call(c, ORLOP__METHOD__TOKEN_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
-    if (!r) puts(id);
-    return r;
-}
-
 static int token_rm(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
+    Orlop__TokenRemoveRequest q = ORLOP__TOKEN_REMOVE_REQUEST__INIT;
+    struct remove_command rm = {ORLOP__METHOD__TOKEN_REMOVE, &q.base, &q.id};
+    return remove_run(cli, &rm_usage, &rm, argc, argv);
 }
 
 static const struct cli_command verbs[] = {{"create", "create a token", token_create},

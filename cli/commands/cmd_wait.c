@@ -82,14 +82,11 @@ static int wait_all(struct client *c, char *app, const struct args *args, struct
 
 static int remove_app(struct client *c, char *app, struct arena *a) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(c, &id);
-    q.request = &id;
     q.app = app;
     q.leave_networks = true;
     void *answer;
-    int r = client_call(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
-                        &answer);
+    int r = client_call_write(c, ORLOP__METHOD__APP_REMOVE, &q.base,
+                              &orlop__write_answer__descriptor, a, &answer);
     return r ? r : deploy_follow_removal(c, app, 0);
 }
 

@@ -64,17 +64,11 @@ static void print_secret(const ProtobufCBinaryData *key) {
 
 static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
-    Orlop__RequestId id;
     auto_client struct client *c = NULL;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
     int r = client_open(cli, &c);
     if (r) return r;
-    client_request_id(c, &id);
-    q.request = &id;
     q.webhook = w;
-    return client_call(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base, &orlop__write_answer__descriptor, &a,
-                       &answer);
+    return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base);
 }
 
 static int webhook_add(struct cli *cli, int argc, char **argv) {
@@ -139,22 +133,10 @@ static int webhook_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int remove_webhook(void *ctx, struct client *c, char *name, struct arena *a) {
-    Orlop__WebhookRemoveRequest q = ORLOP__WEBHOOK_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
-    (void) ctx;
-    client_request_id(c, &id);
-    q.request = &id;
-    q.name = name;
-    int r = client_call(c, ORLOP__METHOD__WEBHOOK_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
-    if (!r) puts(name);
-    return r;
-}
-
 static int webhook_rm(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &rm_usage, NULL, remove_webhook, NULL, argc, argv);
+    Orlop__WebhookRemoveRequest q = ORLOP__WEBHOOK_REMOVE_REQUEST__INIT;
+    struct remove_command rm = {ORLOP__METHOD__WEBHOOK_REMOVE, &q.base, &q.name};
+    return remove_run(cli, &rm_usage, &rm, argc, argv);
 }
 
 static const struct cli_command verbs[] = {

@@ -55,14 +55,11 @@ static const struct usage rebalance_usage = {
 
 static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct arena *a) {
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
-    Orlop__RequestId id;
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.node = name;
     q.mode = mode;
-    return client_call(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor, a,
-                       &answer);
+    return client_call_write(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor,
+                             a, &answer);
 }
 
 static int activate_one(void *ctx, struct client *c, char *name, struct arena *a) {
@@ -200,16 +197,12 @@ int node_demote(struct cli *cli, int argc, char **argv) {
 static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const bool *force = ctx;
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    void *answer;
+    (void) a;
     int r = node_data_report(c, name, !*force, NULL);
     if (r) return r;
-    client_request_id(c, &id);
-    q.request = &id;
     q.node = name;
     q.force = *force;
-    return client_call(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
-                       &answer);
+    return client_write(c, ORLOP__METHOD__NODE_REMOVE, &q.base);
 }
 
 int node_rm(struct cli *cli, int argc, char **argv) {
@@ -250,15 +243,12 @@ int node_rebalance(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    Orlop__RequestId id;
     void *answer;
     r = client_open(cli, &c);
     if (!r) {
-        client_request_id(c, &id);
-        q.request = &id;
         q.dry_run = dry_run;
-        r = client_call(c, ORLOP__METHOD__NODE_REBALANCE, &q.base,
-                        &orlop__node_rebalance_answer__descriptor, &a, &answer);
+        r = client_call_write(c, ORLOP__METHOD__NODE_REBALANCE, &q.base,
+                              &orlop__node_rebalance_answer__descriptor, &a, &answer);
     }
     if (!r) print_moves(answer);
     return r;

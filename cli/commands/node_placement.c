@@ -38,13 +38,10 @@ static int strategy_of(const char *text, Orlop__Placing *ret) {
 
 static int set(struct client *c, Orlop__Placing *p, struct arena *a) {
     Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
-    Orlop__RequestId id;
     void *answer;
-    client_request_id(c, &id);
-    q.request = &id;
     q.placing = p;
-    return client_call(c, ORLOP__METHOD__NODE_PLACEMENT, &q.base, &orlop__write_answer__descriptor,
-                       a, &answer);
+    return client_call_write(c, ORLOP__METHOD__NODE_PLACEMENT, &q.base,
+                             &orlop__write_answer__descriptor, a, &answer);
 }
 
 static int show(struct client *c, bool json, struct arena *a) {

@@ -192,6 +192,20 @@ int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts,
     return each(cli, &args, one, ctx);
 }
 
+static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    const struct remove_command *rm = ctx;
+    (void) a;
+    *rm->name = name;
+    int r = client_write(c, rm->method, rm->request);
+    if (!r) puts(name);
+    return r;
+}
+
+int remove_run(struct cli *cli, const struct usage *usage, struct remove_command *rm, int argc,
+               char **argv) {
+    return each_run(cli, usage, NULL, remove_one, rm, argc, argv);
+}
+
 int inspect_run(struct cli *cli, const struct usage *usage, each_cb one, int argc, char **argv) {
     const char *format = NULL;
     const struct opt opts[] = {INSPECT_FORMAT(&format), {0}};

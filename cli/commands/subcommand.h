@@ -44,6 +44,16 @@ int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts,
              int (*one)(void *ctx, struct client *c, char *name, struct arena *a), void *ctx,
              int argc, char **argv);
 
+struct remove_command {
+    uint32_t method;
+    ProtobufCMessage *request; /* for client_write */
+    char **name;               /* the field of REQUEST that receives the operand */
+};
+
+/* Sends the request once per operand, like each_run, and prints the operands that were removed. */
+int remove_run(struct cli *cli, const struct usage *usage, struct remove_command *rm, int argc,
+               char **argv);
+
 /* Like each_run, with --format: CTX is a `const char **` to its value, for inspect_print. */
 int inspect_run(struct cli *cli, const struct usage *usage,
                 int (*one)(void *ctx, struct client *c, char *name, struct arena *a), int argc,

@@ -35,17 +35,14 @@ struct follow {
 
 static int tell(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
     void *answer;
-    client_request_id(f->client, &id);
-    q.request = &id;
     q.app = app;
     q.names = &name;
     q.n_names = 1;
     q.verb = verb;
     q.no_deps = true;
-    int r = client_call(f->client, ORLOP__METHOD__APP_LIFE, &q.base,
-                        &orlop__app_life_answer__descriptor, &f->arena, &answer);
+    int r = client_call_write(f->client, ORLOP__METHOD__APP_LIFE, &q.base,
+                              &orlop__app_life_answer__descriptor, &f->arena, &answer);
     if (r) return r;
     const Orlop__AppLifeAnswer *a = answer;
     f->n = a->n_containers;
