@@ -115,12 +115,13 @@ enum {
     RULES_ISOLATION_HOLDS = 7,
     RULES_NETWORKS_IN_USE = 7,
     RULES_REMOVED_IN_ORDER = 7,
-    RULES_LAST_GOOD = 8,   /* replacements use the last revision that passed its gates */
-    RULES_INDEPENDENT = 8, /* a stuck replica, job run or volume blocks nothing else */
-    RULES_ONLY_COPY = 8,   /* giving up the only copy of data needs --force */
-    RULES_DEAD_NODES = 8,  /* stateless replicas are removed without their dead node */
-    RULES_CLOCK_HEALS = 8, /* the cluster's time follows a corrected clock */
-    RULES_PROBLEMS = 8,    /* problems and events survive a change of leader */
+    RULES_LAST_GOOD = 8,     /* replacements use the last revision that passed its gates */
+    RULES_INDEPENDENT = 8,   /* a stuck replica, job run or volume blocks nothing else */
+    RULES_ONLY_COPY = 8,     /* giving up the only copy of data needs --force */
+    RULES_DEAD_NODES = 8,    /* stateless replicas are removed without their dead node */
+    RULES_CLOCK_HEALS = 8,   /* the cluster's time follows a corrected clock */
+    RULES_PROBLEMS = 8,      /* problems and events survive a change of leader */
+    RULES_LEADER_ADMITS = 8, /* Entry.admitted_idx replaces the policy checks in apply */
     RULES_NEWEST = 8,
 };
 

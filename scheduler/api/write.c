@@ -5,11 +5,14 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/codec/sanitize.h"
+#include "proto/model/state_version.h"
 #include "proto/model/write_outcome.h"
 #include "scheduler/core/cpu_budget.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/raft/store.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/policy.h"
 
 struct write_call {
     struct sched *sched;
@@ -20,6 +23,13 @@ struct write_call {
     write_amend amend;
     char whose[TENANT_FULL_MAX]; /* "<tenant>@" */
     char app[TENANT_FULL_MAX];   /* that is applied; "": it is another write */
+
+    /* While it waits for admission: */
+    struct list link; /* in sched.admission */
+    uint8_t *entry;   /* encoded; NULL: it is not waiting */
+    size_t entry_len;
+    uint64_t inc;
+    int64_t tenant_created_ms;
 };
 
 static void write_free(struct write_call *w) {
@@ -31,6 +41,11 @@ static void write_closed(void *ctx, struct bus_stream *stream, const struct err 
     (void) stream;
     (void) err;
     w->stream = NULL;
+    if (w->entry) {
+        list_del(&w->link);
+        mem_free(w->entry);
+        cpu_budget_write_end(w->sched, w->whose);
+    }
     write_free(w);
 }
 
@@ -56,6 +71,12 @@ static bool done(const struct write_call *w) {
     return c && c->number == w->number;
 }
 
+/* The state has this request or a later one of its client, so it needs no entry. */
+static bool is_settled(const struct write_call *w) {
+    const struct client *c = state_client(&w->sched->state, w->client);
+    return c && c->number >= w->number;
+}
+
 static void write_applied(void *ctx, int status, uint64_t idx) {
     struct write_call *w = ctx;
     struct cpu_budget_work work;
@@ -66,37 +87,134 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     if (status == 0)
         cpu_budget_charge(w->sched, w->whose, CPU_BUDGET_REQUESTS, w->sched->applied_ns);
     cpu_budget_begin(&work, w->whose); /* its warnings take searches */
-    if (w->stream && (status == 0 || done(w)))
+    if (w->stream && (status == 0 ? is_settled(w) : done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status,
                  "the disk with the scheduler's log is full; nothing was changed. Stops and "
                  "removals still work; `orlop system df` shows what uses the space");
-    else if (w->stream) /* it is done once, whoever is asked again */
+    else if (w->stream) /* aborted, or admitted for another index; a retry is idempotent */
         bus_fail(w->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
     cpu_budget_end(w->sched, &work, CPU_BUDGET_REQUESTS);
     write_free(w);
 }
 
-static int propose(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req,
-                   struct err *why) {
+static void refuse(struct write_call *w, int code, const char *text) {
+    cpu_budget_write_end(w->sched, w->whose);
+    bus_fail(w->stream, code, "%s", code == -ENOMEM ? "out of memory" : text);
+}
+
+static void propose(struct write_call *w, Orlop__Entry *e) {
+    struct sched *s = w->sched;
+    struct err why = {0};
+    /* An entry identifies its tenant only by name, and the backup may have another one of that name, or none. */
+    int r = *w->whose && s->restoring
+                ? err_say(&why, -EAGAIN, "a backup is being restored; retry")
+                : apply_admits(&s->state, e->what_case, &e->app_apply->base, &why);
+    if (!r && (r = sched_propose(s, &e, 1, write_applied, w)) < 0)
+        (void) err_say(&why, r, "the scheduler cannot accept changes now; nothing was changed");
+    w->proposed = r == 0;
+    if (r < 0) refuse(w, r, why.text);
+}
+
+/* --- admission ------------------------------------------------------------------------------- */
+
+static bool uses_quota(const Orlop__Entry *e) {
+    const Orlop__Entry__WhatCase what = e->what_case;
+    if (what == ORLOP__ENTRY__WHAT_APP_LIFE)
+        return e->app_life->verb == ORLOP__LIFE_VERB__LIFE_RENAME;
+    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
+        return !e->swap_begin->undo && !e->swap_begin->accept;
+    return what == ORLOP__ENTRY__WHAT_APP_APPLY || what == ORLOP__ENTRY__WHAT_APP_SCALE ||
+           what == ORLOP__ENTRY__WHAT_APP_RUN || what == ORLOP__ENTRY__WHAT_JOB_RUN ||
+           what == ORLOP__ENTRY__WHAT_NETWORK_CREATE || what == ORLOP__ENTRY__WHAT_CONTENT_CREATE;
+}
+
+/* Distinguishes tenants that had the same name. -1: it does not exist. */
+static int64_t tenant_created_ms(const struct write_call *w) {
+    const struct tenant_id id = tenant_of(w->whose);
+    const Orlop__Tenant *t = state_tenant(&w->sched->state, id.name);
+    return t ? t->created_unix_ms : -1;
+}
+
+static void admit(struct write_call *w, uint64_t idx) {
+    struct sched *s = w->sched;
+    struct arena arena;
+    auto_free uint8_t *encoded = steal_ptr(&w->entry);
+    arena_init(&arena, APPLY_BUDGET_BYTES);
+    Orlop__Entry *e = arena_unpack(&arena, &orlop__entry__descriptor, encoded, w->entry_len);
+    if (!e) {
+        refuse(w, -ENOMEM, "");
+    } else if (!s->ready) {
+        refuse(w, -EAGAIN, "the leader has changed; retry");
+    } else if (w->inc != s->state.inc || w->tenant_created_ms != tenant_created_ms(w)) {
+        refuse(w, -EAGAIN, "the tenant was removed or restored while the request waited; retry");
+    } else if (is_settled(w)) {
+        cpu_budget_write_end(s, w->whose);
+        answer(w);
+    } else {
+        e->admitted_idx = idx;
+        propose(w, e);
+    }
+    arena_fini(&arena);
+}
+
+/* Takes the first write, and moves the others of its tenant to the end. */
+static struct write_call *take_turn(struct list *queue) {
+    struct write_call *first = list_entry(queue->next, struct write_call, link);
+    struct list later;
+    list_init(&later);
+    list_del(&first->link);
+    list_each_safe (it, queue) {
+        if (strcmp(list_entry(it, struct write_call, link)->whose, first->whose) != 0) continue;
+        list_del(it);
+        list_add_tail(&later, it);
+    }
+    list_move_all(queue, &later);
+    return first;
+}
+
+static void on_drained(void *ctx, uint64_t next_idx) {
+    struct sched *s = ctx;
+    struct cpu_budget_work work;
+    if (list_empty(&s->admission)) return;
+    struct write_call *w = take_turn(&s->admission);
+    cpu_budget_begin(&work, w->whose);
+    admit(w, next_idx);
+    cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
+    if (!list_empty(&s->admission)) store_when_drained(s->store, on_drained, s);
+}
+
+static void enqueue(struct write_call *w, const Orlop__Entry *e) {
+    struct sched *s = w->sched;
+    w->entry = pb_pack(&e->base, &w->entry_len);
+    if (!w->entry) {
+        refuse(w, -ENOMEM, "");
+        return;
+    }
+    (void) sanitize_strings(e->base.descriptor, w->entry, w->entry_len);
+    w->inc = s->state.inc;
+    w->tenant_created_ms = tenant_created_ms(w);
+    list_add_tail(&s->admission, &w->link);
+    store_when_drained(s->store, on_drained, s);
+}
+
+/* --- requests -------------------------------------------------------------------------------- */
+
+static void submit(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req) {
     struct sched *s = w->sched;
     char buf[TENANT_NAME_MAX];
-    Orlop__Entry e = ORLOP__ENTRY__INIT, *list[] = {&e};
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
     e.what_case = what;
     e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
     const char *tenant = apply_tenant_of(&e, buf);
-    /* An entry names its tenant by name alone, and the backup may have another one of that name, or none. */
-    if (*tenant && s->restoring) return err_say(why, -EAGAIN, "a backup is being restored; retry");
     if (!cpu_budget_write_begin(s, tenant_full(tenant, "", w->whose)))
-        return err_say(why, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
-                       CPU_BUDGET_CHANGES_MAX, tenant);
-    int r = apply_admits(&s->state, what, req, why);
-    if (!r && (r = sched_propose(s, list, 1, write_applied, w)) < 0)
-        (void) err_say(why, r, "the scheduler cannot accept changes now; nothing was changed");
-    w->proposed = r == 0;
-    if (r < 0) cpu_budget_write_end(s, w->whose);
-    return r;
+        bus_fail(w->stream, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
+                 CPU_BUDGET_CHANGES_MAX, tenant);
+    else if (*tenant && s->state.rules >= RULES_LEADER_ADMITS && uses_quota(&e))
+        enqueue(w, &e);
+    else
+        propose(w, &e);
 }
 
 static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
@@ -114,16 +232,12 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
     *w = (struct write_call){.sched = s, .stream = stream, .number = id->number, .amend = amend};
     memcpy(w->client, id->client.data, 16);
     const Orlop__AppApplyRequest *apply = (const void *) req;
-    if (amend && apply->app) (void) tenants_app_key(&s->state, apply->app, w->app);
+    if (amend && apply->app) (void) state_app_key(&s->state, apply->app, w->app);
     bus_stream_accept(stream, &ops, w);
-    const struct client *c = state_client(&s->state, w->client);
-    if (c && c->number >= w->number) { /* asked again, or too late: it needs no entry */
+    if (is_settled(w))
         answer(w);
-        return;
-    }
-    struct err why = {0};
-    int r = propose(w, what, req, &why);
-    if (r < 0) bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
+    else
+        submit(w, what, req);
 }
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Proposes a client's write as one log entry, and responds with the result that apply stored for the client. This
- * makes retries idempotent. Loop thread only. */
+ * makes retries idempotent. Loop thread only.
+ *
+ * The leader decides admission. A tenant's write that can use up quota waits until the Raft batch in flight is
+ * applied. It is then checked, and leads the next batch, so the checks saw exactly the state that it changes. The
+ * entry records that log index, and apply verifies the index instead of the policy (state/policy.h). Each batch
+ * holds one such write, and tenants take turns. Other entries never wait for them. */
 #ifndef ORLOP_SCHEDULER_API_WRITE_H
 #define ORLOP_SCHEDULER_API_WRITE_H
 

@@ -302,6 +302,12 @@ int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb,
     return 0;
 }
 
+void store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
+    const bool tenants_are_simulated = false;
+    (void) s, (void) cb, (void) ctx;
+    ensure(tenants_are_simulated);
+}
+
 bool store_reserve_is_low(const struct store *s) {
     (void) s;
     return false;

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/loop.h"
+#include "scheduler/raft/store.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/state_codec.h"
 
@@ -67,6 +68,7 @@ bool __real_rule_current(const struct task *t);
 __typeof__(bus_fail) __wrap_bus_fail;
 __typeof__(forward_local_node) __wrap_forward_local_node;
 __typeof__(sched_propose) __wrap_sched_propose;
+__typeof__(store_when_drained) __wrap_store_when_drained;
 __typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 
@@ -108,6 +110,11 @@ int __wrap_sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n
     seen.applied = cb;
     seen.ctx = ctx;
     return 0;
+}
+
+void __wrap_store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
+    (void) s;
+    cb(ctx, sched.state.applied_idx + 1);
 }
 
 int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
