@@ -527,8 +527,49 @@ static void test_another_order_of_a_mapping_is_no_change(void **state) {
     assert_ptr_equal(new.environment[2], &z);
 }
 
+/* Applies an empty message as FIELD of an entry (NULL: none), with a request ID if it takes one. */
+static bool has_handler(const ProtobufCFieldDescriptor *field) {
+    struct state s;
+    struct arena a;
+    struct err result = {0};
+    uint8_t client[16] = {1};
+    Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT, *entries[] = {&e};
+    Orlop__EntryBatch batch = ORLOP__ENTRY_BATCH__INIT;
+    id.client = (ProtobufCBinaryData){sizeof client, client};
+    batch.entries = entries;
+    batch.n_entries = 1;
+    state_init(&s);
+    arena_init(&a, 1 << 20);
+    const ProtobufCFieldDescriptor *request = NULL;
+    if (field) {
+        void *m = arena_unpack(&a, field->descriptor, "", 0), *id_ptr = &id;
+        assert_non_null(m);
+        request = protobuf_c_message_descriptor_get_field_by_name(field->descriptor, "request");
+        if (request) memcpy((char *) m + request->offset, &id_ptr, sizeof id_ptr);
+        e.what_case = (Orlop__Entry__WhatCase) field->id;
+        e.app_apply = m;
+    }
+    assert_int_equal(apply_batch(&s, 1, &batch, &result), 0);
+    assert_int_equal(state_client(&s, client) != NULL, request != NULL);
+    arena_fini(&a);
+    state_fini(&s);
+    return !strstr(result.text, "the log entry is from a newer release");
+}
+
+static void test_every_entry_type_has_a_handler(void **state) {
+    (void) state;
+    assert_false(has_handler(NULL));
+    for (unsigned i = 0; i < orlop__entry__descriptor.n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &orlop__entry__descriptor.fields[i];
+        if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) && !has_handler(f))
+            fail_msg("%s has no handler", f->name);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_entry_type_has_a_handler),
         cmocka_unit_test(test_index_set_and_delete_agree_with_a_plain_array),
         cmocka_unit_test(test_another_order_of_a_mapping_is_no_change),
         cmocka_unit_test(test_contents_are_kept_and_filled_in_by_name),
