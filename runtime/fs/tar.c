@@ -43,8 +43,8 @@ static unsigned sum_of(const uint8_t *h) {
     return total;
 }
 
-static int put_block(struct buf *b, const struct tar_member *m) {
-    uint8_t h[TAR_BLOCK] = {0};
+static void put_fields(uint8_t h[static TAR_BLOCK], const struct tar_member *m) {
+    memset(h, 0, TAR_BLOCK);
     memcpy(h + NAME, m->path, strnlen(m->path, NAME_LEN));
     memcpy(h + LINK, m->link, strnlen(m->link, LINK_LEN));
     put_octal(h + MODE, 8, m->mode & 07777);
@@ -55,9 +55,29 @@ static int put_block(struct buf *b, const struct tar_member *m) {
               m->mtime > 0 && fits((uint64_t) m->mtime, 12) ? (uint64_t) m->mtime : 0);
     h[TYPE] = (uint8_t) m->type;
     memcpy(h + MAGIC, "ustar\00000", 8);
+}
+
+static void put_checksum(uint8_t h[static TAR_BLOCK]) {
     put_octal(h + SUM, 7, sum_of(h));
     h[SUM + 7] = ' ';
+}
+
+static int put_block(struct buf *b, const struct tar_member *m) {
+    uint8_t h[TAR_BLOCK];
+    put_fields(h, m);
+    put_checksum(h);
     return buf_add(b, h, sizeof h);
+}
+
+void tar_file_header(uint8_t ret[static TAR_BLOCK], const char *name, uint64_t size) {
+    struct tar_member m = {.type = '0', .mode = 0644, .size = size};
+    snprintf(m.path, NAME_LEN, "%s", name);
+    put_fields(ret, &m);
+    if (!fits(size, 12)) {
+        ret[SIZE] = 0x80;
+        for (size_t i = 11; i > 0; i--, size >>= 8) ret[SIZE + i] = (uint8_t) size;
+    }
+    put_checksum(ret);
 }
 
 /* "LEN KEY=VALUE\n", where LEN counts itself. */

@@ -23,6 +23,9 @@ struct tar_member {
 
 /* Appends the header of M, preceded by a pax header if needed. */
 must_use int tar_put(struct buf *b, const struct tar_member *m);
+/* The header of a regular file with mode 0644, owner root and time 0. It is always one block: NAME must be shorter
+ * than 100 bytes, and sizes from 8 GiB use GNU's base-256 form. */
+void tar_file_header(uint8_t ret[static TAR_BLOCK], const char *name, uint64_t size);
 /* Padding from SIZE bytes to the next block boundary. */
 static inline size_t tar_padding(uint64_t size) {
     return (size_t) (-size % TAR_BLOCK);
