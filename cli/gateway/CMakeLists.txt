@@ -1,11 +1,7 @@
 # Everything but the mains: tests link it.
 file(GLOB sources CONFIGURE_DEPENDS *.c api/*.c docker/*.c server/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c ${CMAKE_CURRENT_SOURCE_DIR}/activator.c)
-# The HTTP API has what the scheduler's table has.
-set(methods ${PROJECT_SOURCE_DIR}/scheduler/api/methods.c)
-add_custom_command(OUTPUT calls.c DEPENDS ${methods} api/calls.cmake
-  COMMAND ${CMAKE_COMMAND} -DMETHODS=${methods} -DOUTPUT=calls.c -P ${CMAKE_CURRENT_SOURCE_DIR}/api/calls.cmake VERBATIM)
-add_library(orlop_http_core STATIC ${sources} calls.c)
+add_library(orlop_http_core STATIC ${sources})
 set_property(SOURCE api/openapi.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine PRIVATE PkgConfig::libmicrohttpd PkgConfig::libcrypto)
 
