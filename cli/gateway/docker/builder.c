@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "cli/build/build.h"
-#include "cli/build/files.h"
 #include "cli/core/cli.h"
 #include "cli/docker/build.h"
+#include "cli/images/files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/build/files.h"
 #include "cli/client/client.h"
 #include "cli/compose/compose.h"
 #include "cli/compose/owner.h"
+#include "cli/images/files.h"
 #include "describe.h"
 #include "proto/base/fd.h"
 
