@@ -26,7 +26,7 @@ static inline struct share_count fair_share_count(const struct list *taken, cons
         const struct fair_share *s = list_entry(it, struct fair_share, node);
         n.app += strcmp(s->app, app) == 0;
         n.tenant += tenant_same(s->app, app);
-        n.group += !tenant_len(s->app) == !tenant_len(app);
+        n.group += !tenant_of(s->app).set == !tenant_of(app).set;
     }
     return n;
 }
@@ -35,7 +35,7 @@ static inline struct share_count fair_share_count(const struct list *taken, cons
 static inline bool fair_share_is_free(const struct list *taken, const char *app, size_t all,
                                       size_t one) {
     struct share_count n = fair_share_count(taken, app);
-    return n.group < all && (!tenant_len(app) || n.tenant < one);
+    return n.group < all && (!tenant_of(app).set || n.tenant < one);
 }
 
 static inline void fair_share_take(struct list *taken, struct fair_share *s, const char *app) {

@@ -13,7 +13,7 @@ static char names[NAMES][TENANT_NAME_MAX + 1]; /* "<tenant>@"; "": free */
 
 /* From its hash on: so most keep their place with the next agent, for a proxy that lives on. */
 uint32_t tenant_index(const char *full) {
-    size_t len = tenant_len(full);
+    size_t len = (size_t) (tenant_bare(full) - full);
     if (!len) return 0;
     if (len > sizeof *names) len = sizeof *names;
     uint32_t at = (uint32_t) (str_hash(full, len) % NAMES);

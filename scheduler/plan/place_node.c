@@ -151,8 +151,7 @@ const struct node *place__home(const struct place *p, bool joined) {
 
 int place__has_share(const struct place *p, const struct node *n, struct err *why) {
     const struct app *a = p->svc->app;
-    if (!tenant_len(a->name) || quota_nodes_has_room(loads_spec_bytes(p->loads, n, a, p->def)))
-        return 0;
+    if (!a->owner.set || quota_nodes_has_room(loads_spec_bytes(p->loads, n, a, p->def))) return 0;
     return err_say(
         why, -ENOSPC,
         "node %s has no more room for container definitions, secrets and configs of tenant %s: use "

@@ -13,6 +13,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "rules.h"
+#include "state_feature.h"
 #include "update.h"
 #include "volname.h"
 
@@ -303,7 +304,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         apply__note_usage(a);
         apply__take_scales(s, a, old);
         int r = state__push_history(a, old);
-        if (!r) r = apply__take_jobs(s, a, old);
+        if (!r) r = STATE_FEATURES_CALL(revision_installed, s, a, old);
         if (!r && a->removing && s->rules >= RULES_ONEOFFS_STAY_GONE) r = drop_oneoffs(s, a);
         if (r < 0) return r;
     }

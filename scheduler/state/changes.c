@@ -93,7 +93,7 @@ static struct gone count_gone(const struct state *s, const char *name, uint64_t 
         const struct tomb *t = list_entry(it, struct tomb, link);
         if (t->idx < since) continue;
         if (tenant_same(t->name, name) && !g.own++) g.oldest_own = t;
-        if (tenant_len(t->name) && !g.tenants++) g.oldest_of_tenants = t;
+        if (tenant_of(t->name).set && !g.tenants++) g.oldest_of_tenants = t;
     }
     return g;
 }
@@ -110,7 +110,7 @@ static const struct tomb *pushed_out(const struct state *s, const char *name) {
 }
 
 bool state__volume_can_go(const struct state *s, const char *name) {
-    if (s->rules < RULES_SHARES_HOLD || !tenant_len(name)) return true;
+    if (s->rules < RULES_SHARES_HOLD || !tenant_of(name).set) return true;
     const struct gone now = count_gone(s, name, s->applied_idx);
     return now.own < shares_one(STATE_TENANTS_VOLUMES_GONE_MAX) &&
            now.tenants < STATE_TENANTS_VOLUMES_GONE_MAX;

@@ -185,7 +185,7 @@ static void count(struct quota_spec_bytes *to, const struct app *app, const stru
                   uint64_t bytes) {
     bytes = bytes + TASK_BYTES > TASK_LEAST_BYTES ? bytes + TASK_BYTES : TASK_LEAST_BYTES;
     to->tenants += bytes;
-    if (tenant_same(app->name, of->name)) to->own += bytes;
+    if (tenant_eq(&app->owner, &of->owner)) to->own += bytes;
 }
 
 /* Each of its images is read for that, and its tasks may be on thousands of nodes. */
@@ -210,7 +210,7 @@ static struct quota_spec_bytes told_to(const struct node *n, const struct quota_
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         const struct quota_nodes present = {.app = t->service->app};
-        if (!tenant_len(present.app->name) || rule_forgotten(t)) continue;
+        if (!present.app->owner.set || rule_forgotten(t)) continue;
         bool along = q->takes_along && present.app == q->app;
         uint64_t bytes = bytes_as(t, t->def);
         uint64_t then = along ? bytes_as(t, spec_find(q->spec, t->service->name)) : 0;
@@ -228,7 +228,7 @@ struct quota_spec_bytes quota_nodes_spec_bytes(const struct node *n, const struc
 
 void quota_nodes_add(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
                      const struct spec_service *def, struct index *logins) {
-    if (!tenant_len(of->name)) return;
+    if (!of->owner.set) return;
     count(to, app, of,
           def->task_bytes + logins_once(&(struct quota_nodes){.app = of}, def, logins));
 }
@@ -272,7 +272,7 @@ static int check_placed(const struct quota_nodes *q, struct err *why) {
 
 int quota_nodes_check_place(const struct task *t, const struct node *n, struct err *why) {
     const struct app *a = t->service->app;
-    if (!tenant_len(a->name) || n->state->rules < RULES_SHARES_HOLD) return 0;
+    if (!a->owner.set || n->state->rules < RULES_SHARES_HOLD) return 0;
     struct quota_spec_bytes told = quota_nodes_spec_bytes(n, a, NULL);
     quota_nodes_add(&told, a, a, t->def, NULL);
     return quota_nodes_has_room(told) ? 0 : refuse_on_node("definition", a, why);
@@ -289,8 +289,8 @@ void quota_tally_fini(struct quota_tally *y) {
 int quota_tally_take(struct quota_tally *y, const struct task *t, const struct node *n,
                      struct err *why) {
     const struct app *a = t->service->app;
-    if (!tenant_len(a->name) || n->state->rules < RULES_SHARES_HOLD) return 0;
-    if (!y->of || !tenant_same(y->of->name, a->name)) {
+    if (!a->owner.set || n->state->rules < RULES_SHARES_HOLD) return 0;
+    if (!y->of || !tenant_eq(&y->of->owner, &a->owner)) {
         quota_tally_fini(y);
         arena_init(&y->arena, SIZE_MAX / 2);
         y->of = a;
@@ -331,7 +331,7 @@ int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct
     int r = check_each(q, why);
     if (!r) r = check_beside(s, q, sum_spec(s, q), why);
     bool reaches_tasks = q->app && (q->n_logins || q->takes_along);
-    return !r && reaches_tasks && tenant_len(q->app->name) ? check_placed(q, why) : r;
+    return !r && reaches_tasks && q->app->owner.set ? check_placed(q, why) : r;
 }
 
 int quota_nodes_check_back(const struct service *svc, struct err *why) {

@@ -57,7 +57,7 @@ static uint64_t tasks_of(const struct state *s, const char *tenant) {
 static void expect_within_quotas(struct scenario *sc) {
     const char *name;
     for (size_t i = 0; map_next(&sc->s.tenants, &i, &name, NULL);) {
-        uint32_t now = tenants_find(&sc->s, name)->tasks;
+        uint32_t now = state_tenant(&sc->s, name)->tasks;
         uintptr_t most = (uintptr_t) map_get(&sc->most_tasks, name);
         if (!now || now > most) most = now ? now : UINT32_MAX;
         ensure(map_set(&sc->most_tasks, name, (void *) most) == 0);
@@ -107,7 +107,7 @@ static int admit(const struct state *s, const Orlop__Entry *e, struct err *why) 
                                                                          : NULL;
     char buf[TENANT_NAME_MAX];
     const char *tenant = apply_tenant_of(e, buf);
-    if (*tenant && !tenants_find(s, tenant)) return err_say(why, -1, "no tenant %s", tenant);
+    if (*tenant && !state_tenant(s, tenant)) return err_say(why, -1, "no tenant %s", tenant);
     int r = app ? tenants_isolate(s, app, why) : 0;
     return r < 0 ? r : apply_admits(s, e->what_case, &e->app_apply->base, why);
 }
@@ -132,6 +132,6 @@ void scenario__request_id(struct scenario *sc, Orlop__RequestId *id) {
 }
 
 char *scenario__tenant(const char *full, char buf[static TENANT_NAME_MAX]) {
-    snprintf(buf, TENANT_NAME_MAX, "%.*s", tenant_len(full) ? (int) tenant_len(full) - 1 : 0, full);
+    snprintf(buf, TENANT_NAME_MAX, "%.*s", TENANT_NAME_MAX - 1, tenant_of(full).name);
     return buf;
 }

@@ -33,7 +33,7 @@ static void remove_network(struct scenario *sc, char *name) {
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = name + tenant_len(name);
+    r.name = (char *) (uintptr_t) tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NETWORK_REMOVE, &r);
 }
 
@@ -46,7 +46,7 @@ static void create_secret(struct scenario *sc, char *name, char *data) {
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
     r.content = &c;
-    c.name = name + tenant_len(name);
+    c.name = (char *) (uintptr_t) tenant_bare(name);
     c.data = (ProtobufCBinaryData){strlen(data), (uint8_t *) data};
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r);
 }
@@ -58,7 +58,7 @@ static void remove_secret(struct scenario *sc, char *name) {
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = name + tenant_len(name);
+    r.name = (char *) (uintptr_t) tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CONTENT_REMOVE, &r);
 }
 
@@ -69,7 +69,7 @@ static void remove_snapshot(struct scenario *sc, char *name) {
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = name + tenant_len(name);
+    r.name = (char *) (uintptr_t) tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &r);
 }
 

@@ -54,7 +54,7 @@ static void take(struct scenario *sc, char **w, size_t n) {
         capture(sc, &c, arena_strdup(&c.arena, node), q);
     for (size_t i = 0; !why.code && i < c.snap.n_left_out; i++)
         buf_printf(sc->out, "  not: %s\n", c.snap.left_out[i]);
-    c.snap.name = w[1] + tenant_len(w[1]);
+    c.snap.name = (char *) (uintptr_t) tenant_bare(w[1]);
     c.snap.moment_unix_ms = sc->now_ms;
     e.snap = &c.snap;
     e.manifest = c.spec->app;

@@ -14,7 +14,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/fanout/gather.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/state/shares.h"
 #include "two_nodes.h"
 
 static bool says_error(struct bus_stream *s, uint32_t method) {

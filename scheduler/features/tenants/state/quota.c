@@ -8,37 +8,28 @@
 #include "proto/model/template.h"
 #include "quota_disk.h"
 #include "quota_lingering.h"
+#include "quota_math.h"
 #include "quota_volumes.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
+#include "scheduler/state/swap_locks.h"
 #include "tenants.h"
-
-static void add(uint64_t *to, uint64_t each, uint64_t times) {
-    uint64_t more;
-    if (__builtin_mul_overflow(each, times, &more) || __builtin_add_overflow(*to, more, to))
-        *to = UINT64_MAX;
-}
-
-static bool is_global(const Orlop__Service *d) {
-    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-}
 
 static void add_service(const struct state *s, struct quota_use *u, const Orlop__Service *d,
                         size_t nodes) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = d->resources ? d->resources : &none;
-    uint64_t replicas = is_global(d) && d->replicas ? nodes : d->replicas;
-    add(&u->tasks, 1, replicas);
-    add(&u->cpu_millis, r->cpu_limit_millis, replicas);
-    add(&u->memory_bytes, r->memory_limit_bytes, replicas);
-    add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
-    add(&u->ports, d->n_ports, 1);
-    if (s->rules >= RULES_ROUTES) add(&u->routed, d->n_routes, replicas);
+    uint64_t replicas = quota_replicas(d, nodes);
+    quota_add(&u->tasks, 1, replicas);
+    quota_add(&u->cpu_millis, r->cpu_limit_millis, replicas);
+    quota_add(&u->memory_bytes, r->memory_limit_bytes, replicas);
+    quota_add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
+    quota_add(&u->ports, d->n_ports, 1);
+    if (s->rules >= RULES_ROUTES) quota_add(&u->routed, d->n_routes, replicas);
     for (size_t i = 0; i < d->n_mounts; i++)
         if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source)
-            add(&u->volumes, 1, replicas);
+            quota_add(&u->volumes, 1, replicas);
 }
 
 /* One for each replica counts as so many. */
@@ -50,7 +41,7 @@ static uint64_t count(const Orlop__App *a, const Orlop__Volume *v, size_t nodes)
         for (size_t k = 0; k < d->n_mounts; k++)
             if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME &&
                 str_eq(d->mounts[k]->source, v->key)) {
-                n += is_global(d) && d->replicas ? nodes : d->replicas;
+                n += quota_replicas(d, nodes);
                 break;
             }
     }
@@ -69,7 +60,7 @@ static void add_app(const struct state *s, struct quota_use *u, const Orlop__App
     for (size_t i = 0; counts_files(s) && i < a->n_volumes; i++) {
         uint64_t n = count(a, a->volumes[i], nodes);
         u->volumes += n;
-        add(&u->disk_bytes, quota_disk_of_volume(a, a->volumes[i], n, nodes), 1);
+        quota_add(&u->disk_bytes, quota_disk_of_volume(a, a->volumes[i], n, nodes), 1);
     }
     for (size_t i = 0; i < a->n_networks; i++) u->networks += !a->networks[i]->external;
 }
@@ -96,7 +87,7 @@ static void add_oneoff(struct quota_use *u, const struct app *a, const struct sp
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
         u->volumes++;
-        add(&u->disk_bytes, v->size_bytes, 1);
+        quota_add(&u->disk_bytes, v->size_bytes, 1);
     }
 }
 
@@ -251,10 +242,10 @@ static int compare(const struct balance *b, struct err *why) {
 }
 
 static void add_left(struct quota_use *u, const struct quota_lingering *l) {
-    add(&u->tasks, l->tasks, 1);
-    add(&u->cpu_millis, l->cpu_millis, 1);
-    add(&u->memory_bytes, l->memory_bytes, 1);
-    add(&u->disk_bytes, l->disk_bytes, 1);
+    quota_add(&u->tasks, l->tasks, 1);
+    quota_add(&u->cpu_millis, l->cpu_millis, 1);
+    quota_add(&u->memory_bytes, l->memory_bytes, 1);
+    quota_add(&u->disk_bytes, l->disk_bytes, 1);
 }
 
 static bool is_more(const struct quota_use *a, const struct quota_use *b) {
@@ -305,8 +296,8 @@ static int add_volumes(const struct state *s, const char *tenant, struct quota_c
     else
         r = quota_volumes_count(s, tenant, next, ret);
     if (r < 0) return r;
-    add(&u->disk_bytes, ret->bytes, 1);
-    if (s->rules >= RULES_VOLUMES_LEFT) add(&u->volumes, ret->n, 1);
+    quota_add(&u->disk_bytes, ret->bytes, 1);
+    if (s->rules >= RULES_VOLUMES_LEFT) quota_add(&u->volumes, ret->n, 1);
     return 0;
 }
 
@@ -375,7 +366,7 @@ static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
     void *svc;
     for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
         if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
-            add(&bytes, quota_lingering_files(svc), 1);
+            quota_add(&bytes, quota_lingering_files(svc), 1);
     return bytes;
 }
 
@@ -417,17 +408,15 @@ static void add_staged(struct quota_use *u, const char *of, const Orlop__Swap *w
         return;
     for (size_t i = 0; i < w->n_fills; i++)
         if (w->fills[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
-            add(&u->disk_bytes, w->fills[i]->limit_bytes, 1);
+            quota_add(&u->disk_bytes, w->fills[i]->limit_bytes, 1);
 }
 
 int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why) {
-    char name[TENANT_NAME_MAX];
+    const struct tenant_id owner = tenant_of(next->app);
     const Orlop__Swap *w;
-    snprintf(name, sizeof name, "%.*s", (int) strcspn(next->app, "@"), next->app);
-    struct balance b = {.t = tenant_len(next->app) ? state_tenant(s, name) : NULL,
-                        .adds_nothing = true};
+    struct balance b = {.t = state_tenant(s, owner.name), .adds_nothing = true};
     if (!b.t || s->admitted) return 0;
-    quota_sum(s, name, NULL, &b.wants);
+    quota_sum(s, owner.name, NULL, &b.wants);
     add_staged(&b.wants, next->app, next);
     for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
         add_staged(&b.wants, next->app, w);

@@ -7,6 +7,7 @@
 #include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
+#include "quota_math.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
@@ -36,22 +37,13 @@ int quota_disk_limit(const struct state *s, struct spec *p) {
     return 0;
 }
 
-static uint64_t times(uint64_t a, uint64_t b) {
-    uint64_t all;
-    return __builtin_mul_overflow(a, b, &all) ? UINT64_MAX : all;
-}
-
-static uint64_t plus(uint64_t a, uint64_t b) {
-    uint64_t all;
-    return __builtin_add_overflow(a, b, &all) ? UINT64_MAX : all;
-}
-
 /* However small its limit, a file goes on to the end of a line, for 256 KiB, and has an index. */
 static uint64_t logs(const struct state *s, const Orlop__Logging *l) {
     const uint64_t least = s->rules >= RULES_SMALL_LOGS ? 1 << 20 : 0;
     uint64_t each = l && l->max_size_bytes ? l->max_size_bytes : DEFAULT_LOG_BYTES;
     if (l && str_eq(l->driver, "none")) return 0;
-    return times(each > least ? each : least, l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
+    return quota_mul(each > least ? each : least,
+                     l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
 }
 
 /* A container's anonymous volumes share the room of its root; a machine's are disks of that size. */
@@ -59,7 +51,9 @@ uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
     uint64_t root = d->resources ? d->resources->root_bytes : 0, disks = 1;
     for (size_t i = 0; microvm_wanted(d) && i < d->n_mounts; i++)
         disks += d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source;
-    return root ? plus(times(root, disks), logs(s, d->logging)) : 0;
+    uint64_t bytes = root ? logs(s, d->logging) : 0;
+    quota_add(&bytes, root, disks);
+    return bytes;
 }
 
 /* Each node has its own of what a global service uses. */
@@ -67,14 +61,12 @@ uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint6
                               size_t nodes) {
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__Service *d = a->services[i];
-        bool global =
-            d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-        for (size_t k = 0; global && n && n < nodes && k < d->n_mounts; k++)
+        for (size_t k = 0; quota_is_global(d) && n && n < nodes && k < d->n_mounts; k++)
             if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME &&
                 str_eq(d->mounts[k]->source, v->key))
                 n = nodes;
     }
-    return times(v->size_bytes, n);
+    return quota_mul(v->size_bytes, n);
 }
 
 static bool has(const struct spec *p, const char *volume) {
@@ -106,11 +98,6 @@ static bool is_wanted(const struct state *s, const char *volume, const Orlop__Ap
     return false;
 }
 
-/* The same on all schedulers. A may be NULL. */
-static const char *first_of(const char *a, const char *b) {
-    return a && strcmp(a, b) < 0 ? a : b;
-}
-
 struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
                                      const Orlop__App *next) {
     char own[TENANT_FULL_MAX];
@@ -122,9 +109,9 @@ struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
         const struct home *h = value;
         if (!tenant_same(own, volume) || is_wanted(s, volume, next)) continue;
         left.n++;
-        left.bytes = plus(left.bytes, h->size_bytes);
-        left.one = first_of(left.one, volume);
-        if (h->size_bytes) left.sized = first_of(left.sized, volume);
+        quota_add(&left.bytes, h->size_bytes, 1);
+        left.one = quota_first_of(left.one, volume);
+        if (h->size_bytes) left.sized = quota_first_of(left.sized, volume);
     }
     return left;
 }

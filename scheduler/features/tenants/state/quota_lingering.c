@@ -3,6 +3,7 @@
 
 #include "proto/base/str.h"
 #include "quota_disk.h"
+#include "quota_math.h"
 #include "scheduler/state/rules.h"
 
 /* What a service has a place for: so many replicas, each with so much. */
@@ -11,10 +12,6 @@ struct places {
     bool each_node; /* and the slot of each node */
     uint64_t cpu_millis, memory_bytes, disk_bytes;
 };
-
-static bool is_global(const Orlop__Service *d) {
-    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-}
 
 static void widen(struct places *p, const struct state *s, const Orlop__Service *d, uint32_t last) {
     const Orlop__Resources *r = d->resources;
@@ -40,7 +37,7 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
     for (size_t i = 0; next && i < next->n_services; i++) {
         const Orlop__Service *d = next->services[i];
         if (!str_eq(d->name, svc->name)) continue;
-        bool everywhere = is_global(d) && d->replicas;
+        bool everywhere = quota_is_global(d) && d->replicas;
         p.each_node |= everywhere && gaps_count;
         widen(&p, s, d, everywhere ? last_node : d->replicas);
     }
@@ -52,12 +49,8 @@ static void add(struct quota_lingering *l, const struct task *t, uint64_t tasks,
     if (!tasks && !cpu_millis && !memory_bytes) return;
     l->tasks += tasks;
     l->cpu_millis += cpu_millis;
-    if (__builtin_add_overflow(l->memory_bytes, memory_bytes, &l->memory_bytes))
-        l->memory_bytes = UINT64_MAX;
-    if (tasks && __builtin_add_overflow(l->disk_bytes,
-                                        quota_disk_of_task(t->service->app->state, t->def->def),
-                                        &l->disk_bytes))
-        l->disk_bytes = UINT64_MAX;
+    quota_add(&l->memory_bytes, memory_bytes, 1);
+    quota_add(&l->disk_bytes, quota_disk_of_task(t->service->app->state, t->def->def), tasks);
     if (!l->n++ || strcmp(t->id, l->one->id) < 0) l->one = t; /* the same one on all schedulers */
 }
 
@@ -73,13 +66,7 @@ bool quota_lingering_no_place(const struct task *t) {
     enum { PLACES = 3 };
     size_t n = 0;
     for (const struct task *o = t->older; o; o = o->older) n += o->holds && is_there(o);
-    return n >= PLACES && tenant_len(t->service->app->name);
-}
-
-static void add_times(uint64_t *to, uint64_t each, uint64_t times) {
-    uint64_t more;
-    if (__builtin_mul_overflow(each, times, &more) || __builtin_add_overflow(*to, more, to))
-        *to = UINT64_MAX;
+    return n >= PLACES && t->service->app->owner.set;
 }
 
 /* Each replica that is wanted will be as BACK says, whether it is there yet or not. */
@@ -91,12 +78,12 @@ static void add_back(struct quota_lingering *l, const struct service *svc,
         const Orlop__Service *d = app->services[i];
         struct places is = {0}, counted = {0};
         if (!str_eq(d->name, svc->name)) continue;
-        uint64_t n = is_global(d) && d->replicas ? map_len(&s->nodes) : d->replicas;
+        uint64_t n = quota_replicas(d, map_len(&s->nodes));
         widen(&is, s, back, 0);
         widen(&counted, s, d, 0);
-        add_times(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
-        add_times(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
-        add_times(&l->disk_bytes, beyond(is.disk_bytes, counted.disk_bytes), n);
+        quota_add(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
+        quota_add(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
+        quota_add(&l->disk_bytes, beyond(is.disk_bytes, counted.disk_bytes), n);
     }
 }
 
@@ -113,7 +100,7 @@ static void add_larger_files(struct quota_lingering *l, const struct task *t,
                              struct places *counted) {
     uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
     if (!t->node || !t->node->up || rule_forgotten(t) || bytes <= counted->disk_bytes) return;
-    add_times(&l->disk_bytes, bytes - counted->disk_bytes, 1);
+    quota_add(&l->disk_bytes, bytes - counted->disk_bytes, 1);
     counted->disk_bytes = bytes;
     if (!l->larger || strcmp(t->id, l->larger->id) < 0) l->larger = t;
 }
@@ -156,7 +143,7 @@ static void add_service(struct quota_lingering *l, const struct service *svc,
     const struct places p = places_of(svc, next);
     if (!piles && rule_reverted_def(svc)) add_back(l, svc, rule_reverted_def(svc)->def, next);
     if (!piles && quota_lingering_files(svc)) {
-        add_times(&l->disk_bytes, quota_lingering_files(svc), 1);
+        quota_add(&l->disk_bytes, quota_lingering_files(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
     }
     list_each (it, &svc->tasks) {

@@ -4,9 +4,10 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "quota_math.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/volname.h"
 
 /* One real name. */
@@ -28,11 +29,8 @@ struct count {
 };
 
 static void add(struct count *c, uint64_t copies, uint64_t size_bytes) {
-    uint64_t bytes;
     c->sum.copies += copies;
-    if (__builtin_mul_overflow(copies, size_bytes, &bytes) ||
-        __builtin_add_overflow(c->sum.bytes, bytes, &c->sum.bytes))
-        c->sum.bytes = UINT64_MAX;
+    quota_add(&c->sum.bytes, size_bytes, copies);
 }
 
 static struct row *row_of(struct count *c, const char *name) {
@@ -44,10 +42,6 @@ static struct row *row_of(struct count *c, const char *name) {
 
 /* --- what apps want -------------------------------------------------------------------------- */
 
-static bool is_global(const Orlop__Service *d) {
-    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-}
-
 /* D: the service that mounts it; NULL: it is only declared. */
 static int want(struct count *c, const char *name, const Orlop__Volume *v,
                 const Orlop__Service *d) {
@@ -55,8 +49,8 @@ static int want(struct count *c, const char *name, const Orlop__Volume *v,
     if (!r) return -ENOMEM;
     r->wanted = true;
     if (v->size_bytes > r->size_bytes) r->size_bytes = v->size_bytes;
-    if (d && is_global(d)) r->everywhere |= !template_has(v->name, TEMPLATE_TASK_SLOT);
-    if (d && !is_global(d)) r->lacks_home = true;
+    if (d && quota_is_global(d)) r->everywhere |= !template_has(v->name, TEMPLATE_TASK_SLOT);
+    if (d && !quota_is_global(d)) r->lacks_home = true;
     return 0;
 }
 
@@ -64,14 +58,14 @@ static int want(struct count *c, const char *name, const Orlop__Volume *v,
 static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Service *d) {
     char name[TEMPLATE_VOLUME_MAX];
     bool each = template_has(v->name, TEMPLATE_TASK_SLOT);
-    uint64_t replicas = is_global(d) && d->replicas ? map_len(&c->s->nodes) : d->replicas;
+    uint64_t replicas = quota_replicas(d, map_len(&c->s->nodes));
     void *node;
     int r = 0;
     if (!replicas) return 0;
     if (!c->by_name) {
         c->sum.n += each ? replicas : 1;
-        add(c, each || is_global(d) ? replicas : 1, v->size_bytes);
-    } else if (each && is_global(d)) {
+        add(c, each || quota_is_global(d) ? replicas : 1, v->size_bytes);
+    } else if (each && quota_is_global(d)) {
         for (size_t i = 0; !r && map_next(&c->s->nodes, &i, NULL, &node);)
             r = want(c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
     } else {
@@ -129,7 +123,7 @@ static int want_back(struct count *c, const struct app *a, const Orlop__App *app
         Orlop__Service d = *rule_reverted_def(svc)->def, *one = &d;
         Orlop__App then = *svc->update.good->app;
         d.replicas = app->services[i]->replicas;
-        if (!is_global(&d)) d.mode = app->services[i]->mode;
+        if (!quota_is_global(&d)) d.mode = app->services[i]->mode;
         then.services = &one;
         then.n_services = 1;
         r = want_app(c, &then, &d);
@@ -176,10 +170,6 @@ static int want_all(struct count *c, const char *tenant, struct quota_change nex
 
 /* --- what nodes have ------------------------------------------------------------------------- */
 
-static const char *first_of(const char *a, const char *b) {
-    return a && strcmp(a, b) < 0 ? a : b;
-}
-
 static int add_home(struct count *c, const char *key, const struct home *h) {
     char name[LOCALITY_COPY_MAX];
     size_t len = strcspn(key, "/");
@@ -189,9 +179,10 @@ static int add_home(struct count *c, const char *key, const struct home *h) {
     r->copies++;
     if (!key[len]) r->lacks_home = false;
     add(c, 1, h->size_bytes > r->size_bytes ? h->size_bytes : r->size_bytes);
-    if (!r->wanted) c->sum.one = first_of(c->sum.one, key);
-    if (!r->wanted && h->size_bytes) c->sum.sized = first_of(c->sum.sized, key);
-    if (r->wanted && h->size_bytes > r->size_bytes) c->sum.shrunk = first_of(c->sum.shrunk, key);
+    if (!r->wanted) c->sum.one = quota_first_of(c->sum.one, key);
+    if (!r->wanted && h->size_bytes) c->sum.sized = quota_first_of(c->sum.sized, key);
+    if (r->wanted && h->size_bytes > r->size_bytes)
+        c->sum.shrunk = quota_first_of(c->sum.shrunk, key);
     return 0;
 }
 
@@ -205,7 +196,7 @@ static int add_homes(struct count *c, const char *tenant) {
         if (tenant_same(own, key))
             r = add_home(c, key, home);
         else
-            c->sum.of_others += tenant_len(key) > 0;
+            c->sum.of_others += tenant_of(key).set;
     }
     return r;
 }

@@ -12,11 +12,11 @@
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "proto/validate/route.h"
-#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/secret_store.h"
+#include "scheduler/state/state_feature.h"
 
 struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
@@ -221,12 +221,6 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     return tenants_restore(s, &m, why);
 }
 
-static int has(struct err *why, const char *tenant, const char *what, const char *verb,
-               const char *name) {
-    return err_say(why, -EBUSY, "tenant %s has %s: `orlop --tenant %s %s %s` removes one of them",
-                   tenant, what, tenant, verb, tenant_bare(name));
-}
-
 /* The next tenant of its name would find them. */
 static int check_volumes(const struct state *s, const char *name, struct err *why) {
     char own[TENANT_FULL_MAX];
@@ -236,7 +230,7 @@ static int check_volumes(const struct state *s, const char *name, struct err *wh
         if (tenant_same(own, volume) && (!first || strcmp(volume, first) < 0)) first = volume;
     if (!first) return 0;
     snprintf(own, sizeof own, "%.*s", (int) strcspn(first, "/"), first); /* of a copy: locality.h */
-    return has(why, name, "volumes", "volume rm", own);
+    return state_tenant_in_use(why, name, "volumes", "volume rm", own);
 }
 
 /* -EBUSY: something of it is left. */
@@ -245,7 +239,7 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, name)) continue;
-        if (!a->removing) return has(why, name, "apps", "down -p", a->name);
+        if (!a->removing) return state_tenant_in_use(why, name, "apps", "down -p", a->name);
         if (leftovers_only(a))
             return err_say(why, -EBUSY,
                            "tenant %s has containers on node %s, which is down: start the node, or "
@@ -256,37 +250,17 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
     }
     list_each (it, &s->standing) {
         const struct network *n = list_entry(it, struct network, app_link);
-        if (str_eq(n->tenant, name)) return has(why, name, "networks", "network rm", n->name);
+        if (str_eq(n->tenant, name))
+            return state_tenant_in_use(why, name, "networks", "network rm", n->name);
     }
     for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) {
         const Orlop__StoredContent *c = ((const struct stored_content *) value)->m;
         if (str_eq(c->tenant, name))
-            return has(why, name, "secrets or configs",
-                       c->config ? "secret rm --config" : "secret rm", c->name);
+            return state_tenant_in_use(why, name, "secrets or configs",
+                                       c->config ? "secret rm --config" : "secret rm", c->name);
     }
-    char of[TENANT_FULL_MAX];
-    const Orlop__Snap *snap;
-    const Orlop__Swap *swap;
-    tenant_full(name, "", of);
-    for (size_t i = 0; (snap = snaps_next(s, &i));)
-        if (tenant_same(snap->app, of))
-            return has(why, name, "snapshots", "snapshot rm", snap->name);
-    for (size_t i = 0; (swap = snaps_next_swap(s, &i));)
-        if (tenant_same(swap->app, of) && !snaps_swap_is_over(swap))
-            return has(why, name, "a rollback", "app rollback --accept", swap->app);
-    return check_volumes(s, name, why);
-}
-
-/* They are over, but the next tenant of its name would be told of them. */
-static void forget_swaps_of(struct state *s, const char *tenant) {
-    char of[TENANT_FULL_MAX], app[TENANT_FULL_MAX];
-    const Orlop__Swap *w;
-    tenant_full(tenant, "", of);
-    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
-        if (!tenant_same(w->app, of)) continue;
-        snprintf(app, sizeof app, "%s", w->app);
-        snaps__delete_swap(s, app);
-    }
+    int e = STATE_FEATURES_CALL(check_tenant_removal, s, name, why);
+    return e ? e : check_volumes(s, name, why);
 }
 
 int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, struct err *why) {
@@ -295,7 +269,7 @@ int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, s
     int e = check_empty(s, t->name, why);
     if (!e) e = identities_forget_tenant(s, t->name);
     if (e < 0) return e;
-    forget_swaps_of(s, t->name);
+    STATE_FEATURES_NOTIFY(tenant_removed, s, t->name);
     mem_free(map_del(&s->tenants, t->name));
     return 0;
 }
