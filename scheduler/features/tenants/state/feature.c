@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers tenants with the state machine. */
+#include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
 #include "tenants.h"
 
@@ -17,7 +18,7 @@ static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct bu
 
 static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase what,
                                const void *request, struct err *why) {
-    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return compat_admit_tenant(s, request, why);
     return 0;
 }
 

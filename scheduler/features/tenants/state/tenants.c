@@ -5,7 +5,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/defaults.h"
 #include "proto/model/docker_socket.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
@@ -124,46 +123,6 @@ static int check(const Orlop__Tenant *m, struct err *why) {
     int r = 0;
     for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_pattern(m->hosts[i], why);
     return r;
-}
-
-/* An older scheduler would keep the tenant without them. `tenant update` says the defaults that it has read: those are none. */
-static int admit_shares(Orlop__Tenant *t, struct err *why) {
-    if (t->requests == DEFAULT_TENANT_REQUESTS) t->requests = 0;
-    if (t->connections == DEFAULT_TENANT_CONNECTIONS) t->connections = 0;
-    if (!t->disk_bytes && !t->requests && !t->connections && !t->link_bytes && !t->device_bytes)
-        return 0;
-    return err_say(
-        why, -ENOTSUP,
-        "not every scheduler supports disk quotas and rate limits yet: upgrade them all first");
-}
-
-/* An older agent would start the tenant's containers on all of its processors. */
-static int admit_cpuset(const struct state *s, const Orlop__Tenant *t, struct err *why) {
-    if (!*t->cpuset) return 0;
-    if (s->rules < RULES_TENANT_CPUSET)
-        return err_say(
-            why, -ENOTSUP,
-            "not every scheduler supports a tenant's cpuset yet: upgrade them all first");
-    const Orlop__Tenant *old = state_tenant(s, t->name);
-    if (old && str_eq(old->cpuset, t->cpuset)) return 0;
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (n->inventory->rules < RULES_TENANT_CPUSET)
-            return err_say(why, -ENOTSUP,
-                           "node %s does not support a tenant's cpuset yet: upgrade or remove it",
-                           n->name);
-    }
-    return 0;
-}
-
-int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
-    if (!r->wanted) return 0;
-    if (r->wanted->n_hosts && s->rules < RULES_ROUTES)
-        return err_say(why, -ENOTSUP,
-                       "some schedulers do not support routes: upgrade them all first");
-    int e = admit_cpuset(s, r->wanted, why);
-    if (e < 0) return e;
-    return s->rules < RULES_SHARES ? admit_shares(r->wanted, why) : 0;
 }
 
 static struct tenant *new_tenant(const Orlop__Tenant *m) {

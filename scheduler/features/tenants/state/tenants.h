@@ -41,8 +41,5 @@ must_use int tenants_after_restore(struct state *s, struct map *before, bool wit
 void tenants_fini(struct state *s);
 /* For clock_set.h: a tenant has no events or snapshots from before its creation. */
 void tenants_clamp_times(struct state *s);
-/* Admission check. */
-must_use int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r,
-                            struct err *why);
 
 #endif
