@@ -101,21 +101,14 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     return apply_in_feature(s, e, answer, why);
 }
 
-static int admit_network(const struct state *s, const Orlop__NetworkCreateRequest *r,
-                         struct err *why) {
-    int e = net_may_create(s, r, why);
-    return e ? e : state_policy.admit_request(s, ORLOP__ENTRY__WHAT_NETWORK_CREATE, r, why);
-}
-
 static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
     int e = apply__may_life(s, r, why);
     if (e || r->verb != ORLOP__LIFE_VERB__LIFE_RENAME) return e;
     return apply__admits_rename(s, state_app(s, r->app), r, why);
 }
 
-int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
-                 const ProtobufCMessage *request, struct err *why) {
-    const void *r = request;
+static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, const void *r,
+                         struct err *why) {
     if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return apply_admits_app(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_SCALE) return apply_admits_scale(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
@@ -124,12 +117,18 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return secret_store_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return secret_store_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return net_may_create(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
         return place_policy_is_known(s, "`orlop node placement`", why);
     return STATE_FEATURES_CALL(admit, s, what, r, why);
+}
+
+int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
+                 const ProtobufCMessage *request, struct err *why) {
+    int r = admit_by_type(s, what, request, why);
+    return r ? r : state_policy.admit_request(s, what, request, why);
 }
 
 int apply__respond(const struct state *s, ProtobufCMessage *m, Orlop__Version **version,
@@ -298,32 +297,6 @@ static int incarnation(struct state *s, const Orlop__EntryIncarnation *e, struct
     return e->recovered ? identities_forget_keys(s) : 0;
 }
 
-/* The newer rules ask what a scheduler of before has left out of its snapshots: from here on all have the same. */
-static void agree_on_statuses(struct state *s, const Orlop__EntryRules *e) {
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        struct task *t = value;
-        if (t->status.n_silent_ports) state__touch_service(s, t->service);
-        t->status.n_silent_ports = 0;
-        t->status.anonymous = false;
-    }
-    for (size_t i = 0; i < e->n_anonymous; i++) {
-        struct task *t = state_task(s, e->anonymous[i]);
-        if (t) t->status.anonymous = true;
-    }
-}
-
-static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
-    if (e->rules > RULES_NEWEST)
-        return err_say(why, -ENOTSUP, "the state version is newer than this scheduler supports");
-    if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
-        net_clear_former_owners(s);
-    if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
-    if (e->rules > s->rules) s->rules = e->rules;
-    derived_invalidate(s); /* they say who is a manager */
-    return 0;
-}
-
 static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally, struct err *why) {
     const Orlop__RequestId *id;
     switch ((int) e->what_case) {
@@ -332,7 +305,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case ORLOP__ENTRY__WHAT_INCARNATION:
         return incarnation(s, e->incarnation, why);
     case ORLOP__ENTRY__WHAT_RULES:
-        return rules(s, e->rules, why);
+        return compat_upgrade(s, e->rules, why);
     case ORLOP__ENTRY__WHAT_RUN_REMOVE:
         return apply__run_remove(s, e->run_remove, why);
     case ORLOP__ENTRY__WHAT_AUTOSCALE:

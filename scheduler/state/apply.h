@@ -15,7 +15,7 @@ must_use int apply_batch(struct state *s, uint64_t idx, const Orlop__EntryBatch 
 
 /* Admission control: checks client write REQUEST, of type WHAT, before it is logged. Requests that create or run
  * containers must also pass the newest validation. Concurrent writes do not see each other here, so apply checks the
- * invariants again. */
+ * invariants again, and also the policy unless the entry has an admitted_idx (api/write.h). */
 must_use int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
                           const ProtobufCMessage *request, struct err *why);
 

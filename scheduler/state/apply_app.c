@@ -234,7 +234,6 @@ static int keep_unchanged(const struct state *s, const struct quota_nodes *q,
 
 int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
     int e = check_whose(s, r, why);
-    if (!e) e = state_policy.admit_request(s, ORLOP__ENTRY__WHAT_APP_APPLY, r, why);
     if (!e) e = check_app(r->app, why);
     if (!e) e = STATE_FEATURES_CALL(admit_app, s, r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "agent.pb-c.h"
+#include "compat.h"
 #include "credentials.h"
 #include "derived.h"
 #include "identities.h"
