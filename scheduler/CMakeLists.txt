@@ -8,9 +8,9 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
   PRIVATE orlop_identity PkgConfig::libcrypto)
 
 # The process around it: loop, sessions of agents, API.
-file(GLOB daemon CONFIGURE_DEPENDS *.c api/*.c cluster/*.c core/*.c fanout/*.c features/*/*.c listeners/*.c
+file(GLOB daemon CONFIGURE_DEPENDS *.c api/*.c cluster/*.c core/*.c fanout/*.c features/features.c features/*/*.c listeners/*.c
   problems/*.c session/*.c sim/*.c)
 add_library(orlop_scheduler STATIC ${daemon})
 target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_http orlop_pb_sim
   PRIVATE orlop_store orlop_bus PkgConfig::libcrypto PkgConfig::libuv)
-set_property(SOURCE api/methods.c features/metrics/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
+set_property(SOURCE methods.c features/metrics/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

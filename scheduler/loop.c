@@ -8,18 +8,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "methods.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/identity/seal.h"
 #include "proto/model/state_version.h"
-#include "scheduler/api/methods.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/fairness.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/core/roles.h"
-#include "scheduler/features/images/image_access.h"
-#include "scheduler/features/tenants/request_limit.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/session/agents.h"
@@ -388,10 +387,18 @@ static void leading(void *ctx, bool now, uint64_t term) {
 
 const struct store_ops sched_store_ops = {apply, snapshot, restore, leading};
 
+static int start_features(struct sched *s) {
+    feature_each (f, data_size) {
+        if (!(s->feature_data[feature_index(f)] = mem_zalloc(f->data_size))) return -ENOMEM;
+    }
+    feature_each (f, start) f->start(s);
+    return 0;
+}
+
 int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, struct err *err) {
     *s = (struct sched){.loop = loop,
                         .paths = *paths,
-                        .methods = &api_methods,
+                        .methods = sched_core_methods,
                         .turn = on_turn,
                         .restores = 1,
                         .look_ms = INT64_MAX};
@@ -411,16 +418,17 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     if (!r) r = events_new(&s->events);
     if (!r) r = problems_new(s, &s->problems);
     if (!r) r = agents_new(s, &s->agents);
+    if (!r) r = start_features(s);
     return r < 0 ? err_set(err, r, "start the scheduler") : 0;
 }
 
 void sched_fini(struct sched *s) {
     void *work;
+    feature_each (f, fini) f->fini(s);
+    for (size_t i = 0; i < SCHED_FEATURES_MAX; i++) mem_free(s->feature_data[i]);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &work);) mem_free(work);
     map_fini(&s->apps);
-    request_limit_fini(s);
     cpu_budget_fini(s);
-    image_access_fini(s);
     forget_deleted(s);
     agents_free(s->agents);
     problems_free(s->problems);
@@ -430,6 +438,7 @@ void sched_fini(struct sched *s) {
 
 void sched_close(struct sched *s) {
     if (s->closing) return;
+    feature_each (f, stop) f->stop(s);
     s->closing = true;
     s->ready = false;
     agents_close(s->agents);

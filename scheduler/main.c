@@ -19,19 +19,13 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/worker_stub.h"
 #include "scheduler/core/group.h"
-#include "scheduler/features/images/node_gc.h"
-#include "scheduler/features/ingress/certificates.h"
-#include "scheduler/features/webhooks/notifier.h"
 #include "scheduler/listeners/docker_port.h"
 #include "scheduler/listeners/http_port.h"
 #include "scheduler/periodic.h"
-#include "scheduler/session/agents.h"
 
 struct program {
     struct sched sched;
     struct periodic periodic;
-    struct notifier couriers;
-    struct certificates certificates;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
     struct docker_port *docker; /* NULL: none is wanted */
@@ -89,7 +83,6 @@ static int open_or_join(struct program *p, struct err *err) {
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
     if (r < 0) return err_set(err, r, "start the bus");
-    agents_on_disk_pressure(p->sched.agents, node_gc_start);
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);
@@ -125,8 +118,6 @@ static void handed_over(void *ctx) {
     http_port_close(steal_ptr(&p->sched.http));
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
-    notifier_close(&p->couriers);
-    certificates_close(&p->certificates);
     sched_close(&p->sched);
     if (p->sched.bus)
         bus_close(p->sched.bus, bus_closed, p);
@@ -167,8 +158,6 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r && worker_stub_needed(paths)) return worker_stub_run(&p->loop, paths, err);
     if (!r) r = sched_init(&p->sched, &p->loop, paths, err);
     if (!r) periodic_start(&p->periodic, &p->sched);
-    if (!r) notifier_start(&p->couriers, &p->sched);
-    if (!r) certificates_start(&p->certificates, &p->sched);
     if (!r) r = open_seal(p, err);
     if (!r) r = watch_signals(p);
     if (!r) r = open_or_join(p, err);

@@ -6,34 +6,11 @@
 #include "scheduler/api/problem_list.h"
 #include "scheduler/cluster/clock_sync.h"
 #include "scheduler/core/cpu_budget.h"
-#include "scheduler/core/events.h"
-#include "scheduler/features/jobs/state/cron.h"
-#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/session/agents.h"
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
-enum { TELL_S = 60 };
-
-static void tell_no_memory(struct sched *s, const char *tenant) {
-    const struct change c = {
-        .kind = CHANGE_TENANT_LIMIT,
-        .time_ms = sched_now_ms(s),
-        .tenant = tenant,
-        .text = "scheduler memory: its jobs cannot run; lower `keep` to free some"};
-    events_note(s->events, &c);
-}
-
-/* To apply a run costs what `orlop run` does, and nobody has asked: so a tenant's wait as its requests do. */
-static size_t moments_for(struct periodic *x, const struct app *a) {
-    struct sched *s = x->measure.sched;
-    const char *tenant = a->spec->app->tenant;
-    if (!*tenant || !a->spec->has_jobs) return SIZE_MAX;
-    if (cpu_budget_wait_ms(s, a->name, CPU_BUDGET_REQUESTS)) return 0;
-    size_t left = quota_bytes_runs_left(&s->state, tenant);
-    if (!left && x->measure.seconds % TELL_S == 0) tell_no_memory(s, tenant);
-    return left < PERIODIC_TENANT_RUNS ? left : PERIODIC_TENANT_RUNS;
-}
 
 static void plan_one(struct periodic *x, struct plan *p, const struct app *a, int64_t wall_ms) {
     struct sched *s = x->measure.sched;
@@ -42,8 +19,9 @@ static void plan_one(struct periodic *x, struct plan *p, const struct app *a, in
         cpu_budget_wait_ms(s, a->name, CPU_BUDGET_PLANS))
         return;
     cpu_budget_begin(&work, a->name);
-    if (cron_plan_some(p, a, wall_ms, moments_for(x, a)) < 0 ||
-        autoscaler_plan(p, a, &x->measure.figures) < 0)
+    int r = 0;
+    feature_each (f, plan_due) r = r ? r : f->plan_due(s, p, a, wall_ms);
+    if (r < 0 || autoscaler_plan(p, a, &x->measure.figures) < 0)
         sched_die("out of memory for a plan");
     cpu_budget_end(s, &work, CPU_BUDGET_PLANS);
 }
@@ -114,7 +92,7 @@ static void on_second(uv_timer_t *t) {
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     follow_clock(x);
     bool may_plan = x->measure.sched->ready && knows_nodes(x);
-    snapshots_tick(&x->snapshots, may_plan);
+    feature_each (f, tick) f->tick(x->measure.sched, may_plan);
     if (x->measure.sched->ready) {
         if (!x->proposing && may_plan) plan(x);
         usage_poll_tick(&x->measure);
@@ -130,7 +108,6 @@ static void on_second(uv_timer_t *t) {
 void periodic_start(struct periodic *x, struct sched *s) {
     *x = (struct periodic){.measure.sched = s};
     s->figures = &x->measure.figures;
-    snapshots_start(&x->snapshots, s);
     ensure(uv_timer_init(s->loop, &x->timer) == 0);
     x->timer.data = x;
     ensure(uv_timer_start(&x->timer, on_second, 0, 0) == 0);
@@ -142,5 +119,4 @@ void periodic_close(struct periodic *x) {
 
 void periodic_fini(struct periodic *x) {
     usage_poll_fini(&x->measure);
-    snapshots_fini(&x->snapshots);
 }

@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The leader's periodic work: scheduled jobs (features/jobs/state/cron.h), autoscaling (plan/autoscaler.h) and snapshots. It runs just
- * after each wall clock second, so clock jumps and suspends are noticed promptly. Loop thread only.
- * One proposal is in flight at a time. Tenants are charged planning time (core/cpu_budget.h), and each of their apps
- * starts at most PERIODIC_TENANT_RUNS runs a second. */
+/* Periodic work: the features' ticks, autoscaling (plan/autoscaler.h) and the problem scan. It runs
+ * just after each wall clock second, so clock jumps and suspends are noticed promptly. One proposal
+ * is in flight at a time. Tenants are charged planning time (core/cpu_budget.h). Loop thread only. */
 #ifndef ORLOP_SCHEDULER_PERIODIC_H
 #define ORLOP_SCHEDULER_PERIODIC_H
 
-#include "scheduler/features/snapshots/snapshots.h"
 #include "scheduler/session/usage_poll.h"
-
-enum { PERIODIC_TENANT_RUNS = 8 };
 
 struct plan;
 
 struct periodic {
     struct measure measure;
-    struct snapshots snapshots;
     uv_timer_t timer;
     size_t from;              /* app position at which the last plan filled up, or 0 */
     uint64_t started_idx;     /* the scheduler's, at the last tick */

@@ -7,7 +7,6 @@
 
 #include "bearer.h"
 #include "caller.h"
-#include "method.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -15,11 +14,13 @@
 #include "redact.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/renew.h"
+#include "scheduler/core/feature.h"
+#include "scheduler/core/method.h"
 #include "scheduler/fanout/gather.h"
-#include "scheduler/features/tenants/request_limit.h"
 #include "scheduler/session/agent_state.h"
 #include "scope.h"
 #include "socket.h"
+#include "write.h"
 
 /* Of the list F. Whatever texts a tenant sends count as names that are searched for, unless they are known not to be. */
 static size_t most_of(const ProtobufCFieldDescriptor *f, bool of_tenant) {
@@ -94,12 +95,37 @@ static int check_places(const struct sched *s, const struct scope *q, struct err
         taken);
 }
 
+static const struct method_binding *find_in(const struct method_binding *b, uint32_t number) {
+    while (b->number && b->number != number) b++;
+    return b->number ? b : NULL;
+}
+
+static const Orlop__RequestId *request_id_of(const ProtobufCMessage *req) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(req->descriptor, "request");
+    return *(Orlop__RequestId *const *) (const void *) ((const char *) req + f->offset);
+}
+
+static void dispatch(struct sched *s, struct bus_stream *stream, const struct method *m,
+                     const ProtobufCMessage *req) {
+    const struct method_binding *b = find_in(s->methods, m->number);
+    feature_each (f, methods) b = b ? b : find_in(f->methods, m->number);
+    if (m->stub)
+        m->stub(s, stream, req);
+    else if (!b)
+        bus_fail(stream, -ENOSYS, "schedulers do not serve this method");
+    else if (b->handler)
+        b->handler(s, stream, req);
+    else
+        api__write(s, stream, b->entry, req, request_id_of(req));
+}
+
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,
                            const struct scope *q) {
     struct arena arena;
     struct err why = {0};
     struct cpu_budget_work work;
-    if (check_places(s, q, &why) < 0 || request_limit_begin(s, q, &work, &why) < 0) {
+    if (check_places(s, q, &why) < 0 || scope_begin_work(s, q, &work, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
@@ -113,7 +139,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     s->for_another = !q->own;
     s->for_onlooker = is_onlooker(m, q);
     if (r == 0)
-        m->handler(s, stream, req);
+        dispatch(s, stream, m, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
     s->for_another = s->for_onlooker = false;
@@ -185,12 +211,12 @@ static enum roles_need need_of(const struct method *m, bool for_tenant) {
 static int let_in(const struct sched *s, const struct bus_peer *peer, struct scope *q,
                   struct arena *a, const struct method **ret, struct err *why) {
     bool wrapped = q->method == ORLOP__METHOD__FOR_TENANT;
-    const struct method *m = method_find(s->methods, q->method);
+    const struct method *m = method_lookup(q->method);
     /* First of all: which tenants there are is nothing for strangers. */
     int r = roles_check(s, peer, need_of(m, peer->role == ROLE_TENANT_VIEWER), why);
     if (r == 0) r = scope_open(s, peer, a, q, why);
     if (r == 0 && wrapped) {
-        m = method_find(s->methods, q->method);
+        m = method_lookup(q->method);
         r = roles_check(s, peer, need_of(m, true), why);
     }
     if (r < 0) return r;
@@ -242,10 +268,16 @@ static int find_asker(struct sched *s, struct arena *a, struct bus_peer *asker, 
     return r < 0 ? r : bearer_unwrap(s, a, asker, q, why);
 }
 
+static int admit(struct sched *s, const struct scope *q, bool writes, struct err *why) {
+    int r = 0;
+    feature_each (f, admit_request) r = r ? r : f->admit_request(s, q, writes, why);
+    return r;
+}
+
 /* A tenant's container asks at the cost of its tenant, whatever it asks: else it would use up what those of others have. */
 static int afford(struct sched *s, const struct bus_peer *peer, const struct method *m,
                   const struct scope *q, struct err *why) {
-    if (*q->task && q->own) return m->by == BY_THIS ? request_limit_admit(s, q, false, why) : 0;
+    if (*q->task && q->own) return m->by == BY_THIS ? admit(s, q, false, why) : 0;
     enum agents_share share = *q->task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
     if (peer->role != ROLE_NODE || agents_within_rate(s->agents, peer, share, q->len)) return 0;
     return err_say(why, -EAGAIN, "node %s exceeded its request rate limit; retry", peer->name);
@@ -286,7 +318,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (is_answered_here(s, m))
         answer_request(s, stream, m, q);
-    else if ((r = request_limit_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
+    else if ((r = admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s",
                  why.text); /* by a follower, too: all share its way to the leader */
     else if (!s->ready && asker.bears)

@@ -10,8 +10,8 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "redact.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/features/images/image_access.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
@@ -27,9 +27,11 @@
 /* What the log does not ask again. */
 static int admit_app(const struct sched *s, const Orlop__App *app, char *const *only, size_t n_only,
                      struct err *why) {
-    int e = app ? tenants_pin(app, only, n_only, why) : 0;
-    if (app && e == 0) e = image_access_check(s, app, only, n_only, why);
-    return app && e == 0 ? tenants_isolate(&s->state, app, why) : e;
+    int r = 0;
+    if (!app) return 0;
+    feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
+    feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, why);
+    return r;
 }
 
 /* The one replica of SVC that serves, if it is to be replaced. */
@@ -108,21 +110,6 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     api__write_app(s, stream, &r, answer_with_warnings);
 }
 
-void api__app_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AppRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_APP_REMOVE, req, r->request);
-}
-
-void api__app_scale(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AppScaleRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_APP_SCALE, req, r->request);
-}
-
-void api__app_restart(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AppRestartRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_APP_RESTART, req, r->request);
-}
-
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppRunRequest r = *(const Orlop__AppRunRequest *) (const void *) req;
     char *const only[] = {(char *) (uintptr_t) tenant_bare(r.service)};
@@ -139,11 +126,6 @@ void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         return;
     }
     api__write(s, stream, ORLOP__ENTRY__WHAT_APP_RUN, &r.base, r.request);
-}
-
-void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AppLifeRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_APP_LIFE, req, r->request);
 }
 
 static void no_memory(struct bus_stream *stream) {

@@ -5,7 +5,7 @@
 
 #include "proto/base/disk.h"
 #include "proto/base/str.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
@@ -80,16 +80,15 @@ char *blocker_of_node(struct blockers *b, const struct task *t) {
     return node_is_down(b->d, t->node, locality_is_pinned(t, resource) ? resource : "");
 }
 
+char *blocker_of_data(struct describe *d, const struct node *n, bool needs_space) {
+    if (is_unreachable(n)) return node_is_down(d, n, "data of the app");
+    return n ? disk_blocker(d, n, needs_space) : no_blocker;
+}
+
 char *blocker_of_swap(struct describe *d, const char *app) {
-    const Orlop__Swap *w = snaps_swap(d->s, app);
-    for (size_t i = 0; w && w->phase < ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
-        const struct node *n = state_node(d->s, w->fills[i]->node);
-        if (is_unreachable(n)) return node_is_down(d, n, "data of the app");
-        char *text =
-            n ? disk_blocker(d, n, w->back) : no_blocker; /* an undo is retried without limit */
-        if (*text) return text;
-    }
-    return no_blocker;
+    char *text = NULL;
+    feature_each (f, app_blocker) text = text ? text : f->app_blocker(d, app);
+    return or_no_blocker(text);
 }
 
 /* --- dependencies ---------------------------------------------------------------------------- */

@@ -23,6 +23,8 @@ char *blocker_of_node(struct blockers *b, const struct task *t);
 /* Why SVC, whose status is ST, cannot settle or cannot be removed. */
 char *blocker_of_service(struct blockers *b, const struct service *svc,
                          const Orlop__ServiceStatus *st);
+/* Why an app's data on N (may be NULL) cannot be changed. */
+char *blocker_of_data(struct describe *d, const struct node *n, bool needs_space);
 /* Why the rollback, clone or move of APP cannot put its files in place. */
 char *blocker_of_swap(struct describe *d, const char *app);
 /* -EBUSY: the replicas of SVC cannot leave a draining node, although other nodes have room. */

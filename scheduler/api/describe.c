@@ -9,9 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "redact.h"
-#include "scheduler/cluster/cluster.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/jobs/job_status.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
@@ -359,46 +357,11 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
     return arena_strdup(&d->arena, why.text);
 }
 
-/* A replica is still to get its image, or could not. */
-static bool lacks_image(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_current(t) && rule_newest(svc->app->state, svc, t->slot) == t &&
-            (t->status.state == ORLOP__TASK_STATE__PREPARING ||
-             t->status.state == ORLOP__TASK_STATE__REJECTED))
-            return true;
-    }
-    return false;
-}
-
-/* The image of DEF came as a file to a node that is down: no registry need have it. */
-static bool is_image_away(const struct describe *d, const Orlop__Service *def,
-                          char text[static ERR_TEXT_MAX]) {
-    const Orlop__ImageName *m = images_given(d->s, def->image, def->image_digest);
-    const struct node *n = m ? state_node(d->s, m->node) : NULL;
-    if (!n || n->up) return false;
-    snprintf(text, ERR_TEXT_MAX,
-             "its image was imported on %s, which is down; run `orlop image import FILE %s` on "
-             "another node",
-             n->name, def->image);
-    return true;
-}
-
-static bool note_image(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
-    char text[ERR_TEXT_MAX];
-    const struct spec_service *wanted = rule_wanted(svc);
-    if (!d->cluster || !wanted) return true;
-    if (!cluster_lacks_copy(d->cluster, svc, wanted->def->image_digest, text) &&
-        !(lacks_image(svc) && is_image_away(d, wanted->def, text)))
-        return true;
-    out->notes[out->n_notes] = arena_strdup(&d->arena, text);
-    return out->notes[out->n_notes++] != NULL;
-}
-
 /* It runs, but. Of its replicas the first that is so: the others are as it is. */
 static bool fill_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
     char silent[TASK_REPORT_TEXT_MAX];
-    out->notes = arena_alloc(&d->arena, (2 * out->n_ports + 2) * sizeof *out->notes);
+    out->notes =
+        arena_alloc(&d->arena, (2 * out->n_ports + 1 + SCHED_FEATURES_MAX) * sizeof *out->notes);
     if (!out->notes) return false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -407,7 +370,10 @@ static bool fill_notes(struct describe *d, const struct service *svc, Orlop__Ser
         if (!out->notes[out->n_notes++]) return false;
         break;
     }
-    return note_image(d, svc, out) && describe_closed_ports(d, svc, out->notes, &out->n_notes) &&
+    feature_each (f, service_status) {
+        if (f->service_status(d, svc, out) < 0) return false;
+    }
+    return describe_closed_ports(d, svc, out->notes, &out->n_notes) &&
            describe_taken_ports(d, svc, out->notes, &out->n_notes);
 }
 
@@ -456,7 +422,6 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
         out->ports = wanted->def->ports;
         out->n_ports = wanted->def->n_ports;
     }
-    if (!job_status_fill(&d->arena, svc, out)) return NULL;
     if (!fill_notes(d, svc, out)) return NULL;
     if (!out->detail || !out->update_text || (tasks && !fill_tasks(d, svc, out))) return NULL;
     return out;

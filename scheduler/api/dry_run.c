@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/predict.h"
@@ -200,7 +201,9 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct err why = {0};
     struct state copy;
     bool applies = e.what_case == ORLOP__ENTRY__WHAT_APP_APPLY;
-    int r = applies ? tenants_isolate(&s->state, apply.app, &why) : 0;
+    int r = 0;
+    feature_each (f, prepare_app)
+        r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &why);
     if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);

@@ -14,16 +14,6 @@
 #include "scheduler/state/net_standalone.h"
 #include "write.h"
 
-void api__network_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NetworkCreateRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NETWORK_CREATE, req, r->request);
-}
-
-void api__network_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NetworkRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NETWORK_REMOVE, req, r->request);
-}
-
 void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__PoolsRequest *r = (const void *) req;
     if (s->state.rules < RULES_POOLS_SET)

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/disk_space.h"
 #include "scheduler/cluster/cluster.h"
-#include "scheduler/features/snapshots/state/move.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/agents.h"
@@ -34,15 +34,18 @@ static bool is_drain_blocked(struct service *svc, struct map *moving, struct err
 /* Why T does not leave its node, which is drained; "": it is on its way. */
 static void explain_stay(const struct state *s, const struct task *t, struct map *moving,
                          struct err *ret) {
-    char what[LOCALITY_TEXT_MAX], name[STATE_NAME_MAX], hint[MOVE_HINT_MAX];
+    char what[LOCALITY_TEXT_MAX], name[STATE_NAME_MAX];
     const struct task *next = rule_newest(s, t->service, t->slot);
     struct err why = {0};
     *ret = (struct err){0};
     state_task_name(t, name);
     if (rule_final(next) && !rule_current(next)) next = t; /* that was an update's, which failed */
-    if (locality_is_pinned(t, what))
-        err_say(ret, -EBUSY, "%s stays: %s is here%s", name, what, move_hint(t, hint));
-    else if (next != t && rule_final(next))
+    if (locality_is_pinned(t, what)) {
+        err_say(ret, -EBUSY, "%s stays: %s is here", name, what);
+        feature_each (f, drain_hint) f->drain_hint(t, ret);
+        return;
+    }
+    if (next != t && rule_final(next))
         err_say(ret, -EBUSY, "%s stays: its replacement has failed%s%s", name,
                 *next->status.reason ? ": " : "", next->status.reason);
     else if ((next == t && plan_moves_to(s, t, &why) < 0) ||
@@ -120,26 +123,6 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     int r = add_stays(&s->state, n, a, m);
     if (!r) r = add_notes(&s->state, n, a, m);
     return r < 0 ? r : state_encode_labels(a, n, &m->labels, &m->n_labels);
-}
-
-void api__node_label(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NodeLabelRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_LABEL, req, r->request);
-}
-
-void api__node_mode(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NodeModeRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_MODE, req, r->request);
-}
-
-void api__node_placement(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NodePlacementRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, req, r->request);
-}
-
-void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__NodeRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_REMOVE, req, r->request);
 }
 
 /* What is to move is found here, once; the log has the list. */

@@ -3,12 +3,12 @@
 
 #include <stdlib.h>
 
+#include "describe.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
-#include "scheduler/features/ingress/route_status.h"
 #include "task_report.h"
 
 enum {
@@ -18,26 +18,15 @@ enum {
     STATUS_PROBLEMS_MAX = 1000,
 };
 
-static const Orlop__ServiceStatus *service_fact(void *ctx, const struct service *svc) {
-    struct describe *d = ctx;
+static const Orlop__ServiceStatus *service_fact(struct describe *d, const struct service *svc) {
     const struct agents *agents = steal_ptr(&d->agents); /* notes on ports visit every node */
     const Orlop__ServiceStatus *st = describe_service(d, svc, false);
     d->agents = agents;
     return st;
 }
 
-/* As if a replica were serving: a lack of replicas is a problem of the service. */
-static const Orlop__RouteInfo *route_fact(void *d, const struct service *svc,
-                                          const Orlop__Route *r) {
-    return describe_route(d, svc, r, 1);
-}
-
-static void trouble_fact(void *d, const struct task *t, struct err *ret) {
-    describe_trouble(d, t, ret);
-}
-
 struct app_facts problem_list_facts(struct describe *d) {
-    return (struct app_facts){service_fact, route_fact, trouble_fact, task_report_crash_loop, d};
+    return (struct app_facts){service_fact, describe_trouble, task_report_crash_loop, d};
 }
 
 static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {

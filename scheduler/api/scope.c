@@ -6,11 +6,11 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "method.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/limits.h"
 #include "proto/model/value.h"
+#include "scheduler/core/method.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/identities.h"
 
@@ -54,7 +54,7 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
         snprintf(ret->tenant, sizeof ret->tenant, "%s", own);
         ret->own = true;
     }
-    const struct method *m = method_find(s->methods, ret->method);
+    const struct method *m = method_lookup(ret->method);
     enum method_tenants may = m ? m->tenants : TENANTS_NEVER;
     if (may == TENANTS_IGNORED) *ret->tenant = 0;
     if (!*ret->tenant) return 0;
@@ -168,5 +168,19 @@ int scope_wrap(struct arena *a, struct scope *ret) {
     ret->method = ORLOP__METHOD__FOR_TENANT;
     ret->body = body;
     ret->len = len;
+    return 0;
+}
+
+int scope_begin_work(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
+                     struct err *why) {
+    char of[TENANT_FULL_MAX];
+    tenant_full(q->own ? q->tenant : "", "", of);
+    int64_t wait_ms = cpu_budget_wait_ms(s, of, CPU_BUDGET_REQUESTS);
+    if (wait_ms)
+        return err_say(
+            why, -EAGAIN,
+            "requests of tenant %s exceeded their share of scheduler CPU time; retry in %ld s",
+            q->tenant, (long) ((wait_ms + 999) / 1000));
+    cpu_budget_begin(w, of);
     return 0;
 }

@@ -7,7 +7,7 @@
 
 #include "proto/codec/arena.h"
 #include "proto/model/tenant.h"
-#include "scheduler/core/sched.h"
+#include "scheduler/core/cpu_budget.h"
 
 struct scope {
     char tenant[TENANT_NAME_MAX]; /* "": none */
@@ -31,5 +31,8 @@ must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena 
 int64_t scope_since_ms(const struct sched *s, const char *app);
 /* Wraps the request for forwarding to the leader. */
 must_use int scope_wrap(struct arena *a, struct scope *ret);
+/* Call just before the handler, and cpu_budget_end after it. -EAGAIN: the tenant's CPU budget is used up. */
+must_use int scope_begin_work(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
+                              struct err *why);
 
 #endif

@@ -49,11 +49,6 @@ void api__content_create(struct sched *s, struct bus_stream *stream, const Proto
         api__write(s, stream, ORLOP__ENTRY__WHAT_CONTENT_CREATE, req, r->request);
 }
 
-void api__content_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__ContentRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_CONTENT_REMOVE, req, r->request);
-}
-
 static Orlop__ContentInfo *describe(const struct state *s, struct arena *a,
                                     const Orlop__StoredContent *c) {
     Orlop__ContentInfo *m = arena_alloc(a, sizeof *m);

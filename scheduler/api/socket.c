@@ -102,11 +102,11 @@ const struct method *socket_stub_method(uint32_t method) {
     static const struct method none = {.effect = METHOD_READS_LOCAL,
                                        .by = BY_THIS,
                                        .request = &orlop__empty__descriptor,
-                                       .handler = answer_none},
+                                       .stub = answer_none},
                                absent = {.effect = METHOD_READS_LOCAL,
                                          .by = BY_THIS,
                                          .request = &orlop__empty__descriptor,
-                                         .handler = answer_absent};
+                                         .stub = answer_absent};
     switch (method) {
     case ORLOP__METHOD__NODE_LIST:
     case ORLOP__METHOD__IMAGE_LIST:
@@ -121,12 +121,12 @@ const struct method *socket_stub_method(uint32_t method) {
     }
 }
 
-static int find_method(const struct sched *s, const struct task *t, struct scope *q,
-                       struct arena *a, const struct method **ret, struct err *why) {
+static int find_method(const struct task *t, struct scope *q, struct arena *a,
+                       const struct method **ret, struct err *why) {
     bool sees_values = t->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__ALL;
     if (!sees_values && q->method == ORLOP__METHOD__APP_SPEC)
         q->method = ORLOP__METHOD__APP_OUTLINE;
-    const struct method *m = method_find(s->methods, q->method);
+    const struct method *m = method_lookup(q->method);
     if (!m) return err_say(why, -ENOSYS, "the scheduler does not support method %u", q->method);
     int r = check_method(t, m, why);
     if (r < 0 && (*ret = socket_stub_method(q->method))) {
@@ -159,7 +159,7 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
         .own = tenant_len(app) > 0, .method = m->method, .body = m->body.data, .len = m->body.len};
     if (q->own) snprintf(q->tenant, sizeof q->tenant, "%.*s", (int) tenant_len(app) - 1, app);
     snprintf(q->task, sizeof q->task, "%s", t->id);
-    r = find_method(s, t, q, a, ret, why);
+    r = find_method(t, q, a, ret, why);
     return r < 0 ? r : grant(s, stream, t->id, why);
 }
 

@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_API_SOCKET_H
 #define ORLOP_SCHEDULER_API_SOCKET_H
 
-#include "method.h"
+#include "scheduler/core/method.h"
 #include "scope.h"
 
 enum { SOCKET_LATE_MS = 60000 }; /* access after a stopping container's grace period */

@@ -11,7 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/fairness.h"
-#include "scheduler/features/ingress/route_status.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
 #include "watch_limit.h"
@@ -64,8 +64,9 @@ static void add_blockers(struct look *l, const struct service *svc, Orlop__Servi
 
 static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
-    if (s && tasks && !describe_route_notes(&l->d, svc, s)) return false;
-    if (s && describe_routes_lag(&l->d, svc)) s->settled = false;
+    feature_each (f, service_progress) {
+        if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
+    }
     if (s && tasks) add_blockers(l, svc, s);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;

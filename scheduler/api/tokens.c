@@ -7,16 +7,6 @@
 #include "scheduler/state/members.h"
 #include "write.h"
 
-void api__token_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__TokenCreateRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_CREATE, req, r->request);
-}
-
-void api__token_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__TokenRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_REMOVE, req, r->request);
-}
-
 void api__principal_remove(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
     const Orlop__PrincipalRemoveRequest *r = (const void *) req;

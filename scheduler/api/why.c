@@ -2,6 +2,7 @@
 /* `orlop why` lists causes before effects. For a service: problems of its dependencies, then of its tasks. For a
  * task: what it waits for or how it exited, as reported by the agent. */
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "blocker.h"
@@ -12,11 +13,8 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/events.h"
-#include "scheduler/features/ingress/route_status.h"
-#include "scheduler/features/jobs/jobs.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/session/agents.h"
@@ -30,36 +28,32 @@
 #include "scheduler/state/scale.h"
 #include "scheduler/state/update.h"
 #include "task_report.h"
+#include "why.h"
 
-enum { LINES_MAX = 200, DEPTH_MAX = 32, LOGS_MAX = 8, LIMIT_MS = 600000 };
+enum { DEPTH_MAX = 32 };
 /* Of one service: replicas in a row that have the same trouble, and lines about replicas. */
 enum { ALIKE_MAX = 5, REPLICA_LINES_MAX = 40 };
 
-struct why {
-    struct sched *sched;
-    struct describe d;
-    const struct snapshots *snapshots;
-    const struct samples *figures; /* NULL: there are none */
-    char *lines[LINES_MAX];
-    size_t n;
-    bool healthy;
-    Orlop__WhyLog *logs[LOGS_MAX];
-    size_t n_logs;
-    struct map seen; /* services that were explained */
-    struct map away; /* service -> what is_away has found */
-};
-
-static void say(struct why *w, char *line) {
+static void add_line(struct why *w, char *line) {
     static char more[] = "output truncated; run `orlop why SERVICE` for a single service";
-    if (!line || w->n == LINES_MAX) return;
-    w->lines[w->n] = w->n == LINES_MAX - 1 ? more : line;
+    if (!line || w->n == WHY_LINES_MAX) return;
+    w->lines[w->n] = w->n == WHY_LINES_MAX - 1 ? more : line;
     w->n++;
 }
 
-/* The line said last is about an end whose cause the program itself may have told. */
-static void add_log(struct why *w, const struct task *t, int64_t ended_unix_ms) {
-    Orlop__WhyLog *m = w->n && w->n_logs < LOGS_MAX ? arena_alloc(&w->d.arena, sizeof *m) : NULL;
-    if (!m || !ended_unix_ms || w->n == LINES_MAX) return;
+void why_printf(struct why *w, const char *fmt, ...) {
+    char text[1024];
+    va_list ap;
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    add_line(w, arena_strdup(&w->d.arena, text));
+}
+
+void why_attach_log(struct why *w, const struct task *t, int64_t ended_unix_ms) {
+    Orlop__WhyLog *m =
+        w->n && w->n_logs < WHY_LOGS_MAX ? arena_alloc(&w->d.arena, sizeof *m) : NULL;
+    if (!m || !ended_unix_ms || w->n == WHY_LINES_MAX) return;
     orlop__why_log__init(m);
     m->line = (uint32_t) w->n - 1;
     m->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
@@ -68,25 +62,22 @@ static void add_log(struct why *w, const struct task *t, int64_t ended_unix_ms) 
     w->logs[w->n_logs++] = m;
 }
 
-/* However it is now. */
-static void explain_restarts(struct why *w, const struct task *t, const char *name) {
+void why_restarts(struct why *w, const struct task *t, const char *name) {
     char text[TASK_REPORT_TEXT_MAX];
     if (!task_report_restarts(t, w->d.now_ms, text)) return;
     char *line = describe_printf(&w->d, "%s: %s", name, text);
     if (!line) return;
-    if (!w->n || !str_eq(w->lines[w->n - 1], line)) say(w, line); /* it may be its trouble */
-    add_log(w, t, t->more->last_ended_unix_ms);
+    if (!w->n || !str_eq(w->lines[w->n - 1], line)) add_line(w, line); /* it may be its trouble */
+    why_attach_log(w, t, t->more->last_ended_unix_ms);
 }
 
 /* Rejected or lost: the scheduler goes on trying, whoever has stopped to wait for it. */
 static void explain_next(struct why *w, const struct task *t, const char *name) {
     if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return;
     int64_t left_ms = t->ended_ms + rule_backoff_ms(t) - w->d.now_ms;
-    say(w,
-        describe_printf(
-            &w->d,
-            "%s: that was attempt %u; retrying in %lld s, even if `orlop up` has stopped waiting",
-            name, t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0)));
+    why_printf(
+        w, "%s: that was attempt %u; retrying in %lld s, even if `orlop up` has stopped waiting",
+        name, t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0));
 }
 
 /* A policy that says "again" is not why: its node saw at the start that it will not get better by
@@ -103,13 +94,12 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
     const struct task *t = rule_newest(w->d.s, svc, slot);
     if (!slots_has(&svc->resting, slot)) return false;
     if (t && !t->forget)
-        say(w, describe_printf(
-                   &w->d, "%s: %s; `orlop start %s` starts it", state_task_name(t, name),
+        why_printf(w, "%s: %s; `orlop start %s` starts it", state_task_name(t, name),
                    t->more->orders.kill ? "killed by `orlop kill`" : "stopped by `orlop stop`",
-                   svc->name));
+                   svc->name);
     else
-        say(w, describe_printf(&w->d, "%s-%s-%u: removed by `orlop rm`; `orlop up` recreates it",
-                               tenant_bare(svc->app->name), svc->name, slot));
+        why_printf(w, "%s-%s-%u: removed by `orlop rm`; `orlop up` recreates it",
+                   tenant_bare(svc->app->name), svc->name, slot);
     return true;
 }
 
@@ -117,18 +107,8 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
 static void explain_preempted(struct why *w, const struct task *t, const char *name) {
     const struct task *victim = preemption_left_for(t) || !t->older ? t : t->older;
     if (preemption_left_for(victim) && victim->node)
-        say(w, describe_printf(&w->d, "%s: evicted from node %s for %s", name, victim->node->name,
-                               preemption_left_for(victim)));
-}
-
-/* M is of the run whose container is T (NULL: it has none yet). */
-static void explain_run(struct why *w, const Orlop__JobRun *m, const struct task *t) {
-    say(w, describe_printf(&w->d, "%s, %s%s: %s%s%s", m->name, m->for_unix_ms ? "for " : "", m->due,
-                           m->state, *m->detail ? ": " : "", m->detail));
-    if (t && t->status.state == ORLOP__TASK_STATE__FAILED && t->status.started_unix_ms)
-        add_log(w, t, t->status.ended_unix_ms);
-    if (t) explain_restarts(w, t, m->name);
-    if (*m->detail) w->healthy = false;
+        why_printf(w, "%s: evicted from node %s for %s", name, victim->node->name,
+                   preemption_left_for(victim));
 }
 
 /* Nobody can tell a node that is switched off from one whose disk is gone: people have to. */
@@ -137,20 +117,18 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     if (!t->node || t->node->up || t->node->returning_idx || rule_final(t)) return;
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
     if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
-    say(w, describe_printf(&w->d,
-                           "%s: waiting for that node. If its disk is lost, `orlop app rollback "
-                           "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
-                           "--force %s` starts with an empty volume",
-                           name, t->node->name));
+    why_printf(w,
+               "%s: waiting for that node. If its disk is lost, `orlop app rollback "
+               "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
+               "--force %s` starts with an empty volume",
+               name, t->node->name);
 }
 
 static void explain_task(struct why *w, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why;
-    const Orlop__JobRun *run = jobs_run_of(t->service) ? describe_run(&w->d, t->service) : NULL;
-    if (run) {
-        explain_run(w, run, t);
-        return;
+    feature_each (f, why_task) {
+        if (f->why_task(w, t)) return;
     }
     if (rule_final(t) && rule_newest(w->d.s, t->service, t->slot) == t &&
         explain_stopped(w, t->service, t->slot))
@@ -159,26 +137,25 @@ static void explain_task(struct why *w, const struct task *t) {
     explain_preempted(w, t, name);
     describe_trouble(&w->d, t, &why);
     if (!why.code) {
-        say(w, describe_printf(&w->d, "%s is %s%s", name, gate_state_name(t->status.state),
-                               t->node && !rule_final(t)
-                                   ? describe_printf(&w->d, " on node %s", t->node->name)
-                                   : ""));
-        explain_restarts(w, t, name);
+        why_printf(w, "%s is %s%s", name, gate_state_name(t->status.state),
+                   t->node && !rule_final(t) ? describe_printf(&w->d, " on node %s", t->node->name)
+                                             : "");
+        why_restarts(w, t, name);
         return;
     }
     w->healthy = false;
-    say(w, describe_printf(&w->d, "%s: %s", name, why.text));
+    why_printf(w, "%s: %s", name, why.text);
     explain_lost_disk(w, t, name);
     if (t->status.state == ORLOP__TASK_STATE__FAILED && t->status.started_unix_ms)
-        add_log(w, t, t->status.ended_unix_ms);
+        why_attach_log(w, t, t->status.ended_unix_ms);
     if (rule_replaceable(t)) explain_next(w, t, name);
-    explain_restarts(w, t, name);
+    why_restarts(w, t, name);
     if (t->status.state == ORLOP__TASK_STATE__FAILED && !rule_replaceable(t))
-        say(w, describe_printf(&w->d, "%s: %s", name,
-                               ended_by_policy(t)
-                                   ? "its restart policy does not allow a restart"
-                                   : "this start failure is not retried under any restart policy; "
-                                     "fix it, then run `orlop up` or `orlop restart`"));
+        why_printf(w, "%s: %s", name,
+                   ended_by_policy(t)
+                       ? "its restart policy does not allow a restart"
+                       : "this start failure is not retried under any restart policy; "
+                         "fix it, then run `orlop up` or `orlop restart`");
 }
 
 static void explain_service(struct why *w, const struct service *svc, unsigned depth);
@@ -192,7 +169,7 @@ static void explain_dependencies(struct why *w, const struct service *svc,
         const struct service *d = map_get(&svc->app->services, wanted->def->depends_on[i]->service);
         if (d) explain_service(w, d, depth + 1);
     }
-    say(w, describe_printf(&w->d, "%s %s", svc->name, why.text));
+    why_printf(w, "%s %s", svc->name, why.text);
     w->healthy = false;
 }
 
@@ -217,8 +194,7 @@ static void explain_lost(struct why *w, const struct service *svc, unsigned dept
         const struct service *d = map_get(&svc->app->services, wanted->def->depends_on[i]->service);
         if (!d || !is_away(w, d)) continue;
         explain_service(w, d, depth + 1);
-        say(w,
-            describe_printf(&w->d, "%s depends on %s, which is not running", svc->name, d->name));
+        why_printf(w, "%s depends on %s, which is not running", svc->name, d->name);
         w->healthy = false;
     }
 }
@@ -233,12 +209,10 @@ static void explain_outdated(struct why *w, const struct service *svc, uint32_t 
         if (!how->start_first || !rule_lives(t) || rule_current(t) || rule_is_left(t)) continue;
         if (update_can_overlap(t, &why)) order = "each once its replacement is stable";
     }
-    say(w, describe_printf(&w->d,
-                           "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
-                           svc->name, outdated, outdated == 1 ? "" : "s",
-                           how->parallelism ? how->parallelism : outdated, order));
-    if (why.code)
-        say(w, describe_printf(&w->d, "%s: start-first is not possible: %s", svc->name, why.text));
+    why_printf(w, "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
+               svc->name, outdated, outdated == 1 ? "" : "s",
+               how->parallelism ? how->parallelism : outdated, order);
+    if (why.code) why_printf(w, "%s: start-first is not possible: %s", svc->name, why.text);
 }
 
 static void explain_rest(struct why *w, const struct service *svc) {
@@ -263,7 +237,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
         describe_trouble(&w->d, t, &trouble);
         if (!trouble.code && has_room) {
             explain_preempted(w, t, state_task_name(t, name));
-            explain_restarts(w, t, name);
+            why_restarts(w, t, name);
         }
         if (!trouble.code || (gated && t->status.state == ORLOP__TASK_STATE__PENDING)) continue;
         alike = str_eq(trouble.text, last.text) ? alike + 1 : 1;
@@ -278,8 +252,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
     if (untold == 1) /* counting it would take a line as well */
         explain_task(w, left);
     else if (untold)
-        say(w, describe_printf(&w->d, "%s: and %u more; `orlop ps -a %s` lists them", svc->name,
-                               untold, svc->name));
+        why_printf(w, "%s: and %u more; `orlop ps -a %s` lists them", svc->name, untold, svc->name);
 }
 
 /* Outdated replicas are not explained one by one, but one of them may block the service. */
@@ -287,7 +260,7 @@ static void explain_blocker(struct why *w, const struct service *svc,
                             const Orlop__ServiceStatus *st) {
     struct blockers b = {.d = &w->d};
     const char *text = update_is_blocked(svc) ? "" : blocker_of_service(&b, svc, st);
-    if (*text) say(w, describe_printf(&w->d, "%s is blocked: %s", svc->name, text));
+    if (*text) why_printf(w, "%s is blocked: %s", svc->name, text);
     blockers_fini(&b);
 }
 
@@ -298,71 +271,37 @@ static void explain_own(struct why *w, const struct service *svc) {
     explain_replicas(w, svc);
     if (st->outdated) explain_blocker(w, svc, st);
     if (st->outdated) explain_outdated(w, svc, st->outdated);
-    if (*st->update_text) say(w, describe_printf(&w->d, "%s: %s", svc->name, st->update_text));
+    if (*st->update_text) why_printf(w, "%s: %s", svc->name, st->update_text);
     if (!st->settled || *st->update_text) w->healthy = false;
     char older[64] = "";
     if (st->older_ready)
         snprintf(older, sizeof older, "; %u of an older revision serve%s until then",
                  st->older_ready, st->older_ready == 1 ? "s" : "");
     if (st->ended)
-        say(w, describe_printf(&w->d, "%s: exited with code 0, %u of %u running", svc->name,
-                               st->ready, st->replicas));
+        why_printf(w, "%s: exited with code 0, %u of %u running", svc->name, st->ready,
+                   st->replicas);
     else
-        say(w, describe_printf(&w->d, "%s: %u of %u replicas are ready%s", svc->name, st->ready,
-                               st->replicas, older));
-    for (size_t i = 0; i < st->n_notes; i++)
-        say(w, describe_printf(&w->d, "%s: %s", svc->name, st->notes[i]));
-}
-
-/* The runs that have not ended, and the last one that has. */
-static void explain_job(struct why *w, const struct service *job) {
-    const Orlop__JobInfo *m = describe_job(&w->d, job);
-    char full[TENANT_FULL_MAX];
-    bool has_ended = false;
-    for (size_t i = 0; m && i < m->n_runs; i++) {
-        const struct task *t =
-            state_task_named(w->d.s, tenant_beside(job->app->name, m->runs[i]->name, full));
-        bool ended = t && rule_final(t);
-        if (!ended || !has_ended) explain_run(w, m->runs[i], t);
-        has_ended |= ended;
-    }
-    if (m && m->skipped)
-        say(w, describe_printf(&w->d, "%s: %s (%llu skipped in all)", job->name, m->skipped_why,
-                               (unsigned long long) m->skipped));
-    if (m && m->stopped)
-        say(w,
-            describe_printf(&w->d, "%s: its schedule is stopped; resume it with `orlop start %s`",
-                            job->name, job->name));
-    else if (m)
-        say(w, describe_printf(&w->d, "%s: runs on schedule \"%s\" (%s)%s%s", job->name,
-                               m->schedule, m->timezone, *m->next ? ", next at " : "", m->next));
+        why_printf(w, "%s: %u of %u replicas are ready%s", svc->name, st->ready, st->replicas,
+                   older);
+    for (size_t i = 0; i < st->n_notes; i++) why_printf(w, "%s: %s", svc->name, st->notes[i]);
 }
 
 static void explain_scale(struct why *w, const struct service *svc) {
     char text[AUTOSCALER_TEXT_MAX];
     if (svc->scale.text)
-        say(w, describe_printf(&w->d, "%s: scaled %lld s ago %s", svc->name,
-                               (long long) (w->d.now_ms - svc->scale.step_ms) / 1000,
-                               svc->scale.text));
-    if (!w->figures) return;
-    autoscaler_describe(w->figures, svc, w->d.now_ms, text);
-    say(w, describe_printf(&w->d, "%s: %s", svc->name, text));
-}
-
-static void explain_routes(struct why *w, const struct service *svc) {
-    struct route_lines l;
-    if (!describe_routes(&w->d, svc, &l)) return;
-    for (size_t i = 0; i < l.n; i++) say(w, describe_printf(&w->d, "%s: %s", svc->name, l.v[i]));
-    if (l.trouble) w->healthy = false;
+        why_printf(w, "%s: scaled %lld s ago %s", svc->name,
+                   (long long) (w->d.now_ms - svc->scale.step_ms) / 1000, svc->scale.text);
+    if (!w->sched->figures) return;
+    autoscaler_describe(w->sched->figures, svc, w->d.now_ms, text);
+    why_printf(w, "%s: %s", svc->name, text);
 }
 
 /* The preceding lines have given the details. */
 static void explain_problems(struct why *w, const struct service *svc) {
     struct problem_cursor at = {.only = svc->app->name};
-    for (const Orlop__Problem *m; w->n < LINES_MAX && (m = problems_next(w->sched, &at));)
+    for (const Orlop__Problem *m; w->n < WHY_LINES_MAX && (m = problems_next(w->sched, &at));)
         if (str_eq(m->service, svc->name))
-            say(w, describe_printf(&w->d, "%s: %s [%s]; %s", svc->name, m->severity, m->code,
-                                   m->remedy));
+            why_printf(w, "%s: %s [%s]; %s", svc->name, m->severity, m->code, m->remedy);
 }
 
 static void explain_service(struct why *w, const struct service *svc, unsigned depth) {
@@ -371,7 +310,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted) {
         w->healthy = false;
-        say(w, describe_printf(&w->d, "%s is being removed", svc->name));
+        why_printf(w, "%s is being removed", svc->name);
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->holds) explain_task(w, t);
@@ -382,12 +321,9 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         explain_dependencies(w, svc, update_target(svc), depth);
         explain_lost(w, svc, depth);
     }
-    if (jobs_schedule(svc, NULL))
-        explain_job(w, svc);
-    else
-        explain_own(w, svc);
+    if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
-    explain_routes(w, svc);
+    feature_each (f, why_service) f->why_service(w, svc);
     explain_problems(w, svc);
 }
 
@@ -411,7 +347,7 @@ static void explain_surroundings(struct why *w, const struct app *a) {
         }
         for (size_t k = 0; runs && k < n->inventory->n_reaches; k++)
             if (net_node_meets(w->d.s, n, k, sentence))
-                say(w, describe_printf(&w->d, "node %s %s", n->name, sentence));
+                why_printf(w, "node %s %s", n->name, sentence);
     }
 }
 
@@ -429,26 +365,6 @@ static const struct service *lone_service(const struct state *s, const Orlop__Wh
         found = svc;
     }
     return found;
-}
-
-static void explain_swap(struct why *w, const struct app *a) {
-    const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
-    const char *app = tenant_bare(a->name), *waiting = swapper_waiting(w->snapshots, a->name);
-    if (!swap) return;
-    if (swap->phase == ORLOP__SWAP__PHASE__FAILED && w->d.now_ms - swap->since_unix_ms < LIMIT_MS)
-        say(w, describe_printf(&w->d, "%s: its last %s was aborted: %s", app, snaps_swap_word(swap),
-                               swap->text));
-    if (snaps_swap_is_over(swap)) return;
-    if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
-        say(w, describe_printf(&w->d, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
-                               swap->back ? "is being undone" : "is in progress",
-                               *waiting ? ", " : "", waiting));
-    else if (!w->healthy && !swap->back)
-        say(w, describe_printf(
-                   &w->d,
-                   "%s: its files from before the %s are kept until it runs; `orlop "
-                   "app rollback %s --undo` brings them back and discards all writes since",
-                   app, snaps_swap_word(swap), app));
 }
 
 /* ONLY may be NULL. */
@@ -478,9 +394,9 @@ static void explain_node_problems(struct why *w, const struct app *a, const stru
             !(blocks_changes(w->d.s, m) || runs_on(n, a, only)))
             continue;
         if (shown++ < ALIKE_MAX)
-            say(w, describe_printf(&w->d, "%s [%s]; %s", m->text, m->code, m->remedy));
+            why_printf(w, "%s [%s]; %s", m->text, m->code, m->remedy);
         else
-            say(w, describe_printf(&w->d, "more nodes have problems; `orlop status` lists them"));
+            why_printf(w, "more nodes have problems; `orlop status` lists them");
     }
 }
 
@@ -507,22 +423,22 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     } else {
         explain_app(w, a);
     }
-    explain_swap(w, a);
+    feature_each (f, why_app) f->why_app(w, a);
     explain_surroundings(w, a);
     return true;
 }
 
 /* Its containers may be refused what the app itself has not asked too much of. */
 static void explain_limit(struct why *w, const struct events *e, const char *app) {
-    const char *text = events_limit(e, app, w->d.now_ms - LIMIT_MS);
+    const char *text = events_limit(e, app, w->d.now_ms - WHY_RECENT_MS);
     if (text)
-        say(w, describe_printf(&w->d, "tenant %.*s recently reached its limit of %s",
-                               (int) tenant_len(app) - 1, app, text));
+        why_printf(w, "tenant %.*s recently reached its limit of %s", (int) tenant_len(app) - 1,
+                   app, text);
 }
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WhyRequest *r = (const void *) req;
-    struct why w = {.sched = s, .healthy = true, .figures = s->figures, .snapshots = s->snapshots};
+    struct why w = {.sched = s, .healthy = true};
     describe_init(&w.d, s);
     if (explain(&w, r)) {
         explain_limit(&w, s->events, r->app);

@@ -29,7 +29,7 @@ bool cluster_leader_checks_callers(const struct cluster *c);
 
 /* RAFT: accepts a Raft stream from another scheduler. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-/* MEMBER_LIST, MEMBER_REMOVE, of api/methods.c. */
+/* MEMBER_LIST, MEMBER_REMOVE. */
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 /* MEMBER_RECOVER, BACKUP, RESTORE */
@@ -44,7 +44,7 @@ bool cluster_lacks_quorum(const struct store_view *v);
 /* Writes a warning about quorum or fault tolerance to BUF; "" if there is none. */
 const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 
-/* IMAGE_FETCH, of api/methods.c: from a node that has the image. */
+/* IMAGE_FETCH: from a node that has the image. */
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* Whether SVC's image DIGEST exists on only one node and in no registry. TEXT gets the warning. */

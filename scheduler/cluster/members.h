@@ -11,7 +11,7 @@ void members_turn(struct cluster *c); /* as leader: the next step */
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn);
 bool members_have_moved(const struct cluster *c); /* our address differs from the listed one */
 
-/* MEMBER_HELLO, of api/methods.c. */
+/* MEMBER_HELLO. */
 void members_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

@@ -4,17 +4,8 @@
 #ifndef ORLOP_SCHEDULER_CORE_ROLES_H
 #define ORLOP_SCHEDULER_CORE_ROLES_H
 
+#include "proto/model/method.h"
 #include "sched.h"
-
-/* Permissions. Root and the scheduler's own user, on api.sock, have all but NEED_PEER. */
-enum roles_need {
-    NEED_NOTHING = 1, /* the request authenticates itself: a token or an old certificate */
-    NEED_NODE,        /* agent requests */
-    NEED_READ,
-    NEED_WRITE,  /* includes reading secrets */
-    NEED_TENANT, /* the same, within one tenant */
-    NEED_PEER,   /* requests between schedulers */
-};
 
 /* Fails with -EPERM, -EKEYREVOKED, -EKEYEXPIRED, or -EAGAIN if this scheduler does not know the peer yet. */
 must_use int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need need,

@@ -15,11 +15,10 @@
 
 struct agents;
 struct cluster;
-struct notifier;
 struct events;
 struct samples;
 struct http_port;
-struct methods;
+struct method_binding;
 struct problems;
 struct seal;
 
@@ -36,6 +35,8 @@ struct sched_dry_runs {
     int64_t again_ns;           /* earliest time of that tenant's next one */
 };
 
+enum { SCHED_FEATURES_MAX = 8 };
+
 struct sched {
     uv_loop_t *loop;
     struct paths paths;
@@ -43,14 +44,15 @@ struct sched {
     struct store *store;
     struct bus *bus;
     struct bus_listener *listener;
-    const struct methods *methods; /* of the API: api/method.h */
+    const struct method_binding *methods;   /* of the core */
+    void *feature_data[SCHED_FEATURES_MAX]; /* feature.h */
     struct agents *agents;
     struct cluster *cluster;
     /* Whether a scheduler has joined under NAME in an entry that is not applied yet. May be NULL. */
     bool (*joined_later)(const struct sched *s, const char *name);
     struct events *events;
-    struct problems *problems;     /* problems/problems.h */
-    struct notifier *couriers;     /* of webhooks; NULL: nothing is sent */
+    struct problems *problems; /* problems/problems.h */
+    struct notifier *couriers;
     struct http_port *http;        /* listeners/http_port.h; NULL: none */
     const struct samples *figures; /* owned by periodic.c; may be NULL */
     struct snapshots *snapshots;   /* owned by periodic.c */

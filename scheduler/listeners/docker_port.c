@@ -57,12 +57,12 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
                        const uint8_t *body, size_t len) {
     struct sched *s = ctx;
     enum role role = bus_conn_peer(c).role;
-    const struct method *m = method_find(s->methods, method), *none = socket_stub_method(method);
+    const struct method *m = method_lookup(method), *none = socket_stub_method(method);
     bool of_tenant = role == ROLE_TENANT || role == ROLE_TENANT_VIEWER;
     if (method == ORLOP__METHOD__APP_SPEC && (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER))
         method = ORLOP__METHOD__APP_OUTLINE;
     if (of_tenant && m && none && m->tenants != TENANTS_MAY)
-        none->handler(s, stream, NULL);
+        none->stub(s, stream, NULL);
     else
         api_conn_ops.request(s, c, stream, method, body, len);
 }

@@ -50,13 +50,14 @@ struct scheduler_facts {
     const char *down[STATE_MEMBERS_MAX];
 };
 
-/* What `ps`, `up` and `route ls` report, so that the problem list cannot contradict them. NULL: out of memory. */
+struct describe;
+
+/* What `ps` and `up` report, so that the problem list cannot contradict them. NULL: out of memory. */
 struct app_facts {
-    const Orlop__ServiceStatus *(*service)(void *ctx, const struct service *svc);
-    const Orlop__RouteInfo *(*route)(void *ctx, const struct service *svc, const Orlop__Route *r);
-    void (*trouble)(void *ctx, const struct task *t, struct err *ret);
+    const Orlop__ServiceStatus *(*service)(struct describe *d, const struct service *svc);
+    void (*trouble)(struct describe *d, const struct task *t, struct err *ret);
     bool (*crash_loops)(const struct task *t, int64_t now_ms);
-    void *ctx;
+    struct describe *ctx;
 };
 
 void problems_derive_schedulers(const struct problem_sink *to, const struct scheduler_facts *facts);
@@ -64,5 +65,11 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                           const struct node_facts *facts);
 must_use int problems_derive_app(const struct problem_sink *to, const struct app *a,
                                  const struct app_facts *facts); /* -ENOMEM */
+
+/* For features. Only monitored services have problems. */
+bool problems_is_monitored(const struct service *svc);
+/* Reports a problem of SVC and returns true if no node can run T, which may be NULL. */
+bool problems_check_placement(const struct problem_sink *to, const struct app_facts *facts,
+                              const struct service *svc, const struct task *t);
 
 #endif

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Problems of services, jobs, rollouts and routes. A service has at most one of each kind, however many replicas it has. */
+/* Problems of services and rollouts. A service has at most one of each kind, however many replicas it has. */
 #include <errno.h>
 
 #include "derive.h"
-#include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/rules.h"
@@ -56,14 +54,15 @@ static struct replicas scan_replicas(const struct subject *x) {
     return r;
 }
 
-static bool check_placement(const struct subject *x, const struct task *t) {
-    struct finding f = finding_of(x, PROBLEM_UNSCHEDULABLE);
+bool problems_check_placement(const struct problem_sink *to, const struct app_facts *facts,
+                              const struct service *svc, const struct task *t) {
+    struct finding f = {.kind = PROBLEM_UNSCHEDULABLE, .service = svc};
     struct err why;
     if (!t || t->status.state != ORLOP__TASK_STATE__PENDING) return false;
-    x->facts->trouble(x->facts->ctx, t, &why);
+    facts->trouble(facts->ctx, t, &why);
     if (why.code != -ENOSPC) return false;
     f.since_ms = t->created_ms;
-    problem_report(x->to, f, "%s", why.text);
+    problem_report(to, f, "%s", why.text);
     return true;
 }
 
@@ -120,7 +119,7 @@ static int check_service(const struct subject *x) {
     const Orlop__ServiceStatus *st = x->facts->service(x->facts->ctx, x->svc);
     if (!st) return -ENOMEM;
     const struct replicas r = scan_replicas(x);
-    bool unplaced = check_placement(x, r.pending);
+    bool unplaced = problems_check_placement(x->to, x->facts, x->svc, r.pending);
     check_crashes(x, &r);
     check_rollout(x, st, unplaced || (r.stranded && !rule_abandoned(r.stranded)));
     if (!rule_is_oneshot(x->svc))
@@ -130,56 +129,8 @@ static int check_service(const struct subject *x) {
     return 0;
 }
 
-/* False: RUN has no result, because it is still active, a user has stopped it, or the next run has replaced it. */
-static bool check_run(const struct subject *x, const struct service *run) {
-    const struct task *t = jobs_task(run);
-    const char *name = jobs_container_name(run), *stopped = run->job.text;
-    struct finding f = finding_of(x, PROBLEM_JOB_FAILED);
-    struct err why;
-    if (!t) return false;
-    if (jobs_completed(run)) return true;
-    f.since_ms = t->ended_ms;
-    if (stopped && strstr(stopped, "takes its place")) return false;
-    if (stopped) {
-        if (strstr(stopped, "timeout")) f.kind = PROBLEM_JOB_TIMED_OUT;
-        problem_report(x->to, f, "%s was stopped: %s", name, stopped);
-        return true;
-    }
-    if (run->n_resting || !(rule_final(t) || x->facts->crash_loops(t, x->to->now_ms))) return false;
-    x->facts->trouble(x->facts->ctx, t, &why);
-    problem_report(x->to, f, "%s: %s", name, why.text);
-    return true;
-}
-
-/* The newest run that has a result decides. */
-static void check_job(const struct subject *x, const struct runs *all) {
-    const struct runs runs = jobs_runs_of(all, x->svc->name);
-    if (x->svc->job.stopped || !runs.n) return;
-    (void) check_placement(x, jobs_task(runs.v[0]));
-    for (size_t i = 0; i < runs.n; i++)
-        if (check_run(x, runs.v[i])) return;
-}
-
-static int check_routes(const struct subject *x) {
-    const struct spec_service *now = routes_def(x->svc);
-    bool has_proxies = ingress_settings(x->svc->app->state)->routing->n_nodes > 0;
-    for (size_t i = 0; now && i < now->def->n_routes; i++) {
-        const Orlop__Route *route = now->def->routes[i];
-        if (route->of_labels && !has_proxies) continue; /* Traefik may be serving it */
-        const Orlop__RouteInfo *m = x->facts->route(x->facts->ctx, x->svc, route);
-        if (!m) return -ENOMEM;
-        if (!*m->trouble) continue;
-        bool expiring = str_starts(m->trouble, "its certificate expires");
-        struct finding f =
-            finding_of(x, expiring ? PROBLEM_ROUTE_CERTIFICATE : PROBLEM_ROUTE_UNAVAILABLE);
-        if (has_proxies && !expiring) f.delay_ms = PROBLEM_STARTUP_MS;
-        problem_report(x->to, f, "%s: %s", m->url, m->trouble);
-    }
-    return 0;
-}
-
 /* The exit of a container from `docker run` or `orlop run` is a result for its caller. */
-static bool is_monitored(const struct service *svc) {
+bool problems_is_monitored(const struct service *svc) {
     if (svc->oneoff || !rule_wanted(svc)) return false;
     return !svc->app->spec->app->ports_at_run || rule_has_ports(svc);
 }
@@ -187,18 +138,12 @@ static bool is_monitored(const struct service *svc) {
 int problems_derive_app(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts) {
     struct gate_memo gates = {0};
-    struct runs runs = {0};
     void *svc;
-    int r = a->spec->has_jobs ? jobs_runs(a, &runs) : 0;
+    int r = 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
         const struct subject x = {to, facts, svc, &gates};
-        if (!is_monitored(svc)) continue;
-        if (jobs_schedule(svc, NULL))
-            check_job(&x, &runs);
-        else
-            r = check_service(&x);
-        if (!r && a->spec->has_routes && rule_active(svc)) r = check_routes(&x);
+        if (problems_is_monitored(svc) && !jobs_schedule(svc, NULL)) r = check_service(&x);
     }
-    mem_free(runs.v);
+    feature_each (f, app_problems) r = r ? r : f->app_problems(to, a, facts);
     return r;
 }

@@ -87,13 +87,10 @@ struct agent {
 /* Returns the scheduler list in A. NULL: out of memory. */
 typedef const Orlop__Members *(*agents_members_cb)(void *ctx, struct arena *a);
 
-typedef void (*agents_collect_cb)(struct sched *s, const char *node);
-
 struct agents {
     struct sched *sched;
     agents_members_cb members; /* may be NULL */
     void *members_ctx;
-    agents_collect_cb collect; /* may be NULL */
     int64_t collect_due_ms;
     struct map by_node;   /* name -> struct agent */
     struct list sessions; /* least recently updated first */

@@ -243,10 +243,6 @@ uint64_t agents_acked_idx(const struct agents *a) {
     return least;
 }
 
-void agents_on_disk_pressure(struct agents *a, agents_collect_cb collect) {
-    a->collect = collect;
-}
-
 struct agents_info agents_info_of(const struct agents *a, const char *node) {
     const struct agent *g = map_get(&a->by_node, node);
     if (!g) return (struct agents_info){0};

@@ -32,8 +32,6 @@ void agents_follow(struct agents *a);
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
 /* Sends the changed scheduler list to the nodes. */
 void agents_send_members(struct agents *a);
-/* COLLECT is called, at a limited rate, for each node whose disk is nearly full. */
-void agents_on_disk_pressure(struct agents *a, agents_collect_cb collect);
 /* Sends changes to the nodes that are due (push.h). PLANS: more entries will follow soon. */
 void agents_push(struct agents *a, bool plans);
 

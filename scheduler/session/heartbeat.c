@@ -11,6 +11,7 @@
 #include "proto/model/disk_space.h"
 #include "proto/model/zone.h"
 #include "scheduler/core/events.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "status.h"
 #include "up.h"
@@ -162,11 +163,11 @@ static void answer_heartbeat(void *ctx, int status) {
 
 static void relieve_disk(struct agents *a, struct agent *g) {
     enum { NODE_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
-    if (!a->collect || disk_level(&g->disk) == DISK_OK) return;
+    if (disk_level(&g->disk) == DISK_OK) return;
     if (g->heard_ms < g->collect_due_ms || g->heard_ms < a->collect_due_ms) return;
     g->collect_due_ms = g->heard_ms + NODE_INTERVAL_MS;
     a->collect_due_ms = g->heard_ms + CLUSTER_INTERVAL_MS;
-    a->collect(a->sched, g->name);
+    feature_each (f, disk_pressure) f->disk_pressure(a->sched, g->name);
 }
 
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {

@@ -6,9 +6,7 @@
 #include "claims.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/features/ingress/view_routes.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -27,7 +25,6 @@ struct build {
     Orlop__Wanted w;
     Orlop__Version from, to;
     Orlop__Pools pools;
-    Orlop__ViewProxy proxy;
     size_t bytes, items;
     bool any, first;
     struct index sent_services; /* view ids in this set: not gone, whatever the tombstones say */
@@ -48,7 +45,9 @@ static void open_part(struct build *b) {
     b->w.number = map_len(&b->r->s->nodes) > 1 ? b->r->node->number : 0;
     pools_put(&b->r->s->pools, &b->pools);
     if (b->r->s->pools.chosen) b->w.pools = &b->pools;
-    b->w.proxy = view_proxy(b->r->node, &b->proxy);
+    feature_each (f, view_node) {
+        if (f->view_node(b->r->node, &b->arena, &b->w) < 0) b->error = -ENOMEM;
+    }
     if (b->w.number) {
         b->w.address = b->r->node->inventory->address;
         b->w.address6 = b->r->node->inventory->address6;
@@ -198,13 +197,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->assigned_idx = t->assigned_idx;
     out->root = (char *) (uintptr_t) task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
-    const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
-    if (tenant) {
-        out->device_bytes = tenant->device_bytes;
-        out->disk_bytes = tenant->disk_bytes;
-        out->cpuset = tenant->cpuset;
-    }
-    out->image_bytes = images_share_bytes(b->r->s, tenant, t->def->def);
+    feature_each (f, view_task) f->view_task(t, out);
     add_contents(b, out, t);
     add_logins(b, out, t);
     b->bytes += orlop__task_spec__get_packed_size(out);
@@ -385,9 +378,11 @@ static void add_on_network(struct build *b, const struct service *svc, const str
     if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) &&
         is_outer(s, spec, wanted, v->network))
         add_ports(b, out, svc, wanted);
-    if (wanted && is_outer(s, spec, wanted, v->network) &&
-        view_routes(svc, b->r->node, &b->arena, out) < 0)
-        b->error = -ENOMEM;
+    feature_each (f, view_service) {
+        if (wanted && is_outer(s, spec, wanted, v->network) &&
+            f->view_service(svc, b->r->node, &b->arena, out) < 0)
+            b->error = -ENOMEM;
+    }
     out->depends_done = wanted && state__has_fact(svc, wanted->hash);
     add_endpoints(b, out, svc, v->network);
     if (!b->error && index_set(&b->sent_services, out->id, b) < 0) b->error = -ENOMEM;
@@ -526,12 +521,18 @@ static void add_gone(struct build *b) {
     }
 }
 
+static bool features_changed(const struct state *s, uint64_t since) {
+    bool changed = false;
+    feature_each (f, view_version) changed |= f->view_version(s) > since;
+    return changed;
+}
+
 #define LAST_IS_NEWER(list, type, link, member, since)                                             \
     (!list_empty(list) && list_entry((list)->prev, type, link)->member > (since))
 
 enum view_news view_news(const struct state *s, const struct node *node, uint64_t since) {
     if (LAST_IS_NEWER(&node->tasks, struct task, node_link, ver, since)) return VIEW_NEWS_OWN;
-    bool any = s->networks_ver > since || since < s->tombs_since || ingress_ver(s) > since ||
+    bool any = s->networks_ver > since || since < s->tombs_since || features_changed(s, since) ||
                LAST_IS_NEWER(&s->services_changed, struct service, changed, ver, since) ||
                LAST_IS_NEWER(&s->nodes_changed, struct node, changed, ver, since) ||
                LAST_IS_NEWER(&s->tombs, struct tomb, link, idx, since) ||
@@ -541,7 +542,8 @@ enum view_news view_news(const struct state *s, const struct node *node, uint64_
 
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
     if (!r->full && r->from < r->s->tombs_since) return -ESTALE;
-    struct build b = {.r = r, .parts = parts, .first = true, .any = ingress_ver(r->s) > r->from};
+    struct build b = {
+        .r = r, .parts = parts, .first = true, .any = features_changed(r->s, r->from)};
     if (r->full) view_sent_fini(r->sent);
     if (r->full) view_shared_begin_full(r->shared);
     arena_init(&b.arena, PART_BUDGET);

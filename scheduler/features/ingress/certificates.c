@@ -17,7 +17,7 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/session/agents.h"
 
-enum { CERTIFICATES_LOOK_MS = 1000, CERTIFICATES_BUSY_MS = 100 };
+enum { CERTIFICATES_BUSY_MS = 100 };
 
 struct certificate_order {
     struct acme_order asked;
@@ -148,8 +148,8 @@ static bool proxies_can_answer(const struct sched *s) {
     return any;
 }
 
-static void on_certificates_look(uv_timer_t *t) {
-    struct certificates *c = t->data;
+static void poll_orders(void *ctx) {
+    struct certificates *c = ctx;
     const struct sched *s = c->sched;
     if (!s->ready) end_order(c);
     if (c->order) {
@@ -158,18 +158,16 @@ static void on_certificates_look(uv_timer_t *t) {
         const char *host = ingress_next_due(&s->state, clock_unix_ms(), c->turn);
         if (host) begin_order(c, host);
     }
-    uint64_t ms = c->order || c->proposing ? CERTIFICATES_BUSY_MS : CERTIFICATES_LOOK_MS;
-    ensure(uv_timer_start(t, on_certificates_look, ms, 0) == 0);
+    if (c->order || c->proposing)
+        timer_start(&c->timer, s->loop, CERTIFICATES_BUSY_MS, poll_orders, c);
 }
 
-void certificates_start(struct certificates *c, struct sched *s) {
-    *c = (struct certificates){.sched = s};
-    ensure(uv_timer_init(s->loop, &c->timer) == 0);
-    c->timer.data = c;
-    ensure(uv_timer_start(&c->timer, on_certificates_look, CERTIFICATES_LOOK_MS, 0) == 0);
+void certificates_tick(struct certificates *c, struct sched *s) {
+    c->sched = s;
+    poll_orders(c);
 }
 
 void certificates_close(struct certificates *c) {
     end_order(c);
-    uv_close((uv_handle_t *) &c->timer, NULL);
+    timer_stop(&c->timer);
 }

@@ -6,6 +6,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 
+#include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/sched.h"
 
@@ -13,13 +14,13 @@ struct certificate_order;
 
 struct certificates {
     struct sched *sched;
-    uv_timer_t timer;
+    struct timer timer;              /* polls faster than the tick while an order is in progress */
     struct certificate_order *order; /* NULL: none in progress */
     bool proposing;
     char turn[TENANT_NAME_MAX]; /* of ingress_next_due */
 };
 
-void certificates_start(struct certificates *c, struct sched *s);
+void certificates_tick(struct certificates *c, struct sched *s);
 void certificates_close(struct certificates *c);
 
 #endif

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "feature.h"
 #include "proto/base/clock.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/state_version.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/api/task_report.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
@@ -219,26 +219,6 @@ int64_t describe_certificate_end(struct describe *d, const struct service *svc,
     m.route = (Orlop__Route *) (uintptr_t) r;
     if (!r->plain) (void) (*r->certificate ? given_trouble(d, svc, &m) : acme_trouble(d, &m));
     return m.expires_unix_s;
-}
-
-bool describe_routes_lag(const struct describe *d, const struct service *svc) {
-    const struct app *a = svc->app;
-    bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
-    return any && ingress_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
-}
-
-bool describe_route_notes(struct describe *d, const struct service *svc,
-                          Orlop__ServiceStatus *out) {
-    struct route_lines l;
-    if (!describe_routes(d, svc, &l)) return false;
-    if (!l.n) return true;
-    char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
-    if (!all) return false;
-    memcpy(all, out->notes, out->n_notes * sizeof *all);
-    memcpy(all + out->n_notes, l.v, l.n * sizeof *all);
-    out->notes = all;
-    out->n_notes += l.n;
-    return true;
 }
 
 /* --- methods --------------------------------------------------------------------------------- */

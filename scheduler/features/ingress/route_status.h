@@ -19,9 +19,5 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
 /* Expiry as Unix time; 0 if the route has no certificate. */
 int64_t describe_certificate_end(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r);
-/* Whether a proxy has yet to apply SVC's routes. A route change replaces no container, so it is tracked separately. */
-bool describe_routes_lag(const struct describe *d, const struct service *svc);
-/* Like describe_routes, but appends to OUT's notes. */
-bool describe_route_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out);
 
 #endif

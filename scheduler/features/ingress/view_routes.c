@@ -6,14 +6,16 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 
-Orlop__ViewProxy *view_proxy(const struct node *node, Orlop__ViewProxy *ret) {
+int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     const Orlop__StoredRouting *m = ingress_settings(node->state);
-    if (!ingress_is_proxy(node->state, node->name)) return NULL;
+    if (!ingress_is_proxy(node->state, node->name)) return 0;
+    Orlop__ViewProxy *ret = out->proxy = arena_alloc(a, sizeof *ret);
+    if (!ret) return -ENOMEM;
     orlop__view_proxy__init(ret);
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
     if (*m->routing->acme_server) ret->thumbprint = m->thumbprint;
-    return ret;
+    return 0;
 }
 
 /* R as the tasks of BEFORE have it, if they are asked otherwise. */

@@ -9,7 +9,7 @@
 /* Adds SVC's routes to OUT, its entry for its first non-internal network. OUT borrows from the state and A. -ENOMEM. */
 must_use int view_routes(const struct service *svc, const struct node *node, struct arena *a,
                          Orlop__ViewService *out);
-/* Fills and returns RET, which borrows from the state. NULL: NODE runs no proxy. */
-Orlop__ViewProxy *view_proxy(const struct node *node, Orlop__ViewProxy *ret);
+/* Adds the proxy settings to OUT if NODE runs a proxy. -ENOMEM. */
+must_use int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out);
 
 #endif

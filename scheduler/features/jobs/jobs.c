@@ -3,17 +3,35 @@
 
 #include <errno.h>
 
-#include "job_status.h"
+#include "feature.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/api/handlers.h"
-#include "scheduler/api/write.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
+#include "state/jobs.h"
 
-void api__job_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__JobRunRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_JOB_RUN, req, r->request);
+/* Also formats the time in the job's time zone. 0 and "": stopped, or not started yet. */
+static int64_t next_run_time(const struct service *job, char ret[static ZONE_TEXT_MAX]) {
+    struct schedule when;
+    *ret = '\0';
+    if (!job->job.last_s || !jobs_schedule(job, &when)) return 0;
+    int64_t at_s = schedule_next(&when, job->job.last_s);
+    if (at_s == INT64_MAX) return 0;
+    zone_format(&when.zone, at_s, ret);
+    return at_s;
+}
+
+int describe_schedule(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
+    char at[ZONE_TEXT_MAX], text[2 * ZONE_TEXT_MAX];
+    if (!jobs_schedule(svc, NULL)) return 0;
+    if (next_run_time(svc, at))
+        snprintf(text, sizeof text, "next run at %s", at);
+    else
+        snprintf(text, sizeof text, "its schedule %s",
+                 svc->job.stopped ? "is stopped" : "is starting");
+    out->settled &= svc->job.stopped || svc->job.last_s;
+    out->schedule = arena_strdup(&d->arena, text);
+    return out->schedule ? 0 : -ENOMEM;
 }
 
 static const char *state_of(const struct service *run) {
@@ -74,7 +92,7 @@ static Orlop__JobInfo *job_with(struct describe *d, const struct service *job,
     m->schedule = def->text;
     m->timezone = def->zone ? def->zone->name : utc;
     m->stopped = job->job.stopped;
-    m->next_unix_ms = job_status_next(job, at) * 1000;
+    m->next_unix_ms = next_run_time(job, at) * 1000;
     m->next = arena_strdup(&d->arena, at);
     m->skipped = job->job.skipped;
     if (job->job.text) m->skipped_why = job->job.text;

@@ -8,5 +8,8 @@
 /* In D's arena; NULL: out of memory. */
 Orlop__JobInfo *describe_job(struct describe *d, const struct service *job);
 Orlop__JobRun *describe_run(struct describe *d, const struct service *run);
+/* Fills in OUT if SVC is a job, which is settled once its schedule has started. -ENOMEM. */
+must_use int describe_schedule(struct describe *d, const struct service *svc,
+                               Orlop__ServiceStatus *out);
 
 #endif

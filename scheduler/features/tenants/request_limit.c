@@ -70,20 +70,6 @@ int request_limit_admit(struct sched *s, const struct scope *q, bool changes, st
     return 0;
 }
 
-int request_limit_begin(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
-                        struct err *why) {
-    char of[TENANT_FULL_MAX];
-    tenant_full(q->own ? q->tenant : "", "", of);
-    int64_t wait_ms = cpu_budget_wait_ms(s, of, CPU_BUDGET_REQUESTS);
-    if (wait_ms)
-        return err_say(
-            why, -EAGAIN,
-            "requests of tenant %s exceeded their share of scheduler CPU time; retry in %ld s",
-            q->tenant, (long) ((wait_ms + 999) / 1000));
-    cpu_budget_begin(w, of);
-    return 0;
-}
-
 uint32_t request_limit_used(struct sched *s, const char *tenant) {
     struct asker *a = map_get(&s->tenants_requests, tenant);
     return a ? shares_count(&a->share, 0, clock_mono_ns()) : 0;

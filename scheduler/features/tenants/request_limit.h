@@ -16,9 +16,6 @@ enum {
 /* -EAGAIN: the rate limit is exceeded. Also emits an event, at most once a minute. */
 must_use int request_limit_admit(struct sched *s, const struct scope *q, bool changes,
                                  struct err *why);
-/* Call just before the handler, and cpu_budget_end after it. -EAGAIN: the tenant's CPU budget is used up. */
-must_use int request_limit_begin(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
-                                 struct err *why);
 uint32_t request_limit_of(const Orlop__Tenant *t);                /* per second */
 uint32_t request_limit_used(struct sched *s, const char *tenant); /* in the last whole second */
 void request_limit_fini(struct sched *s);

@@ -4,26 +4,17 @@
 
 #include <errno.h>
 
+#include "feature.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
 #include "request_limit.h"
-#include "scheduler/api/handlers.h"
+#include "scheduler/api/api.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/rules.h"
-
-void api__tenant_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__TenantSetRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_TENANT_SET, req, r->request);
-}
-
-void api__tenant_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__TenantRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_TENANT_REMOVE, req, r->request);
-}
 
 static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant) {
     struct quota_use u;

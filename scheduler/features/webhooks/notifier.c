@@ -98,6 +98,6 @@ void notifier_close(struct notifier *c) {
 }
 
 void notifier_stats(const struct notifier *c, const char *name, Orlop__WebhookInfo *ret) {
-    const struct delivery_queue *one = c ? map_get(&c->all, name) : NULL;
+    const struct delivery_queue *one = map_get(&c->all, name);
     if (one) delivery_stats(one, ret);
 }

@@ -19,7 +19,7 @@ struct notifier {
 void notifier_start(struct notifier *c, struct sched *s);
 void notifier_close(struct notifier *c);
 
-/* Like delivery_stats; does nothing if NAME has no queue or C is NULL. */
+/* Like delivery_stats; does nothing if NAME has no queue. */
 void notifier_stats(const struct notifier *c, const char *name, Orlop__WebhookInfo *ret);
 
 #endif

@@ -29,12 +29,12 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/fs/tar.h"
-#include "scheduler/api/methods.h"
+#include "scheduler/core/method.h"
 
 static void test_it_has_each_method_for_people(void **state) {
     const struct api_call *call = api_calls;
     (void) state;
-    for (const struct method *m = api_methods.rows; m < api_methods.rows + api_methods.n; m++) {
+    for (const struct method *m = method_table; m->number; m++) {
         if (m->flow == FLOW_INTERNAL) continue;
         assert_int_equal(call->method, m->number);
         assert_int_equal(call->flow, m->flow);

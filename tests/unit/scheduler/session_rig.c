@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/core/events.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/session.h"
@@ -234,3 +235,5 @@ void sync_is_applied(void) {
     f.synced(f.synced_ctx, 0, f.sched.state.applied_idx);
     agents_push(f.agents, false);
 }
+
+const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {NULL};

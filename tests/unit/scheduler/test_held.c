@@ -13,6 +13,7 @@
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/core/fairness.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/session/agents.h"
@@ -71,15 +72,7 @@ void describe_init(struct describe *d, struct sched *s) {
     *d = (struct describe){.s = &s->state};
     arena_init(&d->arena, 1 << 20);
 }
-bool describe_routes_lag(const struct describe *d, const struct service *svc) {
-    (void) d, (void) svc;
-    return false;
-}
-bool describe_route_notes(struct describe *d, const struct service *svc,
-                          Orlop__ServiceStatus *out) {
-    (void) d, (void) svc, (void) out;
-    return true;
-}
+const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {NULL};
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *m = arena_alloc(&d->arena, sizeof *m);
     (void) tasks;

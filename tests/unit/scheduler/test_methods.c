@@ -10,8 +10,9 @@
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
 #include "problems.pb-c.h"
-#include "scheduler/api/methods.h"
 #include "scheduler/api/scope.h"
+#include "scheduler/core/feature.h"
+#include "scheduler/methods.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
 
@@ -35,12 +36,12 @@ static void test_each_method_has_one_row(void **state) {
     for (size_t i = 0; i < array_len(enums); i++)
         for (unsigned k = 0; k < enums[i]->n_values; k++) {
             const ProtobufCEnumValue *v = &enums[i]->values[k];
-            if (v->value && !method_find(&api_methods, (uint32_t) v->value))
-                fail_msg("%s has no row in scheduler/api/methods.c", v->name);
+            if (v->value && !method_lookup((uint32_t) v->value))
+                fail_msg("%s has no row in proto/model/methods.def", v->name);
             n += v->value != 0;
         }
-    assert_int_equal(api_methods.n, n);
-    assert_null(method_find(&api_methods, 0));
+    assert_int_equal(method_table[n].number, 0);
+    assert_null(method_lookup(0));
 }
 
 static bool takes_a_tenant(const struct method *m) {
@@ -62,7 +63,7 @@ static bool is_for_people(const struct method *m) {
 static const char *fault_of(const struct method *m) {
     bool by_node = m->by == BY_NODE || m->by == BY_TRUSTED_NODE;
     bool for_tenants = m->tenants == TENANTS_MAY || m->tenants == TENANTS_BY_ADMIN;
-    if (!m->need || !m->effect || !m->tenants || !m->by || !m->node || !m->request || !m->handler)
+    if (!m->need || !m->effect || !m->tenants || !m->by || !m->node || !m->request)
         return "a column is not said";
     if (!m->flow) return "its flow is not said";
     if (!m->answer !=
@@ -85,15 +86,45 @@ static const char *fault_of(const struct method *m) {
 
 static void test_each_row_says_everything_and_agrees_with_itself(void **state) {
     (void) state;
-    for (size_t i = 0; i < api_methods.n; i++) {
-        const struct method *m = &api_methods.rows[i];
+    for (size_t i = 0; method_table[i].number; i++) {
+        const struct method *m = &method_table[i];
         const char *name = name_of(m), *fault = name ? fault_of(m) : "it is of no method";
         if (fault) fail_msg("row %zu (%s): %s", i, name ? name : "?", fault);
     }
 }
 
+static size_t count_bindings(const struct method_binding *b, const struct method *m) {
+    size_t n = 0;
+    for (; b->number; b++) {
+        if (b->number != m->number) continue;
+        n++;
+        assert_true(!b->handler != !b->entry);
+        if (b->handler) continue;
+        assert_ptr_equal(
+            protobuf_c_message_descriptor_get_field(&orlop__entry__descriptor, b->entry)
+                ->descriptor,
+            m->request);
+        assert_ptr_equal(
+            protobuf_c_message_descriptor_get_field_by_name(m->request, "request")->descriptor,
+            &orlop__request_id__descriptor);
+    }
+    return n;
+}
+
+static void test_each_method_is_bound_once(void **state) {
+    (void) state;
+    for (const struct method *m = method_table; m->number; m++) {
+        size_t n = count_bindings(sched_core_methods, m);
+        feature_each (f, methods) n += count_bindings(f->methods, m);
+        bool optional =
+            m->flow == FLOW_INTERNAL && (m->by == BY_NODE || !strncmp(name_of(m), "FOR_", 4));
+        if (n > 1 || (!n && !optional)) fail_msg("%s has %zu bindings", name_of(m), n);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_method_is_bound_once),
         cmocka_unit_test(test_each_method_has_one_row),
         cmocka_unit_test(test_each_row_says_everything_and_agrees_with_itself),
     };

@@ -9,10 +9,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/api/handlers.h"
-#include "scheduler/api/methods.h"
 #include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/fairness.h"
+#include "scheduler/features/jobs/feature.h"
 #include "scheduler/features/tenants/request_limit.h"
 #include "scheduler/features/tenants/state/quota_bytes.h"
 #include "scheduler/features/tenants/state/quota_counts.h"
@@ -40,7 +40,6 @@ static void test_a_viewer_asks_at_no_tenants_cost(void **state) {
     struct arena a;
     size_t len;
     start(*state, 2);
-    sched.methods = &api_methods;
     m.tenant = "acme";
     m.method = ORLOP__METHOD__APP_LIST;
     m.own = true;
@@ -61,15 +60,15 @@ static void test_requests_wait_when_their_time_is_used(void **state) {
     struct err why = {0};
     start(*state, 2);
     cpu_budget_charge(&sched, "acme@shop", CPU_BUDGET_PLANS, HOUR_NS); /* it can still say `down` */
-    assert_int_equal(request_limit_begin(&sched, &acme, &w, &why), 0);
+    assert_int_equal(scope_begin_work(&sched, &acme, &w, &why), 0);
     w.began_ns -= HOUR_NS;
     cpu_budget_end(&sched, &w, CPU_BUDGET_REQUESTS);
-    assert_int_equal(request_limit_begin(&sched, &acme, &w, &why), -EAGAIN);
+    assert_int_equal(scope_begin_work(&sched, &acme, &w, &why), -EAGAIN);
     assert_non_null(strstr(why.text, "tenant acme exceeded their share of scheduler CPU time"));
     assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "scheduler CPU time"));
-    assert_int_equal(request_limit_begin(&sched, &globex, &w, NULL), 0);
+    assert_int_equal(scope_begin_work(&sched, &globex, &w, NULL), 0);
     acme.own = false; /* an administrator acts for it */
-    assert_int_equal(request_limit_begin(&sched, &acme, &w, NULL), 0);
+    assert_int_equal(scope_begin_work(&sched, &acme, &w, NULL), 0);
 }
 
 static void test_a_large_request_counts_for_more(void **state) {
@@ -158,6 +157,7 @@ static void test_waiters_are_put_off_and_come_first_then(void **state) {
     fairness_run_waiters(&sched);
     assert_true(w[0].turns == 2 && w[1].turns == 2);
     assert_true(sched.look_ms == INT64_MAX);
+    for (size_t i = 0; i < array_len(w); i++) sched_drop_waiter(&w[i].waiter);
 }
 
 static void turn_that_wants_more(struct sched_waiter *w) {
@@ -255,7 +255,7 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
         strstr(up_jobs(f, "cron", "more", 1).text, "65 scheduled or autoscaled services"));
     assert_int_equal(up_jobs(f, "", "jobs", QUOTA_PERIODIC_MAX).code, 0);
     start(f, 2);
-    assert_int_equal(runs_for("cron@jobs"), PERIODIC_TENANT_RUNS);
+    assert_int_equal(runs_for("cron@jobs"), JOBS_TENANT_RUNS);
 
     size_t *taken = &state_app(&sched.state, "cron@jobs")->spec->arena.used, before = *taken;
     *taken = 2 * (size_t) QUOTA_BYTES_TENANT;

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
+#include "feature.h"
 #include "proto/base/mem.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
 #include "scheduler/features/webhooks/notifier.h"
@@ -18,7 +18,7 @@ static bool means_a_kind(const char *pattern) {
 }
 
 /* Which kinds there are differs between releases: so it is asked here, and not when the entry is applied. */
-void api__webhook_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void webhook_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WebhookAddRequest *r = (const void *) req;
     for (size_t i = 0; r->webhook && i < r->webhook->n_kinds; i++) {
         if (means_a_kind(r->webhook->kinds[i])) continue;
@@ -29,12 +29,7 @@ void api__webhook_add(struct sched *s, struct bus_stream *stream, const Protobuf
     api__write(s, stream, ORLOP__ENTRY__WHAT_WEBHOOK_ADD, req, r->request);
 }
 
-void api__webhook_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__WebhookRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE, req, r->request);
-}
-
-void api__webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__WebhookInfo infos[WEBHOOKS_MAX], *list[WEBHOOKS_MAX];
     Orlop__WebhookListAnswer m = ORLOP__WEBHOOK_LIST_ANSWER__INIT;
     char hosts[WEBHOOKS_MAX][280];
@@ -55,7 +50,29 @@ void api__webhook_list(struct sched *s, struct bus_stream *stream, const Protobu
         info->n_kinds = w->n_kinds;
         info->app = w->app;
         info->created_unix_ms = w->created_unix_ms;
-        notifier_stats(s->couriers, w->name, info);
+        notifier_stats(feature_data(s, &webhooks_feature), w->name, info);
     }
     bus_respond_pb(stream, &m.base);
 }
+
+static void start(struct sched *s) {
+    notifier_start(feature_data(s, &webhooks_feature), s);
+}
+
+static void stop(struct sched *s) {
+    notifier_close(feature_data(s, &webhooks_feature));
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__METHOD__WEBHOOK_ADD, .handler = webhook_add},
+    {ORLOP__METHOD__WEBHOOK_REMOVE, .entry = ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE},
+    {ORLOP__METHOD__WEBHOOK_LIST, .handler = webhook_list},
+    {0},
+};
+
+const struct feature webhooks_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct notifier),
+    .start = start,
+    .stop = stop,
+};

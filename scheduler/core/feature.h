@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The interface between the scheduler process and its features. Each feature defines one
+ * descriptor, and features/features.c lists them; the rest of the scheduler names no feature.
+ * Every member is optional. Hooks run on the loop thread, in the order of that list. */
+#ifndef ORLOP_SCHEDULER_CORE_FEATURE_H
+#define ORLOP_SCHEDULER_CORE_FEATURE_H
+
+#include "method.h"
+#include "sched.h"
+
+struct describe;     /* api/describe.h */
+struct plan;         /* plan/plan.h */
+struct problem_sink; /* problems/derive.h */
+struct app_facts;    /* problems/derive.h */
+struct scope;        /* api/scope.h */
+struct why;          /* api/why.h */
+
+struct feature {
+    const struct method_binding *methods; /* ends with a zeroed row */
+
+    /* Lifecycle. START runs before the log is read; the store, bus and cluster do not exist yet. */
+    size_t data_size; /* of the zeroed memory that feature_data returns */
+    void (*start)(struct sched *s);
+    void (*stop)(struct sched *s); /* stops timers and requests, before the bus closes */
+    void (*fini)(struct sched *s); /* frees memory, after the loop has ended */
+
+    /* Once a second. MAY_PLAN: this is the leader, and every node has connected or is down. */
+    void (*tick)(struct sched *s, bool may_plan);
+    /* Once a second while MAY_PLAN: adds to P the entries that are due for A, which has jobs
+     * or autoscaling. 0 or -ENOMEM. */
+    int (*plan_due)(struct sched *s, struct plan *p, const struct app *a, int64_t wall_ms);
+    /* NODE's disk is nearly full. Repeated at a limited rate while that lasts. */
+    void (*disk_pressure)(struct sched *s, const char *node);
+
+    /* Admission; a negative errno rejects the request. The first runs on followers too. */
+    int (*admit_request)(struct sched *s, const struct scope *q, bool writes, struct err *why);
+    /* Checks the images of the services ONLY (none: all). A dry run skips it. */
+    int (*admit_images)(const struct sched *s, const Orlop__App *app, char *const *only,
+                        size_t n_only, struct err *why);
+    /* May modify the services of APP before it is proposed. */
+    int (*prepare_app)(const struct state *s, const Orlop__App *app, struct err *why);
+
+    /* Status; 0 or -ENOMEM. SERVICE_STATUS may append one note. SERVICE_PROGRESS follows it in
+     * APP_STATUS, on which `up` waits. */
+    int (*service_status)(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out);
+    int (*service_progress)(struct describe *d, const struct service *svc, bool detailed,
+                            Orlop__ServiceStatus *out);
+    int (*app_problems)(const struct problem_sink *to, const struct app *a,
+                        const struct app_facts *facts);
+    /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
+    char *(*app_blocker)(struct describe *d, const char *app);
+    /* Appends to TEXT a way to move T, which its data ties to a draining node. */
+    void (*drain_hint)(const struct task *t, struct err *text);
+
+    /* `orlop why`. WHY_TASK returns true if its lines replace the standard explanation. */
+    bool (*why_task)(struct why *w, const struct task *t);
+    void (*why_service)(struct why *w, const struct service *svc);
+    void (*why_app)(struct why *w, const struct app *a);
+
+    /* Node views (session/view.h); 0 or -ENOMEM. OUT may borrow from the state and from A. */
+    uint64_t (*view_version)(const struct state *s); /* log index of VIEW_NODE's last change */
+    int (*view_node)(const struct node *node, struct arena *a, Orlop__Wanted *out);
+    /* Called for the first network of SVC that is not internal. */
+    int (*view_service)(const struct service *svc, const struct node *node, struct arena *a,
+                        Orlop__ViewService *out);
+    void (*view_task)(const struct task *t, Orlop__TaskSpec *out);
+};
+
+extern const struct feature *const sched_features[SCHED_FEATURES_MAX + 1]; /* ends with NULL */
+
+/* Iterates over the features that implement HOOK. */
+/* NOLINTBEGIN(bugprone-macro-parentheses) */
+#define feature_each(f, hook)                                                                      \
+    for (const struct feature *const *f##_at = sched_features, *f; (f = *f##_at); f##_at++)        \
+        if (f->hook)
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+/* The position of FEATURE in sched_features and in sched.feature_data. */
+static inline size_t feature_index(const struct feature *feature) {
+    size_t i = 0;
+    while (sched_features[i] && sched_features[i] != feature) i++;
+    ensure(i < SCHED_FEATURES_MAX && sched_features[i]);
+    return i;
+}
+
+static inline void *feature_data(const struct sched *s, const struct feature *feature) {
+    return s->feature_data[feature_index(feature)];
+}
+
+#endif

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "method.h"
+
+#define PUBLIC(number, name, ...) {number, __VA_ARGS__, NULL},
+#define INTERNAL(...) {__VA_ARGS__, FLOW_INTERNAL, NULL, NULL},
+
+const struct method method_table[] = {
+#include "proto/model/methods.def"
+    {0},
+};
+
+const struct method *method_lookup(uint32_t number) {
+    for (const struct method *m = method_table; m->number; m++)
+        if (m->number == number) return m;
+    return NULL;
+}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The features of the scheduler process. */
+#include "images/feature.h"
+#include "ingress/feature.h"
+#include "jobs/feature.h"
+#include "metrics/feature.h"
+#include "snapshots/feature.h"
+#include "tenants/feature.h"
+#include "webhooks/feature.h"
+
+/* Tenants precede images: access is checked by digest, which the former requires. */
+const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {
+    &tenants_feature, &images_feature,  &snapshots_feature, &jobs_feature,
+    &ingress_feature, &metrics_feature, &webhooks_feature,
+};

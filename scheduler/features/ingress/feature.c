@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "feature.h"
+
+#include "certificates.h"
+#include "route_status.h"
+#include "scheduler/api/why.h"
+#include "scheduler/problems/derive.h"
+#include "scheduler/state/rules.h"
+#include "state/ingress_config.h"
+#include "state/routes.h"
+#include "view_routes.h"
+
+static void tick(struct sched *s, bool may_plan) {
+    (void) may_plan;
+    certificates_tick(feature_data(s, &ingress_feature), s);
+}
+
+static void stop(struct sched *s) {
+    certificates_close(feature_data(s, &ingress_feature));
+}
+
+/* A route change replaces no container, so `up` waits for the proxies separately. */
+static bool proxies_lag(const struct describe *d, const struct service *svc) {
+    const struct app *a = svc->app;
+    bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
+    return any && ingress_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
+}
+
+static int add_progress(struct describe *d, const struct service *svc, bool detailed,
+                        Orlop__ServiceStatus *out) {
+    struct route_lines l = {0};
+    if (proxies_lag(d, svc)) out->settled = false;
+    if (detailed && !describe_routes(d, svc, &l)) return -ENOMEM;
+    if (!l.n) return 0;
+    char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
+    if (!all) return -ENOMEM;
+    memcpy(all, out->notes, out->n_notes * sizeof *all);
+    memcpy(all + out->n_notes, l.v, l.n * sizeof *all);
+    out->notes = all;
+    out->n_notes += l.n;
+    return 0;
+}
+
+static void explain_routes(struct why *w, const struct service *svc) {
+    struct route_lines l;
+    if (!describe_routes(&w->d, svc, &l)) return;
+    for (size_t i = 0; i < l.n; i++) why_printf(w, "%s: %s", svc->name, l.v[i]);
+    if (l.trouble) w->healthy = false;
+}
+
+static int check_routes(const struct problem_sink *to, const struct app_facts *facts,
+                        const struct service *svc) {
+    const struct spec_service *now = routes_def(svc);
+    bool has_proxies = ingress_settings(svc->app->state)->routing->n_nodes > 0;
+    for (size_t i = 0; now && i < now->def->n_routes; i++) {
+        const Orlop__Route *route = now->def->routes[i];
+        if (route->of_labels && !has_proxies) continue; /* Traefik may be serving it */
+        /* As if a replica were serving: a lack of replicas is a problem of the service. */
+        const Orlop__RouteInfo *m = describe_route(facts->ctx, svc, route, 1);
+        if (!m) return -ENOMEM;
+        if (!*m->trouble) continue;
+        bool expiring = str_starts(m->trouble, "its certificate expires");
+        struct finding f = {.kind =
+                                expiring ? PROBLEM_ROUTE_CERTIFICATE : PROBLEM_ROUTE_UNAVAILABLE,
+                            .service = svc};
+        if (has_proxies && !expiring) f.delay_ms = PROBLEM_STARTUP_MS;
+        problem_report(to, f, "%s: %s", m->url, m->trouble);
+    }
+    return 0;
+}
+
+static int derive_problems(const struct problem_sink *to, const struct app *a,
+                           const struct app_facts *facts) {
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; !r && a->spec->has_routes && map_next(&a->services, &i, NULL, &svc);)
+        if (problems_is_monitored(svc) && rule_active(svc)) r = check_routes(to, facts, svc);
+    return r;
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__METHOD__ROUTE_SET, .handler = api__route_set},
+    {ORLOP__METHOD__ROUTE_LIST, .handler = api__route_list},
+    {0},
+};
+
+const struct feature ingress_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct certificates),
+    .stop = stop,
+    .tick = tick,
+    .service_progress = add_progress,
+    .app_problems = derive_problems,
+    .why_service = explain_routes,
+    .view_version = ingress_ver,
+    .view_node = view_proxy,
+    .view_service = view_routes,
+};

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "feature.h"
+
+#include "scheduler/api/blocker.h"
+#include "scheduler/api/why.h"
+#include "snapshots.h"
+#include "state/move.h"
+#include "state/snaps.h"
+#include "swapper.h"
+
+static void start(struct sched *s) {
+    snapshots_start(feature_data(s, &snapshots_feature), s);
+}
+
+static void fini(struct sched *s) {
+    snapshots_fini(feature_data(s, &snapshots_feature));
+}
+
+static void tick(struct sched *s, bool may_plan) {
+    snapshots_tick(feature_data(s, &snapshots_feature), may_plan);
+}
+
+static char *swap_blocker(struct describe *d, const char *app) {
+    const Orlop__Swap *w = snaps_swap(d->s, app);
+    for (size_t i = 0; w && w->phase < ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
+        /* An undo is retried without limit, so a full disk blocks it. */
+        char *text = blocker_of_data(d, state_node(d->s, w->fills[i]->node), w->back);
+        if (*text) return text;
+    }
+    return NULL;
+}
+
+static void drain_hint(const struct task *t, struct err *text) {
+    char hint[MOVE_HINT_MAX];
+    size_t len = strlen(text->text);
+    snprintf(text->text + len, sizeof text->text - len, "%s", move_hint(t, hint));
+}
+
+static void explain_swap(struct why *w, const struct app *a) {
+    const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
+    const char *app = tenant_bare(a->name),
+               *waiting = swapper_waiting(feature_data(w->sched, &snapshots_feature), a->name);
+    if (!swap) return;
+    if (swap->phase == ORLOP__SWAP__PHASE__FAILED &&
+        w->d.now_ms - swap->since_unix_ms < WHY_RECENT_MS)
+        why_printf(w, "%s: its last %s was aborted: %s", app, snaps_swap_word(swap), swap->text);
+    if (snaps_swap_is_over(swap)) return;
+    if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
+        why_printf(w, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
+                   swap->back ? "is being undone" : "is in progress", *waiting ? ", " : "",
+                   waiting);
+    else if (!w->healthy && !swap->back)
+        why_printf(w,
+                   "%s: its files from before the %s are kept until it runs; `orlop "
+                   "app rollback %s --undo` brings them back and discards all writes since",
+                   app, snaps_swap_word(swap), app);
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, .handler = api__snapshot_create},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, .handler = api__snapshot_list},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, .handler = api__snapshot_remove},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, .handler = api__snapshot_rollback},
+    {ORLOP__SNAPSHOT_METHOD__APP_CLONE, .handler = api__app_clone},
+    {ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, .handler = api__service_move},
+    {ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, .handler = api__swap_status},
+    {ORLOP__PACK_METHOD__SNAPSHOT_HEAD, .handler = api__snapshot_head},
+    {ORLOP__PACK_METHOD__SNAPSHOT_READ, .handler = api__snapshot_read},
+    {ORLOP__PACK_METHOD__SNAPSHOT_IMPORT, .handler = api__snapshot_import},
+    {ORLOP__PACK_METHOD__SNAPSHOT_ADOPT, .handler = api__snapshot_adopt},
+    {ORLOP__PACK_METHOD__SNAPSHOT_COPY, .handler = api__snapshot_copy},
+    {0},
+};
+
+const struct feature snapshots_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct snapshots),
+    .start = start,
+    .fini = fini,
+    .tick = tick,
+    .app_blocker = swap_blocker,
+    .drain_hint = drain_hint,
+    .why_app = explain_swap,
+};

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "methods.h"
+
+#include "scheduler/api/bearer.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/problem_list.h"
+#include "scheduler/cluster/ca.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/join.h"
+#include "scheduler/cluster/members.h"
+#include "scheduler/cluster/rekey.h"
+#include "scheduler/cluster/renew.h"
+#include "scheduler/listeners/http_port.h"
+#include "scheduler/session/agents.h"
+
+static void answer_version(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
+    (void) s;
+    (void) req;
+    Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
+    a.version = (char *) (uintptr_t) ORLOP_VERSION;
+    a.role = (char *) (uintptr_t) "scheduler";
+    bus_respond_pb(stream, &a.base);
+}
+
+static void open_session(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    (void) req;
+    agents_accept(s->agents, stream);
+}
+
+const struct method_binding sched_core_methods[] = {
+    {ORLOP__METHOD__VERSION, .handler = answer_version},
+    {ORLOP__METHOD__APP_APPLY, .handler = api__app_apply},
+    {ORLOP__METHOD__APP_REMOVE, .entry = ORLOP__ENTRY__WHAT_APP_REMOVE},
+    {ORLOP__METHOD__APP_LIST, .handler = api__app_list},
+    {ORLOP__METHOD__APP_STATUS, .handler = api__app_status},
+    {ORLOP__METHOD__APP_SPEC, .handler = api__app_spec},
+    {ORLOP__METHOD__APP_OUTLINE, .handler = api__app_outline},
+    {ORLOP__METHOD__APP_SCALE, .entry = ORLOP__ENTRY__WHAT_APP_SCALE},
+    {ORLOP__METHOD__APP_RESTART, .entry = ORLOP__ENTRY__WHAT_APP_RESTART},
+    {ORLOP__METHOD__APP_LIFE, .entry = ORLOP__ENTRY__WHAT_APP_LIFE},
+    {ORLOP__METHOD__APP_RUN, .handler = api__app_run},
+    {ORLOP__METHOD__DRY_RUN, .handler = api__dry_run},
+    {ORLOP__METHOD__TASK_LIST, .handler = api__task_list},
+    {ORLOP__METHOD__TASK_INSPECT, .handler = api__task_inspect},
+    {ORLOP__METHOD__WHY, .handler = api__why},
+    {ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, .handler = api__cluster_status},
+    {ORLOP__METHOD__EVENTS, .handler = api__events},
+    {ORLOP__METHOD__LOGS, .handler = api__logs},
+    {ORLOP__METHOD__EXEC, .handler = api__exec},
+    {ORLOP__METHOD__ATTACH, .handler = api__attach},
+    {ORLOP__METHOD__COPY, .handler = api__copy},
+    {ORLOP__METHOD__PORT_FORWARD, .handler = api__port_forward},
+    {ORLOP__METHOD__CONTENT_CREATE, .handler = api__content_create},
+    {ORLOP__METHOD__CONTENT_REMOVE, .entry = ORLOP__ENTRY__WHAT_CONTENT_REMOVE},
+    {ORLOP__METHOD__CONTENT_LIST, .handler = api__content_list},
+    {ORLOP__METHOD__NETWORK_CREATE, .entry = ORLOP__ENTRY__WHAT_NETWORK_CREATE},
+    {ORLOP__METHOD__NETWORK_REMOVE, .entry = ORLOP__ENTRY__WHAT_NETWORK_REMOVE},
+    {ORLOP__METHOD__NETWORK_LIST, .handler = api__network_list},
+    {ORLOP__METHOD__POOLS, .handler = api__pools},
+    {ORLOP__METHOD__NODE_LABEL, .entry = ORLOP__ENTRY__WHAT_NODE_LABEL},
+    {ORLOP__METHOD__NODE_REMOVE, .entry = ORLOP__ENTRY__WHAT_NODE_REMOVE},
+    {ORLOP__METHOD__NODE_REBALANCE, .handler = api__node_rebalance},
+    {ORLOP__METHOD__NODE_PLACEMENT, .entry = ORLOP__ENTRY__WHAT_NODE_PLACEMENT},
+    {ORLOP__METHOD__NODE_MODE, .entry = ORLOP__ENTRY__WHAT_NODE_MODE},
+    {ORLOP__METHOD__NODE_LIST, .handler = api__node_list},
+    {ORLOP__METHOD__NODE_INSPECT, .handler = api__node_inspect},
+    {ORLOP__METHOD__MEMBER_LIST, .handler = cluster_list},
+    {ORLOP__METHOD__MEMBER_REMOVE, .handler = cluster_remove},
+    {ORLOP__METHOD__CLUSTER_INIT, .handler = ca_init},
+    {ORLOP__METHOD__CLUSTER_SHOW, .handler = ca_show},
+    {ORLOP__METHOD__CA_ROTATE, .handler = ca_rotate},
+    {ORLOP__METHOD__TOKEN_CREATE, .entry = ORLOP__ENTRY__WHAT_TOKEN_CREATE},
+    {ORLOP__METHOD__TOKEN_REMOVE, .entry = ORLOP__ENTRY__WHAT_TOKEN_REMOVE},
+    {ORLOP__METHOD__TOKEN_LIST, .handler = api__token_list},
+    {ORLOP__METHOD__PRINCIPAL_REMOVE, .handler = api__principal_remove},
+    {ORLOP__METHOD__MEMBER_RECOVER, .handler = cluster_recover},
+    {ORLOP__METHOD__BACKUP, .handler = cluster_backup},
+    {ORLOP__METHOD__RESTORE, .handler = cluster_restore},
+    {ORLOP__METHOD__OVERVIEW, .handler = api__overview},
+    {ORLOP__METHOD__HTTP_OPEN, .handler = http_port_answer},
+    {ORLOP__METHOD__TOKEN_SHOW, .handler = bearer_show},
+    {ORLOP__METHOD__TOKEN_EXCHANGE, .handler = bearer_exchange},
+    {ORLOP__METHOD__TOKEN_END, .handler = bearer_end},
+    {ORLOP__METHOD__JOIN, .handler = join_request},
+    {ORLOP__METHOD__RENEW, .handler = renew_request},
+    {ORLOP__METHOD__LOG_KEY, .handler = rekey_request},
+    {ORLOP__METHOD__SESSION, .handler = open_session},
+    {ORLOP__METHOD__RAFT, .handler = cluster_raft},
+    {ORLOP__METHOD__MEMBER_HELLO, .handler = members_hello},
+    {0},
+};
