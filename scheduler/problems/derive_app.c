@@ -5,8 +5,8 @@
 #include "derive.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 
@@ -27,11 +27,12 @@ static struct finding finding_of(const struct subject *x, enum problem_kind kind
     return (struct finding){.kind = kind, .service = x->svc};
 }
 
-/* After a restart, agents report the cause of the previous exit only as text. */
+/* After a restart, agents report the cause of the previous exit only as text. A start that
+ * failed to allocate also says "out of memory", but nothing was killed. */
 static bool was_oom_killed(const struct task *t, int64_t now_ms) {
     if (t->status.state == ORLOP__TASK_STATE__COMPLETE) return false;
     if (t->status.oom) return true;
-    return strstr(t->more->last_end, "out of memory") &&
+    return strstr(t->more->last_end, "out of memory") && strstr(t->more->last_end, " killed ") &&
            (!t->ready_ms || now_ms - t->ready_ms < PROBLEM_OOM_MS);
 }
 

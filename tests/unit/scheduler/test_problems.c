@@ -207,6 +207,14 @@ static void test_crash_under_a_restart_policy(void **state) {
     assert_string_equal(events_of(&leader), "task.restarted task.failed:137 task.restarted");
     assert_string_equal(after("$ time +1000"), "web:service.oom_killed");
     assert_string_equal(after("$ time +600000"), "");
+    restart_after(1,
+                  "exited with code 1 after the kernel killed one of its processes: out of memory");
+    assert_string_equal(after("$ time +1000"), "web:service.oom_killed");
+    restart_after(1,
+                  "exited with code 1 after the kernel had killed a process of it: out of memory");
+    assert_string_equal(after("$ time +1000"), "web:service.oom_killed"); /* from a 0.3.0 node */
+    restart_after(128, "out of memory"); /* an allocation has failed during the start */
+    assert_string_equal(after("$ time +1000"), "");
 }
 
 static void track(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
