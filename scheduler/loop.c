@@ -101,8 +101,8 @@ static int64_t earliest_wake(const struct sched *s) {
     return at;
 }
 
-static void on_plan_timer(uv_timer_t *t) {
-    struct sched *s = t->data;
+static void on_plan_timer(void *ctx) {
+    struct sched *s = ctx;
     int64_t now = sched_now_ms(s);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -115,11 +115,10 @@ static void on_plan_timer(uv_timer_t *t) {
 static void set_timer(struct sched *s, int64_t now) {
     int64_t at = earliest_wake(s);
     if (at == INT64_MAX) {
-        uv_timer_stop(&s->plan_timer);
+        timer_stop(&s->plan_timer);
         return;
     }
-    uint64_t in = at > now ? (uint64_t) (at - now) : 0;
-    ensure(uv_timer_start(&s->plan_timer, on_plan_timer, in, 0) == 0);
+    timer_start(&s->plan_timer, s->loop, at - now, on_plan_timer, s);
 }
 
 static void count_plan(struct sched_plans *plans, int64_t us) {
@@ -278,8 +277,8 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
 
 static void propose_start(struct sched *s);
 
-static void on_start_again(uv_timer_t *t) {
-    struct sched *s = t->data;
+static void on_start_again(void *ctx) {
+    struct sched *s = ctx;
     if (!s->ready && !s->closing && store_is_leader(s->store)) propose_start(s);
 }
 
@@ -288,8 +287,7 @@ static void started(void *ctx, int status, uint64_t idx) {
     if (!store_is_leader(s->store)) return; /* another one leads */
     if (status < 0) { /* a full disk: it may have room again; nothing is planned before */
         log_error("leader.start", "error=%d retry_ms=%d", status, START_RETRY_MS);
-        if (!s->closing)
-            ensure(uv_timer_start(&s->plan_timer, on_start_again, START_RETRY_MS, 0) == 0);
+        if (!s->closing) timer_start(&s->plan_timer, s->loop, START_RETRY_MS, on_start_again, s);
         return;
     }
     if (store_is_recovering(s->store)) store_recovered(s->store);
@@ -412,9 +410,8 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     state_init(&s->state);
     state_observe(&s->state, observe, s);
     s->clock_offset_ms = clock_unix_ms() - clock_mono_ms();
-    int r = uv_timer_init(loop, &s->plan_timer);
-    if (!r) r = uv_idle_init(loop, &s->soon);
-    s->plan_timer.data = s->soon.data = s;
+    int r = uv_idle_init(loop, &s->soon);
+    s->soon.data = s;
     if (!r) r = events_new(&s->events);
     if (!r) r = problems_new(s, &s->problems);
     if (!r) r = agents_new(s, &s->agents);
@@ -442,6 +439,6 @@ void sched_close(struct sched *s) {
     s->closing = true;
     s->ready = false;
     agents_close(s->agents);
-    uv_close((uv_handle_t *) &s->plan_timer, NULL);
+    timer_stop(&s->plan_timer);
     uv_close((uv_handle_t *) &s->soon, NULL);
 }

@@ -86,9 +86,9 @@ static void follow_clock(struct periodic *x) {
     x->clock_offset_ms = s->clock_offset_ms;
 }
 
-static void on_second(uv_timer_t *t) {
+static void on_second(void *ctx) {
     enum { MANY_TASKS = 4000 }; /* each plan and each view has arrays of them */
-    struct periodic *x = t->data;
+    struct periodic *x = ctx;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     follow_clock(x);
     bool may_plan = x->measure.sched->ready && knows_nodes(x);
@@ -100,21 +100,19 @@ static void on_second(uv_timer_t *t) {
         samples_fini(&x->measure.figures);
     }
     problem_list_tick(x->measure.sched);
-    uv_update_time(t->loop);
-    uint64_t in_ms = SECOND_MS - (uint64_t) clock_unix_ms() % SECOND_MS + BEHIND_MS;
-    ensure(uv_timer_start(t, on_second, in_ms, 0) == 0);
+    uv_update_time(x->measure.sched->loop);
+    int64_t in_ms = SECOND_MS - clock_unix_ms() % SECOND_MS + BEHIND_MS;
+    timer_start(&x->timer, x->measure.sched->loop, in_ms, on_second, x);
 }
 
 void periodic_start(struct periodic *x, struct sched *s) {
     *x = (struct periodic){.measure.sched = s};
     s->figures = &x->measure.figures;
-    ensure(uv_timer_init(s->loop, &x->timer) == 0);
-    x->timer.data = x;
-    ensure(uv_timer_start(&x->timer, on_second, 0, 0) == 0);
+    timer_start(&x->timer, x->measure.sched->loop, 0, on_second, x);
 }
 
 void periodic_close(struct periodic *x) {
-    uv_close((uv_handle_t *) &x->timer, NULL);
+    timer_stop(&x->timer);
 }
 
 void periodic_fini(struct periodic *x) {

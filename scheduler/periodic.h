@@ -11,7 +11,7 @@ struct plan;
 
 struct periodic {
     struct measure measure;
-    uv_timer_t timer;
+    struct timer timer;
     size_t from;              /* app position at which the last plan filled up, or 0 */
     uint64_t started_idx;     /* the scheduler's, at the last tick */
     int64_t patient_until_ms; /* monotonic; grace period for nodes to reconnect */

@@ -12,7 +12,6 @@
 #include "redact.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/credentials.h"
@@ -20,6 +19,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/order.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "task_report.h"
 #include "write.h"
@@ -103,8 +103,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
         return;
     }
     char key[TENANT_FULL_MAX];
-    const struct app *a =
-        r.app ? state_app(&s->state, tenants_app_key(&s->state, r.app, key)) : NULL;
+    const struct app *a = r.app ? state_app(&s->state, state_app_key(&s->state, r.app, key)) : NULL;
     if (a) order_as_before(&r, a->spec->app);
     r.origin = (char *) (uintptr_t) (here ? here : nowhere);
     api__write_app(s, stream, &r, answer_with_warnings);
@@ -177,7 +176,7 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     Orlop__AppListAnswer m = ORLOP__APP_LIST_ANSWER__INIT;
     m.apps = arena_alloc(&d.arena, (map_len(&s->state.apps) + 1) * sizeof(void *));
     bool ok = m.apps != NULL;
-    bool everybody = r->everybody && !tenant_len(r->app);
+    bool everybody = r->everybody && !tenant_of(r->app).set;
     void *value;
     for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
         const struct app *a = value;

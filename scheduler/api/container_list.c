@@ -203,7 +203,7 @@ void api__container_list(struct sched *s, struct bus_stream *stream,
                          const Orlop__TaskListRequest *r) {
     auto_free struct entry *all = mem_array(map_len(&s->state.tasks) + 1, sizeof *all);
     size_t n = all ? choose(&s->state, r, all) : 0;
-    bool whole = n <= PIECE || tenant_len(r->app) || s->listings >= LISTINGS_MAX;
+    bool whole = n <= PIECE || tenant_of(r->app).set || s->listings >= LISTINGS_MAX;
     if (all && whole)
         answer_whole(s, stream, all, n, r->without_values);
     else if (!all || begin(s, stream, all, n, r->without_values) < 0)

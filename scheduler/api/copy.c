@@ -12,12 +12,12 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/shares.h"
 #include "task_report.h"
 
 enum { HELD_MAX = 16, HELD_BYTES_MAX = BUS_WINDOW + BUS_FRAME_MAX };
@@ -157,7 +157,7 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
                        "cannot access files of a container that has never run; start it, or "
                        "upgrade all schedulers first");
     int r = choose(&h->sched->state, t, own, &n, why);
-    if (!r) r = quota_check_place(t, n, why);
+    if (!r) r = state_policy.check_place(t, n, why);
     if (r < 0) return r;
     Orlop__EntryTaskPlace e = ORLOP__ENTRY_TASK_PLACE__INIT;
     e.task = t->id;
@@ -176,11 +176,11 @@ static bool has_room(const struct sched *s, const char *app) {
         if (w->turn != turn) continue;
         const char *other = container_of(w, struct held, waiter)->payer;
         all++;
-        tenants += tenant_len(other) > 0;
+        tenants += tenant_of(other).set;
         own += tenant_same(app, other);
     }
     return all < HELD_MAX &&
-           (!tenant_len(app) || (own < HELD_MAX / 2 && tenants < shares_all(HELD_MAX)));
+           (!tenant_of(app).set || (own < HELD_MAX / 2 && tenants < shares_all(HELD_MAX)));
 }
 
 static void hold(struct sched *s, struct bus_stream *stream, const struct task *t,

@@ -47,7 +47,7 @@ static inline bool describe_repeats(struct describe *d, size_t bytes) {
  * False: it is used up. */
 static inline bool describe_may_search(const struct task *t, size_t *steps) {
     const struct app *a = t->service->app;
-    if (!tenant_len(a->name)) return true;
+    if (!a->owner.set) return true;
     if (*steps >= DESCRIBE_SEARCH_STEPS) return false;
     *steps += map_len(&a->state->nodes) + map_len(&a->state->tasks);
     return true;

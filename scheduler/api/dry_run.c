@@ -10,10 +10,10 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/order.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -93,13 +93,13 @@ static int add_preempted(struct dry *y, const struct task *t) {
     const struct task *next = rule_newest(y->d.s, t->service, t->slot);
     const char *app = t->service->app->name;
     bool others = y->after && !tenant_same(app, y->after->name), goes_on = next != t && next->node;
-    char name[STATE_NAME_MAX];
+    char name[STATE_NAME_MAX], full[TENANT_FULL_MAX];
     Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
     if (!c || y->m.n_changes == y->room) return -ENOMEM;
     orlop__dry_run_change__init(c);
     c->what = ORLOP__DRY_RUN_CHANGE__WHAT__PREEMPTED;
-    c->name = describe_printf(&y->d, "%.*s%s", others ? (int) tenant_len(app) : 0, app,
-                              state_task_name(t, name));
+    c->name = describe_printf(&y->d, "%s",
+                              tenant_beside(others ? app : "", state_task_name(t, name), full));
     c->service = t->service->name;
     c->node = t->node->name;
     c->text = describe_printf(&y->d, "for %s; it %s%s", preemption_left_for(t),
@@ -115,7 +115,7 @@ static int add_victims(struct dry *y, const struct state *s) {
     for (size_t i = 0; !r && map_next(&y->d.s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (!y->after || !is_victim(s, t)) continue;
-        if (!tenant_len(y->after->name) || tenant_same(y->after->name, t->service->app->name))
+        if (!y->after->owner.set || tenant_same(y->after->name, t->service->app->name))
             r = add_preempted(y, t);
     }
     return r;
@@ -147,7 +147,7 @@ static const char *entry_of(struct sched *s, struct bus_stream *stream,
         apply->origin = here ? (char *) (uintptr_t) here : nowhere;
         e->what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
         e->app_apply = apply;
-        const char *name = tenants_app_key(&s->state, apply->app, key);
+        const char *name = state_app_key(&s->state, apply->app, key);
         const struct app *a = state_app(&s->state, name);
         if (a) order_as_before(apply, a->spec->app);
         return name;
@@ -172,15 +172,17 @@ static const ProtobufCMessage *write_of(const Orlop__Entry *e) {
 }
 
 static bool has_turn(const struct sched_dry_runs *d, const char *app, int64_t now_ns) {
-    return tenant_same(d->last, app) ? now_ns >= d->again_ns : shares_has_turn(&d->turns, now_ns);
+    return tenant_owns(&d->last, app) ? now_ns >= d->again_ns
+                                      : !ratelimit_delay(&d->all, 0, now_ns);
 }
 
 /* APP's tenant waits twice as long as the others: else who asks most often would have each turn. */
 static void took_turn(struct sched_dry_runs *d, const char *app, int64_t began_ns) {
-    int64_t now_ns = clock_mono_ns();
-    shares_took_turn(&d->turns, began_ns, now_ns);
-    d->again_ns = d->turns.free_ns + (d->turns.free_ns - now_ns);
-    (void) tenant_beside(app, "", d->last);
+    enum { PAUSE_FACTOR = 9 }; /* dry runs get a tenth of the loop's time */
+    int64_t now_ns = clock_mono_ns(), pause_ns = PAUSE_FACTOR * (now_ns - began_ns);
+    ratelimit_charge(&d->all, pause_ns, now_ns);
+    d->again_ns = now_ns + 2 * pause_ns;
+    d->last = tenant_of(app);
 }
 
 /* It copies the whole state, and nobody is served meanwhile: tenants take turns. */
@@ -194,7 +196,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         return;
     }
     int64_t began_ns = clock_mono_ns();
-    if (tenant_len(app) && !has_turn(&s->dry_runs, app, began_ns)) {
+    if (tenant_of(app).set && !has_turn(&s->dry_runs, app, began_ns)) {
         bus_fail(stream, -EAGAIN, "dry runs are rate limited; retry");
         return;
     }
@@ -224,5 +226,5 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
     arena_fini(&y.d.arena);
     state_fini(&copy);
-    if (tenant_len(app)) took_turn(&s->dry_runs, app, began_ns);
+    if (tenant_of(app).set) took_turn(&s->dry_runs, app, began_ns);
 }

@@ -98,27 +98,27 @@ static void closed(void *ctx, struct bus_stream *stream, const struct err *err) 
 }
 
 /* Each one is looked after whenever something has happened. Administrators have room whatever tenants do. */
-static int check_share(const struct sched *s, const char *app, struct err *why) {
+static int check_share(const struct sched *s, struct tenant_id payer, struct err *why) {
     size_t own = 0, all = 0;
-    if (!tenant_len(app)) return 0;
+    if (!payer.set) return 0;
     list_each (it, &s->event_readers) {
-        const char *other = list_entry(it, struct follow, in_sched)->waiter.app;
-        own += tenant_same(app, other);
-        all += tenant_len(other) > 0;
+        const struct tenant_id other =
+            tenant_of(list_entry(it, struct follow, in_sched)->waiter.app);
+        own += tenant_eq(&payer, &other);
+        all += other.set;
     }
     if (own < shares_one(API_EVENTS_MAX) && all < shares_all(API_EVENTS_MAX)) return 0;
     return err_say(why, -EBUSY,
-                   "%zu clients of tenant %.*s are already reading events; the limit is %zu per "
+                   "%zu clients of tenant %s are already reading events; the limit is %zu per "
                    "tenant, %zu for all tenants",
-                   own, (int) tenant_len(app) - 1, app, shares_one(API_EVENTS_MAX),
-                   shares_all(API_EVENTS_MAX));
+                   own, payer.name, shares_one(API_EVENTS_MAX), shares_all(API_EVENTS_MAX));
 }
 
 void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.writable = writable, .closed = closed};
     const Orlop__EventsRequest *r = (const void *) req;
     struct err why = {0};
-    int e = check_share(s, sched_payer(s, r->app), &why);
+    int e = check_share(s, tenant_of(sched_payer(s, r->app)), &why);
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
         return;

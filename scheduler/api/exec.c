@@ -8,7 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "task_report.h"
@@ -48,7 +48,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     const Orlop__ExecRequest *r = (const void *) req;
     struct err err = {0};
     const struct task *t;
-    if (r->privileged && tenant_len(r->app)) {
+    if (r->privileged && tenant_of(r->app).set) {
         bus_fail(stream, -EPERM,
                  "tenants cannot use privileged exec, because it gives access to the node");
         return;

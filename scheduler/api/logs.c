@@ -15,11 +15,11 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/shares.h"
 
 enum { MERGE_MS = 100, SEND_LINES = 256, SEND_BYTES = 256 << 10, BATCH_BUDGET = 32 << 20 };
 enum { NAMES_SHOWN = 3 };
@@ -64,9 +64,10 @@ struct logs {
     struct map tasks;   /* id -> struct known */
     struct map absent;  /* nodes that are down, and that the client was told of */
     struct list sources;
-    uv_timer_t timer;
+    struct tenant_id payer;
+    struct timer timer;
     int64_t began_ns;
-    bool timer_closed, first;
+    bool first;
     struct err failed; /* the last node's error, when not following */
 };
 
@@ -101,7 +102,7 @@ static void free_source(struct source *src) {
 }
 
 static void free_if_over(struct logs *l) {
-    if (l->client || !l->timer_closed || !list_empty(&l->sources)) return;
+    if (l->client || !list_empty(&l->sources)) return;
     void *value;
     for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&l->tasks);
@@ -127,11 +128,11 @@ static void drop(struct logs *l) {
 }
 
 /* What the readers of a group hold, and how many they are. OF: those of its tenant; NULL: of all tenants. */
-static size_t group_holds(const struct sched *s, const char *of, size_t *ret_n) {
+static size_t group_holds(const struct sched *s, const struct tenant_id *of, size_t *ret_n) {
     size_t bytes = 0, n = 0;
     list_each (it, &s->log_readers) {
         const struct logs *l = list_entry(it, struct logs, in_sched);
-        if (of ? !tenant_same(of, l->waiter.app) : !tenant_len(l->waiter.app)) continue;
+        if (of ? !tenant_eq(of, &l->payer) : !l->payer.set) continue;
         bytes += l->held;
         n += l->client != NULL;
     }
@@ -152,8 +153,8 @@ static struct logs *slowest(const struct sched *s) {
     list_each (it, &s->log_readers) {
         struct logs *l = list_entry(it, struct logs, in_sched);
         if (!tenants && shared > shares_all(API_LOGS_BYTES) && !l->req->onlooker) continue;
-        size_t all = tenants ? group_holds(s, l->waiter.app, NULL) : 0;
-        if (tenants != (tenant_len(l->waiter.app) > 0) || all < most_of_all) continue;
+        size_t all = tenants ? group_holds(s, &l->payer, NULL) : 0;
+        if (tenants != l->payer.set || all < most_of_all) continue;
         if (!most || all > most_of_all || l->held > most->held) most = l;
         most_of_all = all;
     }
@@ -161,27 +162,20 @@ static struct logs *slowest(const struct sched *s) {
     return most;
 }
 
-static int check_share(const struct sched *s, const char *app, struct err *why) {
+static int check_share(const struct sched *s, struct tenant_id payer, struct err *why) {
     size_t own, all;
     if (s->n_log_readers >= API_LOGS_MAX)
         return err_say(why, -EBUSY, "too many clients are reading logs (limit %d); retry later",
                        API_LOGS_MAX);
-    if (!tenant_len(app)) return 0;
-    (void) group_holds(s, app, &own);
+    if (!payer.set) return 0;
+    (void) group_holds(s, &payer, &own);
     (void) group_holds(s, NULL, &all);
     if (own >= shares_one(API_LOGS_MAX) || all >= shares_all(API_LOGS_MAX))
         return err_say(why, -EBUSY,
-                       "%zu clients of tenant %.*s are already reading logs; the limit is %zu per "
+                       "%zu clients of tenant %s are already reading logs; the limit is %zu per "
                        "tenant, %zu for all tenants",
-                       own, (int) tenant_len(app) - 1, app, shares_one(API_LOGS_MAX),
-                       shares_all(API_LOGS_MAX));
+                       own, payer.name, shares_one(API_LOGS_MAX), shares_all(API_LOGS_MAX));
     return 0;
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    struct logs *l = h->data;
-    l->timer_closed = true;
-    free_if_over(l);
 }
 
 static void client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -191,7 +185,7 @@ static void client_closed(void *ctx, struct bus_stream *stream, const struct err
     l->client = NULL;
     l->sched->n_log_readers--;
     sched_drop_waiter(&l->waiter);
-    uv_close((uv_handle_t *) &l->timer, on_timer_closed);
+    timer_stop(&l->timer);
     list_each_safe (it, &l->sources) {
         struct source *src = list_entry(it, struct source, link);
         if (src->stream)
@@ -199,6 +193,7 @@ static void client_closed(void *ctx, struct bus_stream *stream, const struct err
         else
             free_source(src);
     }
+    free_if_over(l);
 }
 
 /* --- merging --------------------------------------------------------------------------------- */
@@ -293,7 +288,7 @@ static void end_if_done(struct logs *l) {
         bus_end(l->client);
 }
 
-static void on_timer(uv_timer_t *t);
+static void on_timer(void *ctx);
 
 static void free_what_is_read(struct logs *l) {
     list_each_safe (it, &l->sources) {
@@ -314,14 +309,14 @@ static void merge(struct logs *l, bool force) {
         }
     }
     if (!l->client) return;
-    if (wait && l->req->follow && !uv_is_active((uv_handle_t *) &l->timer))
-        ensure(uv_timer_start(&l->timer, on_timer, MERGE_MS, 0) == 0);
+    if (wait && l->req->follow && !timer_active(&l->timer))
+        timer_start(&l->timer, l->sched->loop, MERGE_MS, on_timer, l);
     free_what_is_read(l);
     end_if_done(l);
 }
 
-static void on_timer(uv_timer_t *t) {
-    merge(t->data, true);
+static void on_timer(void *ctx) {
+    merge(ctx, true);
 }
 
 static void client_writable(void *ctx, struct bus_stream *stream) {
@@ -633,7 +628,7 @@ static int know_read(struct logs *l, const Orlop__LogsRequest *r) {
         struct known *k = know(l, t);
         if (!k) return -ENOMEM;
         k->last_ns = r->read[i]->time_unix_ns;
-        if (tenant_len(l->waiter.app) && map_len(&l->tasks) > API_TENANT_NAMES_MAX) return -E2BIG;
+        if (l->payer.set && map_len(&l->tasks) > API_TENANT_NAMES_MAX) return -E2BIG;
     }
     if (r->n_read) l->first = false;
     return 0;
@@ -651,7 +646,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         if (!in_app && !names_has_log(&s->state, r->app, r->services[i], false))
             (void) names_unknown(&s->state, r->app, r->services[i], &why);
     }
-    if (!why.code) (void) !check_share(s, sched_payer(s, r->app), &why);
+    if (!why.code) (void) !check_share(s, tenant_of(sched_payer(s, r->app)), &why);
     if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
@@ -659,24 +654,24 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     Orlop__LogsRequest kept = *r; /* it goes to the nodes with each stream */
     kept.n_tasks = kept.n_read = 0;
     kept.onlooker = s->for_onlooker;
-    if (kept.onlooker || tenant_len(r->app)) pb_forget_unknown(&kept.base);
+    if (kept.onlooker || tenant_of(r->app).set) pb_forget_unknown(&kept.base);
     struct logs *l = mem_zalloc(sizeof *l);
     if (l) arena_init(&l->arena, API_BUDGET_BYTES);
     if (l) l->req = arena_copy(&l->arena, &kept.base);
-    if (!l || !l->req || uv_timer_init(s->loop, &l->timer) < 0) {
+    if (!l || !l->req) {
         if (l) arena_fini(&l->arena);
         mem_free(l);
         bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     l->in_app = in_app;
-    l->timer.data = l;
     l->sched = s;
     l->client = stream;
     l->first = true;
     l->began_ns = clock_unix_ns();
     l->waiter.turn = turn;
     l->waiter.app = sched_payer(s, l->req->app);
+    l->payer = tenant_of(l->waiter.app);
     list_init(&l->sources);
     list_add_tail(&s->log_readers, &l->in_sched);
     s->n_log_readers++;

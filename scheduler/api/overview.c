@@ -29,7 +29,7 @@ enum {
 struct overview {
     struct sched *sched;
     struct sched_waiter waiter;
-    uv_timer_t timer;
+    struct timer timer;
     struct change_feed board;
     struct list readers;
     int64_t rests_until_ms;
@@ -241,8 +241,8 @@ static void on_reader_room(void *ctx, struct bus_stream *stream) {
     serve_reader(ctx, stream);
 }
 
-static void on_rested(uv_timer_t *t) {
-    struct overview *o = t->data;
+static void on_rested(void *ctx) {
+    struct overview *o = ctx;
     o->rests_until_ms = 0;
     fairness_run_waiter(o->sched, &o->waiter);
 }
@@ -261,20 +261,20 @@ static void refresh(struct overview *o) {
     int64_t rest_ms = (cpu_budget_now_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
     if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
     o->rests_until_ms = clock_mono_ms() + rest_ms;
-    (void) uv_timer_start(&o->timer, on_rested, (uint64_t) rest_ms + OVERVIEW_QUIET_MS, 0);
+    timer_start(&o->timer, o->sched->loop, rest_ms + OVERVIEW_QUIET_MS, on_rested, o);
 }
 
 static void on_news(struct sched_waiter *w) {
     struct overview *o = container_of(w, struct overview, waiter);
     int64_t left_ms = o->rests_until_ms - clock_mono_ms();
     if (left_ms > 0)
-        (void) uv_timer_start(&o->timer, on_rested, (uint64_t) left_ms, 0);
+        timer_start(&o->timer, o->sched->loop, left_ms, on_rested, o);
     else
         refresh(o);
 }
 
-static void on_overview_closed(uv_handle_t *h) {
-    struct overview *o = h->data;
+static void free_overview(void *ctx) {
+    struct overview *o = ctx;
     feed_fini(&o->board);
     mem_free(o);
 }
@@ -290,7 +290,7 @@ static void reader_closed(void *ctx, struct bus_stream *stream, const struct err
     (void) map_del(&o->sched->boards, o->whose);
     if (!map_len(&o->sched->boards)) map_fini(&o->sched->boards);
     sched_drop_waiter(&o->waiter);
-    uv_close((uv_handle_t *) &o->timer, on_overview_closed);
+    timer_start(&o->timer, o->sched->loop, 0, free_overview, o); /* refresh() may be the caller */
 }
 
 /* NULL: no memory. */
@@ -306,8 +306,6 @@ static struct overview *overview_of(struct sched *s, const char *whose) {
     snprintf(o->whose, sizeof o->whose, "%s", whose);
     feed_init(&o->board);
     list_init(&o->readers);
-    (void) uv_timer_init(s->loop, &o->timer); /* cannot fail */
-    o->timer.data = o;
     o->waiter = (struct sched_waiter){.turn = on_news, .app = o->whose};
     sched_add_waiter(s, &o->waiter);
     return o;

@@ -11,8 +11,8 @@
 #include "proto/model/limits.h"
 #include "proto/model/value.h"
 #include "scheduler/core/method.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/identities.h"
+#include "scheduler/state/policy.h"
 
 /* The tenant of who asks: what the log says of its certificate. *ret "": it is of none. */
 static int tenant_name_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
@@ -58,7 +58,7 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
     enum method_tenants may = m ? m->tenants : TENANTS_NEVER;
     if (may == TENANTS_IGNORED) *ret->tenant = 0;
     if (!*ret->tenant) return 0;
-    if (s->ready && !tenants_find(&s->state, ret->tenant))
+    if (s->ready && !state_tenant(&s->state, ret->tenant))
         return err_say(why, -ESRCH, "no such tenant: %s", ret->tenant);
     if (may == TENANTS_MAY || (!*own && may == TENANTS_BY_ADMIN)) return 0;
     return err_say(
@@ -147,10 +147,7 @@ int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a, struc
 }
 
 int64_t scope_since_ms(const struct sched *s, const char *app) {
-    char name[TENANT_NAME_MAX];
-    size_t len = tenant_len(sched_payer(s, app));
-    snprintf(name, sizeof name, "%.*s", len ? (int) len - 1 : 0, app);
-    const Orlop__Tenant *t = tenants_find(&s->state, name);
+    const Orlop__Tenant *t = state_tenant(&s->state, tenant_of(sched_payer(s, app)).name);
     return t ? t->created_unix_ms + 1 : 0;
 }
 

@@ -78,10 +78,9 @@ static int check_method(const struct task *t, const struct method *m, struct err
         m->need != NEED_READ)
         return err_say(why, -EPERM, "service %s has `docker_api: read`: access is read-only",
                        t->service->name);
-    if (tenant_len(app) && m->tenants != TENANTS_MAY)
-        return err_say(why, -EPERM,
-                       "this operation applies to the whole cluster, not to tenant %.*s",
-                       (int) tenant_len(app) - 1, app);
+    if (t->service->app->owner.set && m->tenants != TENANTS_MAY)
+        return err_say(why, -EPERM, "this operation applies to the whole cluster, not to tenant %s",
+                       t->service->app->owner.name);
     return 0;
 }
 
@@ -154,10 +153,10 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
                        "service %s has `docker_api: all`, but %s is a worker node; add the "
                        "constraint `node.id == %s` to allow that",
                        t->service->name, t->node->name, t->node->name);
-    const char *app = t->service->app->name;
+    const struct tenant_id *owner = &t->service->app->owner;
     *q = (struct scope){
-        .own = tenant_len(app) > 0, .method = m->method, .body = m->body.data, .len = m->body.len};
-    if (q->own) snprintf(q->tenant, sizeof q->tenant, "%.*s", (int) tenant_len(app) - 1, app);
+        .own = owner->set, .method = m->method, .body = m->body.data, .len = m->body.len};
+    memcpy(q->tenant, owner->name, sizeof q->tenant - 1);
     snprintf(q->task, sizeof q->task, "%s", t->id);
     r = find_method(t, q, a, ret, why);
     return r < 0 ? r : grant(s, stream, t->id, why);

@@ -7,14 +7,13 @@
 #include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
+#include "long_poll.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
-#include "scheduler/core/fairness.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
-#include "watch_limit.h"
 
 struct asker {
     bool without_values, last_good;
@@ -165,19 +164,12 @@ static void answer(struct sched *s, struct bus_stream *stream, char *app, struct
     look_fini(&l);
 }
 
-/* --- who waits ------------------------------------------------------------------------------- */
+/* --- long polling ---------------------------------------------------------------------------- */
 
-struct held {
-    struct sched_waiter waiter;
-    struct watch_slot place;
-    struct sched *sched;
-    struct bus_stream *stream;
-    uv_timer_t timer;
-    uint32_t rest_ms;    /* of the request's patience, after the quiet moment */
-    bool any, due, told; /* ANY: the moment is over, everything is news; DUE: so is the patience */
+struct app_watch {
+    struct long_poll poll;
     uint64_t seen_mark, seen_idx;
     struct asker asker;
-    char app[];
 };
 
 /* Many may wait for one app: a turn looks at it once. 0: no memory. */
@@ -194,46 +186,15 @@ static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
     return mark;
 }
 
-static bool has_news(const struct held *h) {
-    if (h->any && h->sched->state.applied_idx != h->seen_idx) return true;
-    return mark_now(h->sched, h->app, h->asker.last_good) != h->seen_mark;
+static bool app_changed(const struct long_poll *p) {
+    const struct app_watch *w = (const void *) p;
+    if (p->quiet_over && p->sched->state.applied_idx != w->seen_idx) return true;
+    return mark_now(p->sched, p->app, w->asker.last_good) != w->seen_mark;
 }
 
-static void tell(struct held *h) {
-    h->told = true;
-    uv_timer_stop(&h->timer);
-    if (api__leads(h->sched, h->stream)) answer(h->sched, h->stream, h->app, h->asker);
-}
-
-static void held_turn(struct sched_waiter *w) {
-    struct held *h = container_of(w, struct held, waiter);
-    if (!h->told && (h->due || !h->sched->ready || has_news(h))) tell(h);
-}
-
-static void on_deadline(uv_timer_t *t) {
-    struct held *h = t->data;
-    h->due = true;
-    fairness_run_waiter(h->sched, &h->waiter);
-}
-
-static void on_quiet(uv_timer_t *t) {
-    struct held *h = t->data;
-    h->any = true;
-    ensure(uv_timer_start(t, on_deadline, h->rest_ms, 0) == 0);
-    fairness_run_waiter(h->sched, &h->waiter);
-}
-
-static void timer_closed(uv_handle_t *t) {
-    mem_free(t->data);
-}
-
-static void held_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct held *h = ctx;
-    (void) stream;
-    (void) err;
-    sched_drop_waiter(&h->waiter);
-    watch_limit_leave(&h->place);
-    uv_close((uv_handle_t *) &h->timer, timer_closed);
+static void respond(const struct long_poll *p) {
+    const struct app_watch *w = (const void *) p;
+    answer(p->sched, p->stream, (char *) (uintptr_t) p->app, w->asker);
 }
 
 static struct asker asker_of(const Orlop__AppStatusRequest *r) {
@@ -242,37 +203,13 @@ static struct asker asker_of(const Orlop__AppStatusRequest *r) {
 }
 
 static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppStatusRequest *r) {
-    static const struct bus_stream_ops ops = {.closed = held_closed};
-    size_t len = strlen(r->app) + 1;
-    struct held *h = mem_zalloc(sizeof *h + len);
-    if (!h) {
-        bus_fail(stream, -ENOMEM, "out of memory");
-        return;
-    }
-    struct err why = {0};
-    int e = watch_limit_enter(s, &h->place, r->app, &why);
-    if (e < 0) {
-        mem_free(h);
-        bus_fail(stream, e, "%s", why.text);
-        return;
-    }
-    h->sched = s;
-    h->stream = stream;
-    h->seen_mark = r->seen_mark;
-    h->seen_idx = r->seen_idx;
-    h->asker = asker_of(r);
-    memcpy(h->app, r->app, len);
-    h->waiter.turn = held_turn;
-    h->waiter.app = h->place.tenant;
-    ensure(uv_timer_init(s->loop, &h->timer) == 0);
-    h->timer.data = h;
-    uint32_t most = r->hold_ms < API_HOLD_MAX_MS ? r->hold_ms : API_HOLD_MAX_MS;
-    uint32_t quiet = most < API_HOLD_QUIET_MS ? most : API_HOLD_QUIET_MS;
-    h->rest_ms = most - quiet;
-    ensure(uv_timer_start(&h->timer, on_quiet, quiet, 0) == 0);
-    sched_add_waiter(s, &h->waiter);
-    bus_stream_accept(stream, &ops, h);
-    held_turn(&h->waiter);
+    static const struct long_poll_ops ops = {sizeof(struct app_watch), app_changed, respond};
+    struct app_watch *w = long_poll_new(s, stream, r->app, &ops);
+    if (!w) return;
+    w->seen_mark = r->seen_mark;
+    w->seen_idx = r->seen_idx;
+    w->asker = asker_of(r);
+    long_poll_start(&w->poll, r->hold_ms);
 }
 
 void api__app_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -6,26 +6,20 @@
 #include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
+#include "long_poll.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "redact.h"
-#include "scheduler/core/fairness.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
-#include "watch_limit.h"
 
 enum { ABSENT = 1 }; /* seen_mark of who waits for it to come */
 
-struct held {
-    struct sched_waiter waiter;
-    struct watch_slot place;
-    struct sched *sched;
-    struct bus_stream *stream;
-    uv_timer_t timer;
-    bool due, told, without_values;
-    uint64_t seen;
-    char *app; /* behind the name */
-    char name[];
+struct task_watch {
+    struct long_poll poll;
+    uint64_t seen_mark;
+    bool without_values;
+    char name[TENANT_FULL_MAX];
 };
 
 /* Its id, its start, how far it has come and why no further; never 0 or ABSENT. */
@@ -63,70 +57,25 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
     arena_fini(&d.arena);
 }
 
-static void tell(struct held *h) {
-    h->told = true;
-    uv_timer_stop(&h->timer);
-    if (api__leads(h->sched, h->stream))
-        answer(h->sched, h->stream, h->app, h->name, h->without_values);
+static bool task_changed(const struct long_poll *p) {
+    const struct task_watch *w = (const void *) p;
+    const struct task *t = api__status_task(&p->sched->state, p->app, w->name);
+    return (t ? mark_of(t) : ABSENT) != w->seen_mark;
 }
 
-static void held_turn(struct sched_waiter *w) {
-    struct held *h = container_of(w, struct held, waiter);
-    if (h->told) return;
-    const struct task *t = api__status_task(&h->sched->state, h->app, h->name);
-    if (h->due || !h->sched->ready || (t ? mark_of(t) : ABSENT) != h->seen) tell(h);
-}
-
-static void on_deadline(uv_timer_t *t) {
-    struct held *h = t->data;
-    h->due = true;
-    fairness_run_waiter(h->sched, &h->waiter);
-}
-
-static void timer_closed(uv_handle_t *t) {
-    mem_free(t->data);
-}
-
-static void held_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct held *h = ctx;
-    (void) stream;
-    (void) err;
-    sched_drop_waiter(&h->waiter);
-    watch_limit_leave(&h->place);
-    uv_close((uv_handle_t *) &h->timer, timer_closed);
+static void respond(const struct long_poll *p) {
+    const struct task_watch *w = (const void *) p;
+    answer(p->sched, p->stream, p->app, w->name, w->without_values);
 }
 
 static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskInspectRequest *r) {
-    static const struct bus_stream_ops ops = {.closed = held_closed};
-    size_t len = strlen(r->task) + 1, app_len = strlen(r->app) + 1;
-    struct held *h = mem_zalloc(sizeof *h + len + app_len);
-    if (!h) {
-        bus_fail(stream, -ENOMEM, "out of memory");
-        return;
-    }
-    struct err why = {0};
-    int e = watch_limit_enter(s, &h->place, r->app, &why);
-    if (e < 0) {
-        mem_free(h);
-        bus_fail(stream, e, "%s", why.text);
-        return;
-    }
-    h->sched = s;
-    h->stream = stream;
-    h->seen = r->seen_mark;
-    h->without_values = r->without_values;
-    memcpy(h->name, r->task, len);
-    h->app = h->name + len;
-    memcpy(h->app, r->app, app_len);
-    h->waiter.turn = held_turn;
-    h->waiter.app = h->place.tenant;
-    ensure(uv_timer_init(s->loop, &h->timer) == 0);
-    h->timer.data = h;
-    uint32_t most = r->hold_ms < API_HOLD_MAX_MS ? r->hold_ms : API_HOLD_MAX_MS;
-    ensure(uv_timer_start(&h->timer, on_deadline, most, 0) == 0);
-    sched_add_waiter(s, &h->waiter);
-    bus_stream_accept(stream, &ops, h);
-    held_turn(&h->waiter);
+    static const struct long_poll_ops ops = {sizeof(struct task_watch), task_changed, respond};
+    struct task_watch *w = long_poll_new(s, stream, r->app, &ops);
+    if (!w) return;
+    w->seen_mark = r->seen_mark;
+    w->without_values = r->without_values;
+    snprintf(w->name, sizeof w->name, "%s", r->task);
+    long_poll_start(&w->poll, r->hold_ms);
 }
 
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -4,25 +4,25 @@
 #include <errno.h>
 
 #include "api.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/state/shares.h"
 
 int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;
-    (void) tenant_beside(sched_payer(s, app), "", p->tenant);
+    p->tenant = tenant_of(sched_payer(s, app));
     list_each (it, &s->held) {
         const struct watch_slot *other = list_entry(it, struct watch_slot, link);
         all++;
-        tenants += *other->tenant != 0;
-        own += *other->tenant && tenant_same(other->tenant, p->tenant);
+        tenants += other->tenant.set;
+        own += other->tenant.set && tenant_eq(&other->tenant, &p->tenant);
     }
     if (all >= API_WATCHES_MAX)
         return err_say(why, -EAGAIN, "too many open watches (%zu); retry", all);
-    if (*p->tenant &&
+    if (p->tenant.set &&
         (own >= shares_one(API_WATCHES_MAX) || tenants >= shares_all(API_WATCHES_MAX)))
         return err_say(why, -EAGAIN,
-                       "too many open watches (%zu) for tenant %.*s; the limit is %zu per tenant, "
+                       "too many open watches (%zu) for tenant %s; the limit is %zu per tenant, "
                        "%zu for all tenants; retry",
-                       own, (int) tenant_len(app) - 1, app, shares_one(API_WATCHES_MAX),
+                       own, p->tenant.name, shares_one(API_WATCHES_MAX),
                        shares_all(API_WATCHES_MAX));
     list_add_tail(&s->held, &p->link);
     return 0;

@@ -9,7 +9,7 @@
 
 struct watch_slot {
     struct list link;
-    char tenant[TENANT_FULL_MAX]; /* "<tenant>@" that is charged; "": none */
+    struct tenant_id tenant; /* that is charged */
 };
 
 /* Registers a watch on APP, a full name. -EAGAIN: too many are open. */

@@ -14,10 +14,10 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/names.h"
@@ -386,7 +386,7 @@ static bool blocks_changes(const struct state *s, const Orlop__Problem *m) {
 static void explain_node_problems(struct why *w, const struct app *a, const struct service *only) {
     struct problem_cursor at = {.only = ""};
     unsigned shown = 0;
-    if (tenant_len(a->name)) return;
+    if (a->owner.set) return;
     problems_refresh_cluster(w->sched, true);
     for (const Orlop__Problem *m; shown <= ALIKE_MAX && (m = problems_next(w->sched, &at));) {
         const struct node *n = state_node(w->d.s, m->node);
@@ -432,8 +432,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
 static void explain_limit(struct why *w, const struct events *e, const char *app) {
     const char *text = events_limit(e, app, w->d.now_ms - WHY_RECENT_MS);
     if (text)
-        why_printf(w, "tenant %.*s recently reached its limit of %s", (int) tenant_len(app) - 1,
-                   app, text);
+        why_printf(w, "tenant %s recently reached its limit of %s", tenant_of(app).name, text);
 }
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -6,13 +6,18 @@
 #define ORLOP_SCHEDULER_CLUSTER_CERT_LIMIT_H
 
 #include "proto/base/map.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "proto/base/ratelimit.h"
 
-enum { CERT_LIMIT_ALL = 50, CERT_LIMIT_ONE = 2, CERT_LIMIT_ROWS_MAX = 4096 };
+enum {
+    CERT_LIMIT_ALL = 50,
+    CERT_LIMIT_ONE = 2,
+    CERT_LIMIT_BURST_S = 10,
+    CERT_LIMIT_ROWS_MAX = 4096
+};
 
 struct cert_limit {
-    struct shares_requests all;
-    struct map rows; /* caller -> struct shares_requests */
+    struct ratelimit all;
+    struct map rows; /* caller -> struct ratelimit */
     int64_t look_ns; /* earliest next purge of idle rows */
 };
 

@@ -30,8 +30,8 @@ static void on_turn(struct sched_waiter *w) {
 }
 
 /* Of a machine that was demoted the agent gets a node's certificate: the next process is a bystander. */
-static void on_minute(uv_timer_t *t) {
-    struct cluster *c = t->data;
+static void on_minute(void *ctx) {
+    struct cluster *c = ctx;
     if (c->renewed) ca_hang_up_unknown(c); /* those whose handshake was under way then */
     c->renewed = false;
     if (worker_stub_needed(&c->sched->paths))
@@ -80,9 +80,6 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     c->port_ops = port_ops;
     agents_know_members(s->agents, members_for_agents, c);
     paths_state(&s->paths, "cluster", c->dir);
-    uv_timer_init(s->loop, &c->beat);
-    uv_timer_init(s->loop, &c->minute);
-    c->beat.data = c->minute.data = c;
     image_copies_init(&c->copies, s);
     list_init(&c->searches);
     c->waiter.turn = on_turn;
@@ -100,8 +97,8 @@ void cluster_close(struct cluster *c) {
     image_copies_close(&c->copies);
     distribute_close(c);
     peers_close(c);
-    uv_close((uv_handle_t *) &c->beat, NULL);
-    uv_close((uv_handle_t *) &c->minute, NULL);
+    timer_stop(&c->beat);
+    timer_stop(&c->minute);
 }
 
 void cluster_free(struct cluster *c) {

@@ -33,7 +33,7 @@ struct cluster_ops {
     /* Every PEERS_BEAT_MS while there are peers: peer_beat for each connected one, then beat. */
     void (*peer_beat)(struct cluster *c, const struct member *other, struct bus_conn *conn);
     void (*beat)(struct cluster *c);
-    uv_timer_cb minute; /* once we are a scheduler of a cluster */
+    timer_fn *minute; /* once we are a scheduler of a cluster */
 };
 
 struct cluster {
@@ -49,8 +49,8 @@ struct cluster {
     size_t n_book;
     uint64_t book_idx;
     struct peer peers[STATE_MEMBERS_MAX];
-    uv_timer_t beat;   /* runs while there are peers */
-    uv_timer_t minute; /* ca_turn, in a cluster */
+    struct timer beat;   /* runs while there are peers */
+    struct timer minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
     struct image_copies copies;
     struct list searches; /* image_relay.c */

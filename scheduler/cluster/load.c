@@ -52,7 +52,8 @@ int cluster_load(struct cluster *c, struct err *err) {
     identity_free(c->identity);
     c->identity = id;
     if (identity_info(id)->role != ROLE_SCHEDULER) return 0;
-    (void) uv_timer_start(&c->minute, c->ops->minute, MINUTE_MS, MINUTE_MS); /* has a callback */
+    if (!c->closing)
+        timer_repeat(&c->minute, c->sched->loop, MINUTE_MS, MINUTE_MS, c->ops->minute, c);
     member_list_load(c);
     r = open_port(c, err);
     if (r == 0) peers_sync(c);

@@ -270,7 +270,7 @@ static void stand_back(struct cluster *c, const char *why) {
     c->removed = true;
     store_retire(c->sched->store);
     peers_close(c);
-    uv_timer_stop(&c->beat);
+    timer_stop(&c->beat);
 }
 
 static void greeting_closed(void *ctx, struct bus_stream *stream, const struct err *err) {

@@ -103,8 +103,8 @@ static bool is_heard(const struct store_view *v, uint64_t id) {
     return true; /* not of Raft yet: it has nothing to say */
 }
 
-static void on_beat(uv_timer_t *t) {
-    struct cluster *c = t->data;
+static void on_beat(void *ctx) {
+    struct cluster *c = ctx;
     struct store_view v = {0};
     int64_t now = clock_mono_ms();
     if (c->sched->store) store_get_view(c->sched->store, &v);
@@ -154,10 +154,10 @@ void peers_sync(struct cluster *c) {
         p->member = *m;
         dial(c, p);
     }
-    if (!any)
-        uv_timer_stop(&c->beat);
-    else if (!uv_is_active((uv_handle_t *) &c->beat))
-        ensure(uv_timer_start(&c->beat, on_beat, PEERS_BEAT_MS, PEERS_BEAT_MS) == 0);
+    if (!any || c->closing)
+        timer_stop(&c->beat);
+    else if (!timer_active(&c->beat))
+        timer_repeat(&c->beat, c->sched->loop, PEERS_BEAT_MS, PEERS_BEAT_MS, on_beat, c);
 }
 
 void peers_follow(struct cluster *c) {

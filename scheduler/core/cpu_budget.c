@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cpu_budget.h"
 
-#include <stdio.h>
-
-#include "events.h"
 #include "proto/base/clock.h"
-#include "proto/base/mem.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/policy.h"
+#include "tenant_limit.h"
 
-enum { TELL_MS = 60000, PARTS = 8 };
+enum { BURST_NS = 2000000000, PARTS = 8 };
 
 struct row {
-    struct shares_time of[CPU_BUDGET__COUNT];
-    int64_t told_ms;
+    struct ratelimit of[CPU_BUDGET__COUNT];
+    struct ratelimit events;
     unsigned changes; /* on their way to the log */
 };
 
@@ -20,73 +17,49 @@ int64_t cpu_budget_now_ns(void) {
     return clock__ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
-static const char *name_of(const char *of, char buf[static TENANT_NAME_MAX]) {
-    snprintf(buf, TENANT_NAME_MAX, "%.*s", (int) tenant_len(of) - 1, of);
-    return buf;
+static bool is_limited(const struct sched *s, const struct tenant_id *id) {
+    const Orlop__Tenant *t = id->set ? state_tenant(&s->state, id->name) : NULL;
+    return t && t->requests != UINT32_MAX;
 }
 
-/* NULL: its time has no limit. */
-static const Orlop__Tenant *find_tenant(const struct sched *s, const char *of) {
-    char name[TENANT_NAME_MAX];
-    const Orlop__Tenant *t = tenant_len(of) ? tenants_find(&s->state, name_of(of, name)) : NULL;
-    return t && t->requests != UINT32_MAX ? t : NULL;
+/* NULL: no limit applies, or out of memory. */
+static struct row *row_of(struct sched *s, struct tenant_id id) {
+    return is_limited(s, &id) ? tenant_limit_row(s, &s->tenants_times, id.name, sizeof(struct row))
+                              : NULL;
 }
 
-/* Rows stay when their tenant has gone, until there are too many. */
-static struct row *row_of(struct sched *s, const char *tenant) {
-    struct map *all = &s->tenants_times;
-    struct row *r = map_get(all, tenant);
-    const char *name;
-    if (r) return r;
-    for (size_t i = 0; map_len(all) >= TENANTS_MAX && map_next(all, &i, &name, NULL);)
-        if (!tenants_find(&s->state, name)) mem_free(map_del(all, name));
-    r = mem_zalloc(sizeof *r);
-    if (r && map_set(all, tenant, r) == 0) return r;
-    mem_free(r);
-    return NULL;
-}
-
-static void tell(struct sched *s, struct row *r, const char *tenant, enum cpu_budget_kind kind) {
-    static const char *const texts[CPU_BUDGET__COUNT] = {
-        [CPU_BUDGET_REQUESTS] = "scheduler CPU time: its requests are throttled",
-        [CPU_BUDGET_WAITERS] = "scheduler CPU time: its log streams and watches are delayed",
-        [CPU_BUDGET_PLANS] =
-            "scheduler CPU time: placement and replacement of its containers are delayed",
-        [CPU_BUDGET_SWAPS] = "scheduler CPU time: its rollbacks, clones and moves are delayed",
-    };
-    int64_t now = clock_mono_ms();
-    if (r->told_ms && now - r->told_ms < TELL_MS) return;
-    r->told_ms = now;
-    const struct change c = {.kind = CHANGE_TENANT_LIMIT,
-                             .time_ms = sched_now_ms(s),
-                             .tenant = tenant,
-                             .text = texts[kind]};
-    events_note(s->events, &c);
-}
+static const char *const texts[CPU_BUDGET__COUNT] = {
+    [CPU_BUDGET_REQUESTS] = "scheduler CPU time: its requests are throttled",
+    [CPU_BUDGET_WAITERS] = "scheduler CPU time: its log streams and watches are delayed",
+    [CPU_BUDGET_PLANS] =
+        "scheduler CPU time: placement and replacement of its containers are delayed",
+    [CPU_BUDGET_SWAPS] = "scheduler CPU time: its rollbacks, clones and moves are delayed",
+};
 
 int64_t cpu_budget_wait_ms(struct sched *s, const char *of, enum cpu_budget_kind kind) {
-    const Orlop__Tenant *t = find_tenant(s, of);
-    struct row *r = t ? map_get(&s->tenants_times, t->name) : NULL;
-    int64_t wait_ms = r ? shares_time_wait_ms(&r->of[kind], clock_mono_ns()) : 0;
-    if (wait_ms) tell(s, r, t->name, kind);
-    return wait_ms;
+    const struct tenant_id id = tenant_of(of);
+    struct row *r = is_limited(s, &id) ? map_get(&s->tenants_times, id.name) : NULL;
+    int64_t wait_ns = r ? ratelimit_delay(&r->of[kind], BURST_NS, clock_mono_ns()) : 0;
+    if (wait_ns) tenant_limit_report(s, &r->events, id.name, texts[kind]);
+    return (wait_ns + 999999) / 1000000;
+}
+
+static void charge(struct sched *s, struct row *r, enum cpu_budget_kind kind, int64_t spent_ns) {
+    if (!r) return;
+    int64_t now = clock_mono_ns(), of_all = spent_ns / 3 * 4, cost = spent_ns * PARTS;
+    int64_t equal = of_all * CPU_BUDGET__COUNT * (int64_t) map_len(&s->tenants_times);
+    if (ratelimit_delay(&s->tenants_time, BURST_NS, now) && equal > cost) cost = equal;
+    ratelimit_charge(&s->tenants_time, of_all, now);
+    ratelimit_charge(&r->of[kind], cost, now);
 }
 
 void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kind,
                        int64_t spent_ns) {
-    const Orlop__Tenant *t = find_tenant(s, of);
-    struct row *r = t ? row_of(s, t->name) : NULL;
-    if (!r) return;
-    int64_t now = clock_mono_ns(), of_all = spent_ns / 3 * 4, cost = spent_ns * PARTS;
-    int64_t equal = of_all * CPU_BUDGET__COUNT * (int64_t) map_len(&s->tenants_times);
-    if (shares_time_wait_ms(&s->tenants_time, now) && equal > cost) cost = equal;
-    shares_time_take(&s->tenants_time, of_all, now);
-    shares_time_take(&r->of[kind], cost, now);
+    charge(s, row_of(s, tenant_of(of)), kind, spent_ns);
 }
 
 bool cpu_budget_write_begin(struct sched *s, const char *of) {
-    const Orlop__Tenant *t = find_tenant(s, of);
-    struct row *r = t ? row_of(s, t->name) : NULL;
+    struct row *r = row_of(s, tenant_of(of));
     if (r && r->changes == CPU_BUDGET_CHANGES_MAX) return false;
     if (r) r->changes++;
     return true;
@@ -94,24 +67,19 @@ bool cpu_budget_write_begin(struct sched *s, const char *of) {
 
 /* Its limit may have come or gone meanwhile, and so may the tenant. */
 void cpu_budget_write_end(struct sched *s, const char *of) {
-    char name[TENANT_NAME_MAX];
-    struct row *r = tenant_len(of) ? map_get(&s->tenants_times, name_of(of, name)) : NULL;
+    struct row *r = map_get(&s->tenants_times, tenant_of(of).name);
     if (r && r->changes) r->changes--;
 }
 
 void cpu_budget_begin(struct cpu_budget_work *w, const char *of) {
-    size_t len = tenant_len(of) < sizeof w->of ? tenant_len(of) : 0;
-    memcpy(w->of, of, len);
-    w->of[len] = '\0';
-    w->began_ns = len ? cpu_budget_now_ns() : 0;
+    w->tenant = tenant_of(of);
+    w->began_ns = w->tenant.set ? cpu_budget_now_ns() : 0;
 }
 
 void cpu_budget_end(struct sched *s, const struct cpu_budget_work *w, enum cpu_budget_kind kind) {
-    if (*w->of) cpu_budget_charge(s, w->of, kind, cpu_budget_now_ns() - w->began_ns);
+    if (w->tenant.set) charge(s, row_of(s, w->tenant), kind, cpu_budget_now_ns() - w->began_ns);
 }
 
 void cpu_budget_fini(struct sched *s) {
-    void *value;
-    for (size_t i = 0; map_next(&s->tenants_times, &i, NULL, &value);) mem_free(value);
-    map_fini(&s->tenants_times);
+    tenant_limit_fini(&s->tenants_times);
 }

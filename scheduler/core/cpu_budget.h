@@ -30,7 +30,7 @@ void cpu_budget_write_end(struct sched *s, const char *of);
 
 /* Measures a piece of work, which may free OF. */
 struct cpu_budget_work {
-    char of[TENANT_NAME_MAX + 1];
+    struct tenant_id tenant;
     int64_t began_ns;
 };
 void cpu_budget_begin(struct cpu_budget_work *w, const char *of);

@@ -11,10 +11,10 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/os_names.h"
-#include "scheduler/features/jobs/state/jobs.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
+#include "scheduler/state/shares.h"
 
 enum { TALLIES = 251 };
 
@@ -188,15 +188,15 @@ static int32_t end_signal(const struct task *t) {
 }
 
 static uint32_t owner_of(const char *app) {
-    size_t n = tenant_len(app);
-    return n ? (uint32_t) str_hash(app, n) | 1 : 0;
+    const struct tenant_id id = tenant_of(app);
+    return id.set ? (uint32_t) str_hash(id.name, strlen(id.name)) | 1 : 0;
 }
 
 /* A plain node says as much of itself and its tasks as it likes. */
 static uint32_t owner_of_change(const struct change *c, const char *app) {
     const struct node *n = c->node;
     bool plain = n && n->state->n_members && !state_member_on(n->state, n->name);
-    return plain && !tenant_len(app) ? 2 * n->number : owner_of(app);
+    return plain && !tenant_of(app).set ? 2 * n->number : owner_of(app);
 }
 
 /* Which one goes for another of OWNER: the oldest, or of who has its share the oldest of its own. Before
@@ -293,7 +293,8 @@ void events_emit(struct events *e, const char *kind, int64_t time_ms, const char
     struct event *ev = make_room(e, owner_of(of), NULL);
     *ev = (struct event){.number = e->next++, .time_ms = time_ms, .local = true};
     KEEP(ev->kind, kind);
-    snprintf(ev->app, sizeof ev->app, "%.*s", (int) tenant_len(of), of);
+    char tenant[TENANT_FULL_MAX];
+    KEEP(ev->app, tenant_beside(of, "", tenant));
     snprintf(ev->name, sizeof ev->name, "%s", name);
     snprintf(ev->text, sizeof ev->text, "%s", text);
     str_make_printable(ev->name, ""); /* a node has said them */

@@ -7,10 +7,12 @@
 #include <uv.h>
 
 #include "proto/base/paths.h"
+#include "proto/base/ratelimit.h"
+#include "proto/base/timer.h"
 #include "proto/bus/bus.h"
 #include "proto/model/tenant.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/raft/store.h"
+#include "scheduler/state/shares.h"
 #include "scheduler/state/state.h"
 
 struct agents;
@@ -30,9 +32,9 @@ struct sched_plans {
 
 /* Rate limit of tenants' dry runs: api/dry_run.c. */
 struct sched_dry_runs {
-    struct shares_turns turns;
-    char last[TENANT_FULL_MAX]; /* "<tenant>@" of the last dry run */
-    int64_t again_ns;           /* earliest time of that tenant's next one */
+    struct ratelimit all;
+    struct tenant_id last; /* of the last dry run */
+    int64_t again_ns;      /* earliest time of that tenant's next one */
 };
 
 enum { SCHED_FEATURES_MAX = 8 };
@@ -65,15 +67,15 @@ struct sched {
     int64_t clock_offset_ms; /* cluster time = CLOCK_MONOTONIC + this */
     bool setting_clock;      /* an EntryClockSet is in the log and not applied yet */
 
-    uv_timer_t plan_timer; /* the earliest wake of the plans */
-    uv_idle_t soon;        /* not a 0 ms timer, which libuv 1.44 may run without polling */
-    uv_idle_cb turn;       /* SOON's callback, in loop.c */
-    bool planning;         /* a plan's entries are in the log and not applied yet */
-    struct map apps;       /* name -> struct app_work */
-    size_t plan_from;      /* position in APPS at which the last plan filled up, or 0 */
-    uint64_t acked_idx;    /* at the last check */
-    unsigned restores;     /* 1 + the restores seen by this process */
-    unsigned restoring;    /* restores proposed but not yet applied */
+    struct timer plan_timer; /* the earliest wake of the plans */
+    uv_idle_t soon;          /* not a 0 ms timer, which libuv 1.44 may run without polling */
+    uv_idle_cb turn;         /* SOON's callback, in loop.c */
+    bool planning;           /* a plan's entries are in the log and not applied yet */
+    struct map apps;         /* name -> struct app_work */
+    size_t plan_from;        /* position in APPS at which the last plan filled up, or 0 */
+    uint64_t acked_idx;      /* at the last check */
+    unsigned restores;       /* 1 + the restores seen by this process */
+    unsigned restoring;      /* restores proposed but not yet applied */
     struct sched_plans plans;
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */
@@ -91,9 +93,8 @@ struct sched {
     bool for_another;  /* the current caller is not a tenant's user: sched_payer */
     bool for_onlooker; /* it is a read by a viewer or non-tenant container */
     struct sched_dry_runs dry_runs;
-    struct map tenants_requests;     /* tenant -> rate limiter: tenants/request_limit.h */
-    struct map tenants_times;        /* tenant -> CPU budget: cpu_budget.h */
-    struct shares_time tenants_time; /* budget of all tenants together */
+    struct map tenants_times;      /* tenant -> CPU budget: cpu_budget.h */
+    struct ratelimit tenants_time; /* budget of all tenants together */
     int64_t
         applying_ns; /* cpu_budget_now_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The features of the scheduler process. */
-#include "images/feature.h"
-#include "ingress/feature.h"
-#include "jobs/feature.h"
-#include "metrics/feature.h"
-#include "snapshots/feature.h"
-#include "tenants/feature.h"
-#include "webhooks/feature.h"
+#include "descriptors.h"
 
 /* Tenants precede images: access is checked by digest, which the former requires. */
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {

@@ -42,8 +42,7 @@ struct docker_port {
     struct sched *sched;
     int listener;
     uv_poll_t coming;
-    uv_timer_t look;
-    unsigned handles;
+    struct timer look;
     struct server_cert face;
     struct list clients;
     size_t strangers;
@@ -167,8 +166,8 @@ static void end_client(void *ctx) {
 static void on_coming(uv_poll_t *h, int status, int events);
 
 /* Strangers that are late, seats that nobody has any more; and a listener that was out of descriptors. */
-static void on_look(uv_timer_t *timer) {
-    struct docker_port *p = timer->data;
+static void on_look(void *ctx) {
+    struct docker_port *p = ctx;
     bool busy = false;
     list_each_safe (it, &p->clients) {
         struct client_of_port *k = list_entry(it, struct client_of_port, link);
@@ -181,7 +180,7 @@ static void on_look(uv_timer_t *timer) {
         busy |= t->desk != NULL;
     }
     (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
-    if (!busy && list_empty(&p->clients)) uv_timer_stop(timer);
+    if (!busy && list_empty(&p->clients)) timer_stop(&p->look);
 }
 
 static void end_a_stranger(struct docker_port *p) {
@@ -220,8 +219,8 @@ static void on_coming(uv_poll_t *h, int status, int events) {
     (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
-    if (!uv_is_active((uv_handle_t *) &p->look))
-        (void) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
+    if (!timer_active(&p->look))
+        timer_repeat(&p->look, p->sched->loop, LOOK_MS, LOOK_MS, on_look, p);
     if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_client(p, fd, &err)) == 0)
         return;
     log_warn("docker.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
@@ -253,7 +252,7 @@ struct docker_port *docker_port_open(struct sched *s, const char *wish) {
     struct err err = {0};
     if (str_empty(wish)) return NULL;
     struct docker_port *p = mem_zalloc(sizeof *p);
-    if (p) *p = (struct docker_port){.sched = s, .listener = -1, .handles = 2};
+    if (p) *p = (struct docker_port){.sched = s, .listener = -1};
     if (!p || set_up(p, wish, &err) < 0) {
         log_error("docker.port", "err=\"%s\" next=\"continue without this port\"",
                   p ? err.text : "out of memory");
@@ -261,15 +260,13 @@ struct docker_port *docker_port_open(struct sched *s, const char *wish) {
         return NULL;
     }
     list_init(&p->clients);
-    (void) uv_timer_init(s->loop, &p->look); /* cannot fail, nor can the next */
     (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
-    p->coming.data = p->look.data = p;
+    p->coming.data = p;
     return p;
 }
 
 static void on_closed(uv_handle_t *h) {
-    struct docker_port *p = h->data;
-    if (--p->handles == 0) port_free(p);
+    port_free(h->data);
 }
 
 void docker_port_close(struct docker_port *p) {
@@ -278,5 +275,5 @@ void docker_port_close(struct docker_port *p) {
     for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++)
         if (t->desk) http_worker_close(t->desk, true);
     uv_close((uv_handle_t *) &p->coming, on_closed);
-    uv_close((uv_handle_t *) &p->look, on_closed);
+    timer_stop(&p->look);
 }

@@ -37,8 +37,9 @@ bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_
     ensure(rates[what].bytes);
     if (!agents__is_worker(a, p)) return true;
     struct agent *g = agents__agent(a, p->name);
-    uint32_t cost = 1 + (uint32_t) (len / rates[what].bytes);
-    return g && shares_take_tokens(&g->shares[what], rates[what].a_second, cost, clock_mono_ns());
+    const int64_t second_ns = 1000000000, burst_ns = 10 * second_ns;
+    int64_t cost_ns = (1 + (int64_t) (len / rates[what].bytes)) * second_ns / rates[what].a_second;
+    return g && ratelimit_try(&g->shares[what], cost_ns, burst_ns, clock_mono_ns());
 }
 
 bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,

@@ -5,7 +5,6 @@
 
 #include "proto/base/disk.h"
 #include "scheduler/core/sched.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "view_shared.h"
 
 struct session;
@@ -76,7 +75,7 @@ struct agent {
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_proxy proxy;
-    struct shares_requests shares[AGENTS_SHARE__COUNT];
+    struct ratelimit shares[AGENTS_SHARE__COUNT];
     struct map crowded; /* tenants reported at their connection limit since crowded_ms */
     int64_t crowded_ms;
     struct map images; /* tenant -> image usage in KiB, cast to a pointer */
@@ -96,9 +95,9 @@ struct agents {
     struct list sessions; /* least recently updated first */
     struct view_shared views;
     uint64_t counter;
-    uv_timer_t tick;
-    int64_t round_ms;  /* when waiting sessions are served; 0: none waits */
-    uv_timer_t rounds; /* runs while sessions wait for updates */
+    struct timer tick;
+    int64_t round_ms;    /* when waiting sessions are served; 0: none waits */
+    struct timer rounds; /* runs while sessions wait for updates */
     int64_t began_ms, tick_due_ms;
     int64_t held_ms; /* start of a mass timeout, or 0 */
     bool closing;

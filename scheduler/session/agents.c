@@ -139,20 +139,20 @@ static int64_t next_tick(struct agents *a, int64_t now) {
     return at;
 }
 
-static void on_tick(uv_timer_t *t);
+static void on_tick(void *ctx);
 
-static int arm_tick(struct agents *a) {
+static void arm_tick(struct agents *a) {
     int64_t now = clock_mono_ms();
     a->tick_due_ms = next_tick(a, now);
-    return uv_timer_start(&a->tick, on_tick, (uint64_t) (a->tick_due_ms - now), 0);
+    timer_start(&a->tick, a->sched->loop, a->tick_due_ms - now, on_tick, a);
 }
 
-static void on_tick(uv_timer_t *t) {
-    struct agents *a = t->data;
+static void on_tick(void *ctx) {
+    struct agents *a = ctx;
     int64_t now = clock_mono_ms();
     forgive_gap(a, now);
     if (a->sched->ready) look_at_leases(a, now);
-    ensure(arm_tick(a) == 0);
+    arm_tick(a);
 }
 
 /* --- what others call ------------------------------------------------------------------------ */
@@ -163,20 +163,17 @@ int agents_new(struct sched *sched, struct agents **ret) {
     a->sched = sched;
     list_init(&a->sessions);
     a->began_ms = clock_mono_ms();
-    a->tick.data = a->rounds.data = a;
-    int r = uv_timer_init(sched->loop, &a->tick);
-    if (!r) r = uv_timer_init(sched->loop, &a->rounds);
-    if (!r) r = arm_tick(a);
+    arm_tick(a);
     *ret = a;
-    return r;
+    return 0;
 }
 
 void agents_close(struct agents *a) {
     a->closing = true;
     list_each_safe (it, &a->sessions)
         session_fail(list_entry(it, struct session, link), -ESHUTDOWN, "scheduler shutdown");
-    uv_close((uv_handle_t *) &a->tick, NULL);
-    uv_close((uv_handle_t *) &a->rounds, NULL);
+    timer_stop(&a->tick);
+    timer_stop(&a->rounds);
 }
 
 void agents_free(struct agents *a) {
@@ -216,13 +213,13 @@ void agents_send_members(struct agents *a) {
 }
 
 /* By a turn: a set without content counts as applied, for which plans may wait. */
-static void on_rounds(uv_timer_t *t) {
-    sched__soon(((struct agents *) t->data)->sched);
+static void on_rounds(void *ctx) {
+    sched__soon(((struct agents *) ctx)->sched);
 }
 
 void agents_push(struct agents *a, bool plans) {
     if (push_serve(a, clock_mono_ms(), plans))
-        ensure(uv_timer_start(&a->rounds, on_rounds, PUSH_AGAIN_MS, 0) == 0);
+        timer_start(&a->rounds, a->sched->loop, PUSH_AGAIN_MS, on_rounds, a);
 }
 
 static uint64_t acked_of(const struct agents *a, const char *node) {

@@ -12,7 +12,7 @@
 #include "proto/model/zone.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/policy.h"
 #include "status.h"
 #include "up.h"
 #include "volumes.h"
@@ -85,7 +85,7 @@ static void note_images(const struct state *s, struct agent *g, const Orlop__Ima
     map_fini(&g->images);
     for (size_t i = 0; i < m->n_tenants; i++) {
         const Orlop__ImageUse__Of *of = m->tenants[i];
-        if (tenants_find(s, of->tenant))
+        if (state_tenant(s, of->tenant))
             (void) !map_set(&g->images, of->tenant, (void *) (uintptr_t) (of->bytes >> 10));
     }
 }
@@ -99,7 +99,7 @@ static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
         g->crowded_ms = g->heard_ms;
     }
     for (size_t i = 0; i < h->n_crowded && map_len(&g->crowded) < CROWDED_MAX; i++) {
-        const Orlop__Tenant *t = tenants_find(&sched->state, h->crowded[i]);
+        const Orlop__Tenant *t = state_tenant(&sched->state, h->crowded[i]);
         if (!t || map_get(&g->crowded, t->name) || map_set(&g->crowded, t->name, g) < 0) continue;
         snprintf(text, sizeof text, "connections: more than %u on node %s", tenants_connections(t),
                  s->agent->name);

@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 #include "proto/validate/check.h"
 #include "up.h"
 
@@ -65,13 +66,7 @@ static int batch_add(struct session_batch *b, const Orlop__TaskStatus *st) {
         b->list[place - 1] = copy; /* the stream is in order: the newest counts */
         return 0;
     }
-    if (b->n == b->cap) {
-        size_t cap = b->cap ? b->cap * 2 : 16;
-        Orlop__TaskStatus **v = mem_resize(b->list, cap, sizeof *v);
-        if (!v) return -ENOMEM;
-        b->list = v;
-        b->cap = cap;
-    }
+    if (array_grow(&b->list, &b->cap, b->n + 1) < 0) return -ENOMEM;
     if (map_set(&b->index, copy->task, (void *) (uintptr_t) (b->n + 1)) < 0) return -ENOMEM;
     b->list[b->n++] = copy;
     return 0;

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
@@ -233,7 +233,7 @@ static void add_network(struct build *b, const struct network *n) {
     out->internal = n->internal;
     if (n->tenant) out->tenant = n->tenant;
     out->of_tenant = *out->tenant != 0;
-    const Orlop__Tenant *tenant = tenants_find(b->r->s, n->tenant);
+    const Orlop__Tenant *tenant = state_tenant(b->r->s, n->tenant);
     if (tenant) {
         out->connections = tenants_connections(tenant);
         out->link_bytes = tenant->link_bytes;
@@ -329,7 +329,7 @@ static void add_ports(struct build *b, Orlop__ViewService *out, const struct ser
     const Orlop__Service *d = wanted->def;
     out->ports = d->ports;
     out->n_ports = d->n_ports;
-    if (!tenant_len(svc->app->name) || !rule_has_host_port(wanted)) return;
+    if (!svc->app->owner.set || !rule_has_host_port(wanted)) return;
     auto_free const Orlop__Service **holders = mem_array(b->r->node->n_tasks + 1, sizeof *holders);
     out->ports = arena_alloc(&b->arena, d->n_ports * sizeof *out->ports);
     out->n_ports = 0;
@@ -345,7 +345,7 @@ static void add_ports(struct build *b, Orlop__ViewService *out, const struct ser
 
 /* What only old containers keep in a network counts for no quota (state/quota_nodes.h). */
 static void shorten_left_over(Orlop__ViewService *out) {
-    if (tenant_len(out->app) && orlop__view_service__get_packed_size(out) > LEFT_OVER_BYTES)
+    if (tenant_of(out->app).set && orlop__view_service__get_packed_size(out) > LEFT_OVER_BYTES)
         out->n_links = out->n_aliases = 0;
 }
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "feature.h"
+/* The images feature: image and volume methods, image distribution and garbage collection. */
 
+#include "feature.h"
 #include "distribute.h"
 #include "image_access.h"
 #include "node_gc.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/cluster/cluster.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "state/images.h"
 
@@ -48,7 +50,7 @@ static int note_image(struct describe *d, const struct service *svc, Orlop__Serv
 
 static void view_task(const struct task *t, Orlop__TaskSpec *out) {
     const struct state *s = t->service->app->state;
-    out->image_bytes = images_share_bytes(s, tenants_find(s, t->spec->app->tenant), t->def->def);
+    out->image_bytes = images_share_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
 }
 
 static const struct method_binding methods[] = {

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The images feature: image and volume methods, image distribution and garbage collection. */
+/* API handlers of the images feature. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_FEATURE_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_FEATURE_H
 
-#include "scheduler/core/feature.h"
-
-extern const struct feature images_feature;
+#include "scheduler/core/method.h"
 
 method_handler api__task_usage;
 method_handler api__image_import;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "feature.h"
+/* The ingress feature: HTTP routes to services, and their certificates. */
 
 #include "certificates.h"
 #include "route_status.h"
 #include "scheduler/api/why.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/rules.h"
 #include "state/ingress_config.h"

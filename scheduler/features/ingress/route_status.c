@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "feature.h"
 #include "proto/base/clock.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
@@ -260,7 +259,7 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     describe_init(&l.d, s);
     l.m.routes = arena_alloc(&l.d.arena, ROUTES_MAX * sizeof *l.m.routes);
     if (l.m.routes && !routes_each(&s->state, list_route, &l) &&
-        (tenant_len(r->app) || list_proxies(&l.d, &l.m)))
+        (tenant_of(r->app).set || list_proxies(&l.d, &l.m)))
         bus_respond_pb(stream, &l.m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");

@@ -4,6 +4,7 @@
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
 
 #include "scheduler/api/describe.h"
+#include "scheduler/core/method.h"
 
 struct route_lines {
     char **v; /* in the arena */
@@ -19,5 +20,8 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
 /* Expiry as Unix time; 0 if the route has no certificate. */
 int64_t describe_certificate_end(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r);
+
+method_handler api__route_set;
+method_handler api__route_list;
 
 #endif

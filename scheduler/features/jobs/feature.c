@@ -1,44 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "feature.h"
-
-#include <stdlib.h>
+/* The jobs feature: services that run on a schedule. */
 
 #include "jobs.h"
 #include "proto/base/mem.h"
 #include "scheduler/api/why.h"
 #include "scheduler/core/cpu_budget.h"
-#include "scheduler/core/events.h"
-#include "scheduler/features/tenants/state/quota_bytes.h"
+#include "scheduler/core/tenant_limit.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
+#include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/rules.h"
 #include "state/cron.h"
 #include "state/jobs.h"
 
-enum { LIMIT_EVENT_INTERVAL_S = 60 };
-
 static void report_memory_limit(struct sched *s, const char *tenant) {
-    const struct change c = {
-        .kind = CHANGE_TENANT_LIMIT,
-        .time_ms = sched_now_ms(s),
-        .tenant = tenant,
-        .text = "scheduler memory: its jobs cannot run; lower `keep` to free some"};
-    events_note(s->events, &c);
+    struct ratelimit *events =
+        tenant_limit_row(s, feature_data(s, &jobs_feature), tenant, sizeof *events);
+    if (events)
+        tenant_limit_report(s, events, tenant,
+                            "scheduler memory: its jobs cannot run; lower `keep` to free some");
+}
+
+static void fini(struct sched *s) {
+    tenant_limit_fini(feature_data(s, &jobs_feature));
 }
 
 /* A run costs as much to apply as `orlop run`, so it waits for the tenant's request budget. */
-static size_t runs_allowed(struct sched *s, const struct app *a, int64_t wall_ms) {
+static size_t runs_allowed(struct sched *s, const struct app *a) {
     const char *tenant = a->spec->app->tenant;
     if (!*tenant || !a->spec->has_jobs) return SIZE_MAX;
     if (cpu_budget_wait_ms(s, a->name, CPU_BUDGET_REQUESTS)) return 0;
     size_t left = quota_bytes_runs_left(&s->state, tenant);
-    int64_t *reported_s = feature_data(s, &jobs_feature), now_s = wall_ms / 1000;
-    if (!left && llabs(now_s - *reported_s) >= LIMIT_EVENT_INTERVAL_S) *reported_s = now_s;
-    if (!left && *reported_s == now_s) report_memory_limit(s, tenant);
+    if (!left) report_memory_limit(s, tenant);
     return left < JOBS_TENANT_RUNS ? left : JOBS_TENANT_RUNS;
 }
 
 static int plan_runs(struct sched *s, struct plan *p, const struct app *a, int64_t wall_ms) {
-    return cron_plan_some(p, a, wall_ms, runs_allowed(s, a, wall_ms));
+    return cron_plan_some(p, a, wall_ms, runs_allowed(s, a));
 }
 
 /* M is of the run whose container is T (NULL: it has none yet). */
@@ -133,7 +131,8 @@ static const struct method_binding methods[] = {
 
 const struct feature jobs_feature = {
     .methods = methods,
-    .data_size = sizeof(int64_t) /* Unix time of the last limit events */,
+    .data_size = sizeof(struct map), /* tenant -> rate limit of its events */
+    .fini = fini,
     .plan_due = plan_runs,
     .service_status = describe_schedule,
     .app_problems = derive_problems,

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "feature.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/names.h"

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+/* The metrics feature: Prometheus metrics and usage history. */
 #include "feature.h"
+#include "scheduler/features/descriptors.h"
 
 static const struct method_binding methods[] = {
     {ORLOP__METHOD__USAGE_HISTORY, .handler = api__usage_history},

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The metrics feature: Prometheus metrics and usage history. */
+/* API handlers of the metrics feature. */
 #ifndef ORLOP_SCHEDULER_FEATURES_METRICS_FEATURE_H
 #define ORLOP_SCHEDULER_FEATURES_METRICS_FEATURE_H
 
-#include "scheduler/core/feature.h"
-
-extern const struct feature metrics_feature;
+#include "scheduler/core/method.h"
 
 method_handler api__usage_history;
 method_handler api__metrics;

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "feature.h"
+/* The snapshots feature: app snapshots, rollbacks, clones and moves. */
 
+#include "feature.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
+#include "scheduler/features/descriptors.h"
 #include "snapshots.h"
 #include "state/move.h"
 #include "state/snaps.h"

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The snapshots feature: app snapshots, rollbacks, clones and moves. */
+/* API handlers of the snapshots feature. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_FEATURE_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_FEATURE_H
 
-#include "scheduler/core/feature.h"
-
-extern const struct feature snapshots_feature;
+#include "scheduler/core/method.h"
 
 method_handler api__snapshot_create;
 method_handler api__snapshot_list;

@@ -1,8 +1,119 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "feature.h"
+/* The tenants feature: tenant methods, request limits and admission of apps. */
 
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/defaults.h"
+#include "proto/model/microvm.h"
 #include "request_limit.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/write.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/identities.h"
+#include "scheduler/state/rules.h"
 #include "state/tenants.h"
+
+static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant) {
+    struct quota_use u;
+    Orlop__Tenant *m = arena_alloc(a, sizeof *m);
+    if (!m) return NULL;
+    orlop__tenant__init(m);
+    if (quota_all(&s->state, tenant, &u) < 0) return NULL;
+    m->cpu_millis = u.cpu_millis;
+    m->memory_bytes = u.memory_bytes;
+    m->disk_bytes = u.disk_bytes;
+    m->tasks = (uint32_t) u.tasks;
+    m->volumes = (uint32_t) u.volumes;
+    m->ports = (uint32_t) u.ports;
+    m->requests = request_limit_used(s, tenant);
+    return m;
+}
+
+/* With what applies where nobody has said anything. */
+static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
+    Orlop__Tenant *m = arena_alloc(a, sizeof *m);
+    if (!m) return NULL;
+    *m = *t;
+    m->requests = request_limit_of(t);
+    if (!m->connections) m->connections = DEFAULT_TENANT_CONNECTIONS;
+    return m;
+}
+
+/* It has such containers, or would get them at a restart. */
+static bool shares_a_kernel(const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const struct spec_service *wanted = rule_wanted(svc);
+        const struct spec_service *newest = wanted ? spec_find(a->spec, svc->name) : NULL;
+        if (wanted && !microvm_wanted(wanted->def)) return true;
+        if (newest && !microvm_wanted(newest->def)) return true; /* its update may be tried again */
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (t->holds && !microvm_wanted(t->def->def)) return true;
+        }
+    }
+    return false;
+}
+
+static int add_names(const struct state *s, struct arena *a, Orlop__TenantInfo *m) {
+    const Orlop__StoredPrincipal *p;
+    void *value;
+    m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
+    m->people = arena_alloc(a, (map_len(&s->identities.principals) + 1) * sizeof *m->people);
+    m->apps_on_shared_kernel = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
+    if (!m->apps || !m->people || !m->apps_on_shared_kernel) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const Orlop__App *app = ((const struct app *) value)->spec->app;
+        if (!str_eq(app->tenant, m->wanted->name)) continue;
+        m->apps[m->n_apps++] = app->name;
+        if (str_eq(m->wanted->isolation, "microvm") && shares_a_kernel(value))
+            m->apps_on_shared_kernel[m->n_apps_on_shared_kernel++] = app->name;
+    }
+    for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
+        if (!p->removed_unix_ms && str_eq(p->tenant, m->wanted->name))
+            m->people[m->n_people++] = p->name;
+    return 0;
+}
+
+static Orlop__TenantInfo *describe(struct sched *s, struct arena *a, const Orlop__Tenant *t) {
+    Orlop__TenantInfo *m = arena_alloc(a, sizeof *m);
+    if (!m) return NULL;
+    orlop__tenant_info__init(m);
+    m->wanted = wanted(a, t);
+    m->used = used(s, a, t->name);
+    m->image_bytes = agents_image_bytes(s->agents, t->name);
+    return m->wanted && m->used && add_names(&s->state, a, m) == 0 ? m : NULL;
+}
+
+static void list_tenants(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__TenantListRequest *r = (const void *) req;
+    Orlop__TenantListAnswer m = ORLOP__TENANT_LIST_ANSWER__INIT;
+    Orlop__Snapshot all = ORLOP__SNAPSHOT__INIT;
+    struct arena a;
+    const char *only = *r->name ? r->name : r->tenant;
+    bool others = *r->tenant && !str_eq(only, r->tenant);
+    if (*only && (others || !state_tenant(&s->state, only))) {
+        bus_fail(stream, -ENOENT, "no such tenant: %.64s", only);
+        return;
+    }
+    arena_init(&a, API_BUDGET_BYTES);
+    m.tenants = arena_alloc(&a, (map_len(&s->state.tenants) + 1) * sizeof *m.tenants);
+    bool ok = m.tenants && tenants_put(&a, &s->state, &all) == 0;
+    for (size_t i = 0; ok && i < all.n_tenants; i++) {
+        if (*only && !str_eq(only, all.tenants[i]->name)) continue;
+        m.tenants[m.n_tenants] = describe(s, &a, all.tenants[i]);
+        ok = m.tenants[m.n_tenants++] != NULL;
+    }
+    if (ok)
+        bus_respond_pb(stream, &m.base);
+    else
+        bus_fail(stream, -ENOMEM, "out of memory");
+    arena_fini(&a);
+}
 
 static int admit_images(const struct sched *s, const Orlop__App *app, char *const *only,
                         size_t n_only, struct err *why) {
@@ -11,7 +122,7 @@ static int admit_images(const struct sched *s, const Orlop__App *app, char *cons
 }
 
 static void view_task(const struct task *t, Orlop__TaskSpec *out) {
-    const Orlop__Tenant *tenant = tenants_find(t->service->app->state, t->spec->app->tenant);
+    const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
     if (!tenant) return;
     out->device_bytes = tenant->device_bytes;
     out->disk_bytes = tenant->disk_bytes;
@@ -21,12 +132,13 @@ static void view_task(const struct task *t, Orlop__TaskSpec *out) {
 static const struct method_binding methods[] = {
     {ORLOP__METHOD__TENANT_SET, .entry = ORLOP__ENTRY__WHAT_TENANT_SET},
     {ORLOP__METHOD__TENANT_REMOVE, .entry = ORLOP__ENTRY__WHAT_TENANT_REMOVE},
-    {ORLOP__METHOD__TENANT_LIST, .handler = api__tenant_list},
+    {ORLOP__METHOD__TENANT_LIST, .handler = list_tenants},
     {0},
 };
 
 const struct feature tenants_feature = {
     .methods = methods,
+    .data_size = sizeof(struct map), /* request_limit.c */
     .fini = request_limit_fini,
     .admit_request = request_limit_admit,
     .admit_images = admit_images,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Per-tenant request rate limit (the algorithm is in shares.h). Writes and large requests count as several. Measured
+/* Per-tenant request rate limit. Writes and large requests count as several. Measured
  * CPU time is also limited (core/cpu_budget.h). Administrators acting for a tenant are exempt. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_TENANTS_REQUEST_LIMIT_H
 #define ORLOP_SCHEDULER_FEATURES_TENANTS_REQUEST_LIMIT_H
@@ -10,7 +10,7 @@
 enum {
     REQUEST_LIMIT_WRITE_COST = 10,
     REQUEST_LIMIT_BYTES = 64 << 10 /* count for one more */,
-    REQUEST_LIMIT_EVENT_MS = 60000
+    REQUEST_LIMIT_BURST_S = 10
 };
 
 /* -EAGAIN: the rate limit is exceeded. Also emits an event, at most once a minute. */

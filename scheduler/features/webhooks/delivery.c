@@ -6,11 +6,13 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "sender.h"
 
 enum { COURIER_BUDGET = 1 << 20, COURIER_SILENT_MS = 2 * WEBHOOK_ANSWER_MS };
 
 struct delivery_queue {
+    uv_loop_t *loop;
     struct arena arena;
     Orlop__StoredWebhook *to;
     struct list queue; /* struct webhook_payload; the first is being tried */
@@ -19,7 +21,7 @@ struct delivery_queue {
     bool posted;    /* its result is awaited */
     struct sender *sender;
     int64_t sender_since_ms;
-    uv_timer_t timer; /* the next attempt, a sender that is silent, or one that is idle */
+    struct timer timer; /* the next attempt, a sender that is silent, or one that is idle */
 
     uint64_t delivered, dropped;
     int64_t last_ms;
@@ -27,10 +29,10 @@ struct delivery_queue {
     char last[ERR_TEXT_MAX + 32];
 };
 
-static void on_due(uv_timer_t *t);
+static void on_due(void *ctx);
 
 static void wake_in(struct delivery_queue *c, int64_t ms) {
-    ensure(uv_timer_start(&c->timer, on_due, (uint64_t) ms, 0) == 0);
+    timer_start(&c->timer, c->loop, ms, on_due, c);
 }
 
 static void forget_letter(struct delivery_queue *c, struct list *link) {
@@ -86,12 +88,12 @@ static int post_first(struct delivery_queue *c, struct err *err) {
                       clock_unix_ms() / 1000, &post))
         return err_set(err, -ENOMEM, "sign");
     if (!c->sender) c->sender_since_ms = clock_mono_ms();
-    int r = c->sender ? 0 : sender_start(c->timer.loop, on_heard, c, &c->sender, err);
+    int r = c->sender ? 0 : sender_start(c->loop, on_heard, c, &c->sender, err);
     return r < 0 ? r : sender_post(c->sender, &post, err);
 }
 
-static void on_due(uv_timer_t *t) {
-    struct delivery_queue *c = t->data;
+static void on_due(void *ctx) {
+    struct delivery_queue *c = ctx;
     struct webhook_result failed = {.err.text = "orlop-fetch timed out"};
     if (!c->waiting) {
         sender_end(steal_ptr(&c->sender));
@@ -133,7 +135,7 @@ const Orlop__StoredWebhook *delivery_webhook(const struct delivery_queue *c) {
     return c->to;
 }
 
-static void free_courier(struct delivery_queue *c) {
+static void free_queue(struct delivery_queue *c) {
     if (c->to && c->to->secret.len) explicit_bzero(c->to->secret.data, c->to->secret.len);
     arena_fini(&c->arena);
     mem_free(c);
@@ -144,22 +146,18 @@ struct delivery_queue *delivery_new(uv_loop_t *loop, const Orlop__StoredWebhook 
     if (!c) return NULL;
     arena_init(&c->arena, COURIER_BUDGET);
     if (!(c->to = arena_copy(&c->arena, &to->base))) {
-        free_courier(c);
+        free_queue(c);
         return NULL;
     }
+    c->loop = loop;
     list_init(&c->queue);
-    ensure(uv_timer_init(loop, &c->timer) == 0);
-    c->timer.data = c;
     return c;
-}
-
-static void on_courier_closed(uv_handle_t *h) {
-    free_courier(h->data);
 }
 
 void delivery_close(struct delivery_queue *c) {
     if (c->waiting) log_warn("webhook.lost", "name=%s events=%u", c->to->name, c->waiting);
     list_each_safe (it, &c->queue) forget_letter(c, it);
     sender_end(c->sender);
-    uv_close((uv_handle_t *) &c->timer, on_courier_closed);
+    timer_stop(&c->timer);
+    free_queue(c);
 }

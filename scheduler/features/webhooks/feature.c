@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop webhook`. Responses never contain the secret or the full URL. */
+/* The webhooks feature: delivers events to HTTP endpoints. Responses never contain a webhook's
+ * secret or full URL. */
 #include "scheduler/features/webhooks/state/webhooks.h"
 
 #include <errno.h>
 
-#include "feature.h"
 #include "proto/base/mem.h"
 #include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/features/webhooks/notifier.h"
 
 static bool means_a_kind(const char *pattern) {

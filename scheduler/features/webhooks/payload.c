@@ -42,7 +42,8 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
     (void) strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%S", &tm);
     buf_printf(b, "{\"type\":\"%s\",\"timestamp\":\"%s.%03dZ\",\"data\":{\"tenant\":", e->kind,
                when, (int) (e->time_unix_ms % 1000));
-    put_string(b, e->app, tenant_len(e->app) ? tenant_len(e->app) - 1 : 0);
+    const struct tenant_id tenant = tenant_of(e->app);
+    put_string(b, tenant.name, strlen(tenant.name));
     for (size_t i = 0; i < array_len(fields); i++) put_field(b, fields[i][0], fields[i][1]);
     if (e->exited) buf_printf(b, ",\"exit_code\":%d", e->exit_code);
     const char *const problem[][2] = {
@@ -58,7 +59,7 @@ struct webhook_payload *payload_new(const Orlop__Event *e, const char *id) {
     put_body(&b, e);
     struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
-    if (l) l->of_tenant = tenant_len(e->app) > 0;
+    if (l) l->of_tenant = tenant_of(e->app).set;
     if (l) memcpy(l->body, b.data, b.len);
     buf_fini(&b);
     return l;

@@ -9,6 +9,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/platform/program.h"
 
 enum { SENDER_REAP_MS = 20 };
@@ -17,24 +18,22 @@ struct sender {
     pid_t pid;
     int control;
     uv_poll_t poll;
-    uv_timer_t reap;
+    struct timer reap;
     sender_result_cb heard;
     void *ctx;
 };
 
-static void on_sender_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
-
-static void on_reap(uv_timer_t *t) {
-    const struct sender *s = t->data;
-    if (waitpid(s->pid, NULL, WNOHANG) != 0) uv_close((uv_handle_t *) t, on_sender_closed);
+static void on_reap(void *ctx) {
+    struct sender *s = ctx;
+    if (waitpid(s->pid, NULL, WNOHANG) == 0) return;
+    timer_stop(&s->reap);
+    mem_free(s);
 }
 
 static void on_control_closed(uv_handle_t *h) {
     struct sender *s = h->data;
     fd_close(&s->control);
-    ensure(uv_timer_start(&s->reap, on_reap, SENDER_REAP_MS, SENDER_REAP_MS) == 0);
+    timer_repeat(&s->reap, h->loop, SENDER_REAP_MS, SENDER_REAP_MS, on_reap, s);
 }
 
 void sender_end(struct sender *s) {
@@ -77,8 +76,8 @@ int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct send
     s->control = pair[0];
     s->heard = heard;
     s->ctx = ctx;
-    ensure(uv_poll_init(loop, &s->poll, s->control) == 0 && uv_timer_init(loop, &s->reap) == 0);
-    s->poll.data = s->reap.data = s;
+    ensure(uv_poll_init(loop, &s->poll, s->control) == 0);
+    s->poll.data = s;
     ensure(uv_poll_start(&s->poll, UV_READABLE, on_control) == 0);
     *ret = steal_ptr(&s);
     return 0;

@@ -29,11 +29,11 @@ static int ask(struct cert_limit *p, const char *who, int times, int64_t now) {
 static void test_one_member_leaves_room_to_the_others(void **state) {
     struct cert_limit p = {0};
     (void) state;
-    assert_int_equal(ask(&p, "mallory", 1000, begin), CERT_LIMIT_ONE * SHARES_SAVED_S);
+    assert_int_equal(ask(&p, "mallory", 1000, begin), CERT_LIMIT_ONE * CERT_LIMIT_BURST_S);
     assert_int_equal(ask(&p, "ann", 1, begin), 1);
     assert_int_equal(ask(&p, "mallory", 1000, begin + second), CERT_LIMIT_ONE);
     assert_int_equal(ask(&p, "mallory", 1000, begin + 100 * second),
-                     CERT_LIMIT_ONE * SHARES_SAVED_S);
+                     CERT_LIMIT_ONE * CERT_LIMIT_BURST_S);
     cert_limit_fini(&p);
 }
 
@@ -53,7 +53,7 @@ static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) 
             done[i] = true;
             got++;
         }
-        assert_true(got <= (rounds ? CERT_LIMIT_ALL : CERT_LIMIT_ALL * SHARES_SAVED_S));
+        assert_true(got <= (rounds ? CERT_LIMIT_ALL : CERT_LIMIT_ALL * CERT_LIMIT_BURST_S));
         assert_true(map_len(&p.rows) <= CERT_LIMIT_ROWS_MAX);
         left -= got;
         assert_true(rounds < 2 * NODES / CERT_LIMIT_ALL);

@@ -102,7 +102,7 @@ static void test_nodes_take_turns_and_own_news_is_first(void **state) {
     pass_entries(1);
     assert_int_equal(count_sets(), PUSH_SETS);
     assert_int_equal(many[MANY - 1].sets, 1);
-    assert_true(uv_is_active((uv_handle_t *) &f.agents->rounds));
+    assert_true(timer_active(&f.agents->rounds));
     f.own = NULL;
     for (size_t i = 0; i < MANY; i++) session_send_applied(&many[i]);
     pass_entries(1);

@@ -228,7 +228,7 @@ static void tick(void) {
     struct agent *g = agents__agent(f.agents, "n1");
     g->heard_ms = f.agents->tick_due_ms = clock_mono_ms() + AGENTS_VIEW_LAG_MS;
     if (g->lag.since_ms) g->lag.since_ms -= AGENTS_VIEW_LAG_MS + 1;
-    f.agents->tick.timer_cb(&f.agents->tick);
+    f.agents->tick.fn(f.agents);
 }
 
 /* Addresses, drains and `down` wait for all nodes. */

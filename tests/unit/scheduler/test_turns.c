@@ -12,7 +12,7 @@
 #include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/fairness.h"
-#include "scheduler/features/jobs/feature.h"
+#include "scheduler/features/jobs/jobs.h"
 #include "scheduler/features/tenants/request_limit.h"
 #include "scheduler/features/tenants/state/quota_bytes.h"
 #include "scheduler/features/tenants/state/quota_counts.h"
@@ -22,18 +22,6 @@
 #include "turns_rig.h"
 
 static const int64_t HOUR_NS = INT64_C(3600) * 1000000000, HOUR_MS = 3600000;
-
-static void test_time_is_paid_afterwards(void **state) {
-    const int64_t ms = 1000000, now = 100000 * ms;
-    struct shares_time t = {0};
-    (void) state;
-    shares_time_take(&t, SHARES_TIME_SAVED_MS * ms, now);
-    assert_int_equal(shares_time_wait_ms(&t, now), 0);
-    shares_time_take(&t, 80 * ms, now);
-    assert_int_equal(shares_time_wait_ms(&t, now), 80);
-    assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms - 1), 1);
-    assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms), 0);
-}
 
 static void test_a_viewer_asks_at_no_tenants_cost(void **state) {
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
@@ -176,6 +164,7 @@ static void test_the_loop_polls_between_two_turns(void **state) {
         assert_int_equal(w.turns, polls);
     }
     list_del(&w.waiter.link);
+    sched_drop_waiter(&w.waiter);
 }
 
 /* How many tasks of APP the next plan makes. */
@@ -285,8 +274,8 @@ static int dry_down(char *app) {
 static void test_no_tenant_has_each_turn_of_dry_runs(void **state) {
     start(*state, 2);
     assert_int_equal(dry_down("acme@shop"), 0);
-    assert_true(sched.dry_runs.again_ns > sched.dry_runs.turns.free_ns);
-    sched.dry_runs.turns.free_ns = 0; /* now is between the two */
+    assert_true(sched.dry_runs.again_ns > sched.dry_runs.all.full_at);
+    sched.dry_runs.all.full_at = 0; /* now is between the two */
     sched.dry_runs.again_ns = INT64_MAX;
     assert_int_equal(dry_down("acme@shop"), -EAGAIN);
     assert_int_equal(dry_down("globex@shop"), 0);
@@ -315,7 +304,6 @@ static void test_warnings_count_for_who_has_asked(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_time_is_paid_afterwards),
         T(test_a_viewer_asks_at_no_tenants_cost),
         T(test_no_tenant_has_each_turn_of_dry_runs),
         T(test_requests_wait_when_their_time_is_used),

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The descriptor of each feature, defined in its feature.c. The feature's other files use its
+ * address as the key for feature_data. */
+#ifndef ORLOP_SCHEDULER_FEATURES_DESCRIPTORS_H
+#define ORLOP_SCHEDULER_FEATURES_DESCRIPTORS_H
+
+#include "scheduler/core/feature.h"
+
+extern const struct feature images_feature;
+extern const struct feature ingress_feature;
+extern const struct feature jobs_feature;
+extern const struct feature metrics_feature;
+extern const struct feature snapshots_feature;
+extern const struct feature tenants_feature;
+extern const struct feature webhooks_feature;
+
+#endif
