@@ -2,45 +2,12 @@
 #include "mount_source.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-
-/* ---- the table ---- */
-
-struct mounted {
-    uint64_t id;
-    const char *device, *root, *point; /* ROOT: the folder of its file system that it shows */
-    bool overlay;
-};
-
-/* In place: "\040" is a blank. */
-static const char *unescaped(char *s) {
-    char *to = s;
-    for (const char *at = s; *at; to++) {
-        bool octal = *at == '\\' && strspn(at + 1, "01234567") >= 3;
-        *to = octal ? (char) ((at[1] - '0') << 6 | (at[2] - '0') << 3 | (at[3] - '0')) : *at;
-        at += octal ? 4 : 1;
-    }
-    *to = 0;
-    return s;
-}
-
-/* "36 35 98:0 /root /point rw - ext4 ...", which is cut into RET's texts. */
-static bool read_mounted(char *line, struct mounted *ret) {
-    char *words[5];
-    for (size_t i = 0; i < array_len(words); i++) words[i] = strsep(&line, " ");
-    if (!line) return false;
-    *ret = (struct mounted){.id = strtoull(words[0], NULL, 10),
-                            .device = words[2],
-                            .root = unescaped(words[3]),
-                            .point = unescaped(words[4]),
-                            .overlay = strstr(line, " - overlay ") != NULL};
-    return true;
-}
+#include "proto/platform/mountinfo.h"
 
 /* What PATH has behind FOLDER: "", or "/more". NULL: it is elsewhere. */
 static const char *behind(const char *folder, const char *path) {
@@ -56,12 +23,13 @@ static char *joined(const char *folder, const char *rest) {
 /* ---- what a step may have ---- */
 
 /* An image or a stage, or a view of the context (view.h). */
-static bool is_mounted_for_it(const char *store, const struct mounted *m) {
+static bool is_mounted_for_it(const char *store, const struct mountinfo *m) {
     const char *at = behind(store, m->point);
     int view = 0;
     if (!at) return false;
     (void) sscanf(at, "/%*[0-9]/views/%*[0-9]/seen%n", &view);
-    return view || (m->overlay && (str_starts(at, "/cache/") || str_starts(at, "/tmp/")));
+    return view ||
+           (str_eq(m->type, "overlay") && (str_starts(at, "/cache/") || str_starts(at, "/tmp/")));
 }
 
 /* A cache mount. Or a context that was fetched, a secret, a socket or a file of /etc, whose paths nobody can guess. */
@@ -74,11 +42,11 @@ static bool is_made_for_it(const char *store, const char *path, const struct mou
 }
 
 /* FILE: its path in the file system of IN. Each mount of that may show it, and so give it a name. */
-static bool has_own_name(const struct mounted *all, size_t n, const struct mounted *in,
+static bool has_own_name(const struct mountinfo *all, size_t n, const struct mountinfo *in,
                          const char *file, const struct mount_source *o, const char *bundle) {
     auto_free char *bound = joined(bundle, "/mnt"), *store = need(mem_strdup(bundle));
     for (int i = 0; i < 2 && strchr(store, '/'); i++) *strrchr(store, '/') = 0;
-    for (const struct mounted *m = all; m < all + n; m++) {
+    for (const struct mountinfo *m = all; m < all + n; m++) {
         const char *rest = str_eq(m->device, in->device) ? behind(m->root, file) : NULL;
         if (!rest || behind(bound, m->point)) continue;
         auto_free char *path = joined(m->point, rest);
@@ -91,13 +59,10 @@ bool mount_source_allowed(const char *mountinfo, const char *bundle, const struc
     size_t n = 0, lines = 1;
     for (const char *at = mountinfo; *at; at++) lines += *at == '\n';
     auto_free char *text = need(mem_strdup(mountinfo));
-    auto_free struct mounted *all = need(mem_array(lines, sizeof *all));
-    const struct mounted *in = NULL;
-    for (char *next = text; next;) {
-        if (!read_mounted(strsep(&next, "\n"), &all[n])) continue;
+    auto_free struct mountinfo *all = need(mem_array(lines, sizeof *all));
+    const struct mountinfo *in = NULL;
+    for (char *next = text; mountinfo_next(&next, &all[n]); n++)
         if (all[n].id == o->mount) in = &all[n];
-        n++;
-    }
     const char *rest = in ? behind(in->point, o->path) : NULL;
     if (!rest) return false;
     auto_free char *file = joined(in->root, rest);

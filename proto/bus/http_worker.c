@@ -19,21 +19,12 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/platform/helper.h"
 #include "proto/platform/os.h"
-#include "proto/platform/program.h"
-#include "proto/platform/sys.h"
 
 #define WORKERS_SOCKET "worker.sock"
 
 enum { BACKLOG = 1024, REST_MS = 1000, WORKERS_LISTENER = 3 };
-
-struct worker {
-    struct http_worker *of; /* NULL: it is closed */
-    uv_poll_t ended;
-    pid_t pid;
-    int pidfd;
-    int64_t began_ms;
-};
 
 struct http_worker {
     uv_loop_t *loop;
@@ -44,9 +35,11 @@ struct http_worker {
     char *path, *cgroup_parent, *cgroup;
     bool yields, own_api, vouches;
     int dir, listener;
-    struct sockaddr_un address; /* of that */
-    struct bus_listener *asks;  /* NULL: there was no worker yet */
-    struct worker *worker;      /* NULL: none */
+    struct sockaddr_un address;  /* of that */
+    struct bus_listener *asks;   /* NULL: there was no worker yet */
+    struct helper_watch *worker; /* NULL: none */
+    pid_t pid;
+    int64_t started_ms;
     uv_poll_t clients;
     struct timer rest;
 };
@@ -91,46 +84,27 @@ static void rest(struct http_worker *d) {
     timer_start(&d->rest, d->loop, REST_MS, on_rested, d);
 }
 
-static void on_worker_closed(uv_handle_t *h) {
-    struct worker *w = h->data;
-    fd_close(&w->pidfd);
-    mem_free(w);
-}
-
-static void on_worker_ended(uv_poll_t *h, int status, int events) {
-    struct worker *w = h->data;
-    struct http_worker *d = w->of;
-    (void) events;
-    status = program_wait(w->pid);
-    uv_close((uv_handle_t *) h, on_worker_closed);
-    if (!d) return;
+static void on_worker_ended(void *ctx, int status) {
+    struct http_worker *d = ctx;
     d->worker = NULL;
     if (status != 0)
         log_warn("docker.worker", "of=%s status=0x%x next=\"another worker for the next client\"",
                  d->path, (unsigned) status);
-    if (clock_mono_ms() - w->began_ms < REST_MS)
+    if (clock_mono_ms() - d->started_ms < REST_MS)
         rest(d);
     else
         listen_again(d);
 }
 
 static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
-    char path[PROGRAM_PATH_MAX];
     auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
-    char *const argv[] = {(char[]){"orlop-http"},
-                          d->own_api  ? (char[]){"--api"}
-                          : d->yields ? (char[]){"--for-tenant"}
-                                      : (char[]){"--for"},
-                          asks,
-                          d->cgroup_parent,
-                          d->cgroup,
-                          NULL};
+    const char *const argv[] = {
+        "orlop-http", d->own_api ? "--api" : d->yields ? "--for-tenant" : "--for",
+        asks,         d->cgroup_parent,
+        d->cgroup,    NULL};
     const struct program_fd fds[] = {{d->listener, WORKERS_LISTENER}};
     if (!asks) return err_set(err, -ENOMEM, "start %s", argv[0]);
-    int r = program_find(argv[0], "../cli/gateway", path, err);
-    if (r < 0) return r;
-    r = program_spawn(path, argv, fds, array_len(fds), false, ret);
-    return r < 0 ? err_set(err, r, "start %s", path) : 0;
+    return helper_spawn(argv, fds, array_len(fds), ret, err);
 }
 
 static int listen_to_workers(struct http_worker *d, struct err *err) {
@@ -142,29 +116,13 @@ static int listen_to_workers(struct http_worker *d, struct err *err) {
     return r;
 }
 
-static int watch_worker(struct http_worker *d, pid_t pid) {
-    auto_free struct worker *w = mem_zalloc(sizeof *w);
-    auto_fd int pidfd = sys_pidfd_open(pid, 0);
-    int r = !w ? -ENOMEM : pidfd < 0 ? pidfd : uv_poll_init(d->loop, &w->ended, pidfd);
-    if (r < 0) return r;
-    w->of = d;
-    w->pid = pid;
-    w->pidfd = steal_fd(&pidfd);
-    w->began_ms = clock_mono_ms();
-    w->ended.data = w;
-    (void) uv_poll_start(&w->ended, UV_READABLE, on_worker_ended); /* it is new */
-    d->worker = steal_ptr(&w);
-    return 0;
-}
-
 static int start_worker(struct http_worker *d, struct err *err) {
-    pid_t pid = -1;
     int r = listen_to_workers(d, err);
-    if (r == 0) r = spawn(d, &pid, err);
-    if (r < 0 || (r = watch_worker(d, pid)) == 0) return r;
-    (void) kill(pid, SIGKILL);
-    (void) program_wait(pid);
-    return err_set(err, r, "watch orlop-http");
+    if (r == 0) r = spawn(d, &d->pid, err);
+    if (r < 0) return r;
+    d->started_ms = clock_mono_ms();
+    r = helper_watch(d->loop, d->pid, on_worker_ended, d, &d->worker);
+    return r < 0 ? err_set(err, r, "watch orlop-http") : 0;
 }
 
 static void on_client(uv_poll_t *h, int status, int events) {
@@ -252,9 +210,9 @@ static void on_handle_closed(uv_handle_t *h) {
 
 void http_worker_close(struct http_worker *d, bool leaving) {
     if (d->worker) {
-        (void) kill(d->worker->pid, SIGKILL);
-        d->worker->of = NULL;
-        if (leaving) uv_close((uv_handle_t *) &d->worker->ended, on_worker_closed);
+        (void) kill(d->pid, SIGKILL);
+        helper_unwatch(steal_ptr(&d->worker));
+        if (!leaving) (void) helper_watch(d->loop, d->pid, NULL, NULL, NULL); /* reaps it */
     }
     if (d->asks) bus_listener_close(d->asks);
     uv_close((uv_handle_t *) &d->clients, on_handle_closed);
