@@ -39,7 +39,6 @@ int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r
 int apply__run_remove(struct state *s, const Orlop__EntryRunRemove *e, struct err *why);
 /* Stops and deletes the one-off SVC; immediately if it has no tasks left. */
 int apply__drop_oneoff(struct state *s, struct service *svc);
-must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
 /* apply__app_apply() and apply__app_remove() for use by a swap, which would otherwise block them. */
 int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                     struct err *why);
