@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules_place.h"
 
@@ -29,13 +30,7 @@ uint32_t loads_last(const struct loads *l, const struct service *svc) {
 
 static int step(struct loads *l, const struct node *n, const struct service *svc,
                 const struct spec_service *def, int32_t by) {
-    if (l->n == l->cap) {
-        uint32_t cap = l->cap ? 2 * l->cap : 8;
-        struct load_step *more = cap > l->cap ? mem_resize(l->steps, cap, sizeof *more) : NULL;
-        if (!more) return -ENOMEM;
-        l->steps = more;
-        l->cap = cap;
-    }
+    if (l->n == l->cap && array_grow(&l->steps, &l->cap, l->cap + 1) < 0) return -ENOMEM;
     const struct service *other = l->n ? l->steps[l->n - 1].svc : svc;
     if (other != svc && index_set(&l->last, (uintptr_t) other, (void *) (uintptr_t) l->n) < 0)
         return -ENOMEM;

@@ -18,7 +18,8 @@ struct load_step {
 /* A zeroed struct is empty. */
 struct loads {
     struct load_step *steps;
-    uint32_t n, cap;
+    size_t cap;
+    uint32_t n;
     struct index last;   /* service -> 1 + its last step, once another service follows */
     uint64_t plan;       /* its number for the index; 0: none yet */
     uint32_t summed;     /* steps included in `nodes` and `mates` */
