@@ -61,6 +61,8 @@ struct state_feature {
     bool (*oneoff_waits)(const struct service *svc, struct err *why);
     /* Whether tenants must not publish PORT. */
     bool (*reserves_port)(const struct state *s, const Orlop__Port *port);
+    /* Iterates, like map_next(), over app definitions that the feature keeps for later use. */
+    const Orlop__App *(*next_saved_app)(const struct state *s, size_t *pos);
 
     /* --- data on nodes --- */
 

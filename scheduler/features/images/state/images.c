@@ -7,8 +7,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/rows.h"
+#include "scheduler/state/state_feature.h"
 
 enum { ROW_BYTES = 4096, NAME_BYTES_MAX = 1024 };
 
@@ -131,6 +131,8 @@ int images_of_app(const struct app *a, struct map *ret) {
 int images_of_snapshots(const struct state *s, struct map *ret) {
     const Orlop__App *app;
     int r = 0;
-    for (size_t i = 0; !r && (app = snaps_next_manifest(s, &i));) r = add_digests(app, ret);
+    for (const struct state_feature *const *f = state_features; *f; f++)
+        for (size_t i = 0; !r && (*f)->next_saved_app && (app = (*f)->next_saved_app(s, &i));)
+            r = add_digests(app, ret);
     return r;
 }

@@ -138,6 +138,7 @@ const struct state_feature snapshots_state = {
     .clamp_times = clamp_swaps,
     .backup_restored = delete_restored_swaps,
     .app_removing = apply__swap_without_app,
+    .next_saved_app = snaps_next_manifest,
     .disk_lost = apply__snaps_lose_disk,
     .disk_found = apply__snaps_find_disk,
     .list_only_on = list_snapshots_only_on,
