@@ -14,6 +14,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/rules.h"
 
 struct asker {
     bool without_values, last_good;
@@ -61,11 +62,26 @@ static void add_blockers(struct look *l, const struct service *svc, Orlop__Servi
             blocker_of_node(&l->blockers, list_entry(it, struct task, service_link));
 }
 
+/* A node closes connections to a published port until it has applied the service's endpoints. Only the nodes that run
+ * SVC count, so that one slow node does not delay every deployment. */
+static bool endpoints_pending(const struct describe *d, const struct service *svc) {
+    const struct spec_service *wanted = rule_wanted(svc);
+    if (!wanted || !wanted->def->n_ports || d->acked_idx >= svc->ver) return false;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!t->node || !t->node->up) continue;
+        const struct agents_info info = agents_info_of(d->agents, t->node->name);
+        if (info.connected && info.acked_idx < svc->ver) return true;
+    }
+    return false;
+}
+
 static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
     feature_each (f, service_progress) {
         if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
     }
+    if (s && s->settled && endpoints_pending(&l->d, svc)) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;

@@ -25,6 +25,7 @@ struct bus_stream {
     int failed;
     unsigned answers;
     uint64_t mark; /* of the last answer */
+    bool settled;
 };
 
 static struct {
@@ -32,6 +33,7 @@ static struct {
     struct sched sched;
     unsigned looks;
     bool settled;
+    struct agents_info node;
 } f;
 
 void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
@@ -39,8 +41,10 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ctx = ctx;
 }
 void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    s->mark = ((const Orlop__AppStatusAnswer *) m)->mark;
+    const Orlop__AppStatusAnswer *a = (const void *) m;
+    s->mark = a->mark;
     s->answers++;
+    s->settled = a->n_services && a->services[0]->settled;
 }
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     (void) fmt;
@@ -68,6 +72,10 @@ uint64_t agents_acked_idx(const struct agents *a) {
     (void) a;
     return 0;
 }
+struct agents_info agents_info_of(const struct agents *a, const char *node) {
+    (void) a, (void) node;
+    return f.node;
+}
 void describe_init(struct describe *d, struct sched *s) {
     *d = (struct describe){.s = &s->state};
     arena_init(&d->arena, 1 << 20);
@@ -75,8 +83,10 @@ void describe_init(struct describe *d, struct sched *s) {
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {NULL};
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *m = arena_alloc(&d->arena, sizeof *m);
+    static Orlop__TaskInfo task, *one_task = &task;
     (void) tasks;
     orlop__service_status__init(m);
+    m->tasks = &one_task;
     m->service = svc->name;
     m->settled = f.settled;
     f.looks++;
@@ -163,22 +173,30 @@ static void turn(void) {
     map_fini(&f.sched.marks);
 }
 
-static void test_a_turn_looks_at_an_app_once(void **state) {
-    (void) state;
-    struct bus_stream s[3], first;
+static struct service *add_web(Orlop__Port *port) {
     struct app *a;
     struct service *svc;
     struct spec *p;
     Orlop__Service web = ORLOP__SERVICE__INIT, *services = &web;
     Orlop__App app = ORLOP__APP__INIT;
     web.name = "web";
+    web.ports = &port;
+    web.n_ports = port != NULL;
     app.name = "shop";
     app.services = &services;
     app.n_services = 1;
     assert_int_equal(spec_copy(&app, 1, &p), 0);
     assert_int_equal(state__add_app(&f.sched.state, "shop", &a), 0);
+    assert_int_equal(spec_seal(p), 0);
     a->spec = p;
     assert_int_equal(state__add_service(&f.sched.state, a, "web", &svc), 0);
+    return svc;
+}
+
+static void test_a_turn_looks_at_an_app_once(void **state) {
+    (void) state;
+    struct bus_stream s[3], first;
+    add_web(NULL);
     assert_int_equal(ask(&first, "shop", 1), 0);
     assert_int_equal(first.answers, 1);
     end(&first);
@@ -197,10 +215,34 @@ static void test_a_turn_looks_at_an_app_once(void **state) {
     }
 }
 
+static void test_a_published_service_settles_once_its_node_has_the_endpoints(void **state) {
+    (void) state;
+    struct bus_stream first, watch;
+    Orlop__Port port = ORLOP__PORT__INIT;
+    struct service *svc = add_web(&port);
+    static struct node node;
+    static struct task task = {.node = &node};
+    node.up = true;
+    list_add_tail(&svc->tasks, &task.service_link);
+    svc->ver = 7;
+    f.settled = true;
+    f.node = (struct agents_info){.connected = true, .acked_idx = 6};
+    assert_int_equal(ask(&first, "shop", 0), 0);
+    assert_int_equal(ask(&watch, "shop", first.mark), 0);
+    f.node.acked_idx = 7;
+    turn();
+    end(&watch);
+    list_del(&task.service_link);
+    assert_false(first.settled);
+    assert_true(watch.settled);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tenants_leave_room_to_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_turn_looks_at_an_app_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_published_service_settles_once_its_node_has_the_endpoints, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
