@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `orlop why` lists causes before effects. For a service: problems of its dependencies, then of its tasks. For a
  * task: what it waits for or how it exited, as reported by the agent. */
+#include "why.h"
+
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -28,7 +30,6 @@
 #include "scheduler/state/scale.h"
 #include "scheduler/state/update.h"
 #include "task_report.h"
-#include "why.h"
 
 enum { DEPTH_MAX = 32 };
 /* Of one service: replicas in a row that have the same trouble, and lines about replicas. */

@@ -31,8 +31,7 @@ enum {
 struct http_port {
     struct sched *sched;
     struct sched_waiter waiter;
-    uv_timer_t watch;
-    unsigned handles;
+    struct timer watch;
     struct err plain_trouble, secure_trouble;
     struct list leases;
 
@@ -51,11 +50,11 @@ struct http_port {
     size_t n_shaking, n_clients;
 };
 
-static void on_watch(uv_timer_t *t);
+static void on_watch(void *ctx);
 
 static void keep_watch(struct http_port *p) {
-    if (!uv_is_active((uv_handle_t *) &p->watch))
-        (void) uv_timer_start(&p->watch, on_watch, WATCH_MS, WATCH_MS);
+    if (!timer_active(&p->watch))
+        timer_repeat(&p->watch, p->sched->loop, WATCH_MS, WATCH_MS, on_watch, p);
 }
 
 /* --- what workers ask ------------------------------------------------------------------------ */
@@ -351,34 +350,32 @@ static int listen_secure(struct http_port *p, const char *wish, struct err *err)
     p->tls_port = port;
     ensure(uv_poll_init(p->sched->loop, &p->coming, p->listener) == 0); /* a socket that is new */
     (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
-    p->handles++;
     return 0;
 }
 
 /* --- both ------------------------------------------------------------------------------------ */
 
 /* Tokens that have run out, handshakes that are late, and a listener that was out of descriptors. */
-static void on_watch(uv_timer_t *t) {
-    struct http_port *p = t->data;
+static void on_watch(void *ctx) {
+    struct http_port *p = ctx;
     check_leases(p);
     list_each_safe (it, &p->shaking) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
         if (clock_mono_ms() - k->came_ms > HTTP_PORT_HANDSHAKE_MS) end_tls_client(k);
     }
     if (p->secure) (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
-    if (list_empty(&p->leases) && list_empty(&p->shaking)) uv_timer_stop(t);
+    if (list_empty(&p->leases) && list_empty(&p->shaking)) timer_stop(&p->watch);
 }
 
 struct http_port *http_port_new(struct sched *s) {
     const char *secure = getenv("ORLOP_HTTPS");
     struct http_port *p = mem_alloc(sizeof *p);
     if (!p) return NULL;
-    *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1, .handles = 1};
+    *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1};
     list_init(&p->leases);
     list_init(&p->shaking);
     list_init(&p->shaken);
-    (void) uv_timer_init(s->loop, &p->watch); /* cannot fail */
-    p->watch.data = p->coming.data = p;
+    p->coming.data = p;
     sched_add_waiter(s, &p->waiter);
     if (!str_empty(getenv("ORLOP_HTTP")) || has_bearers(&s->state)) open_plain(p);
     if (!str_empty(secure) && listen_secure(p, secure, &p->secure_trouble) < 0)
@@ -406,12 +403,14 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     bus_respond_pb(stream, &m.base);
 }
 
-static void on_port_closed(uv_handle_t *h) {
-    struct http_port *p = h->data;
-    if (--p->handles) return;
+static void port_free(struct http_port *p) {
     fd_close(&p->listener);
     server_cert_fini(&p->face);
     mem_free(p);
+}
+
+static void on_port_closed(uv_handle_t *h) {
+    port_free(h->data);
 }
 
 void http_port_close(struct http_port *p) {
@@ -422,6 +421,9 @@ void http_port_close(struct http_port *p) {
     list_each_safe (it, &p->shaken) end_tls_client(list_entry(it, struct tls_client, link));
     if (p->plain) http_worker_close(p->plain, true);
     if (p->secure) http_worker_close(p->secure, true);
-    if (p->secure) uv_close((uv_handle_t *) &p->coming, on_port_closed);
-    uv_close((uv_handle_t *) &p->watch, on_port_closed);
+    timer_stop(&p->watch);
+    if (p->secure)
+        uv_close((uv_handle_t *) &p->coming, on_port_closed);
+    else
+        port_free(p);
 }

@@ -7,13 +7,12 @@
 #include <sys/socket.h>
 
 #include "proto/base/clock.h"
-#include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
 #include "proto/model/state_version.h"
-#include "proto/platform/program.h"
+#include "proto/platform/helper.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/session/agents.h"
 
@@ -24,36 +23,22 @@ struct certificate_order {
     struct acme_result got;
     uint64_t ver; /* of the settings that it is by */
     int64_t deadline_ms;
-    int control;
-    pid_t pid; /* 0: it has not started */
+    struct helper client;
 };
 
 static void end_order(struct certificates *c) {
     struct certificate_order *o = steal_ptr(&c->order);
     if (!o) return;
-    fd_close(&o->control);
-    if (o->pid) {
-        (void) kill(o->pid, SIGKILL);
-        (void) program_wait(o->pid);
-    }
+    (void) helper_stop(&o->client, SIGKILL);
     explicit_bzero(o, sizeof *o);
     mem_free(o);
 }
 
 static int spawn_client(struct certificate_order *o, struct err *err) {
-    static char name[] = "orlop-fetch", verb[] = "acme";
-    char path[PROGRAM_PATH_MAX], *argv[] = {name, verb, NULL};
-    int pair[2];
-    int r = program_find(name, "../runtime/fetch", path, err);
-    if (r < 0) return r;
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "start %s", name);
-    auto_fd int theirs = pair[1];
-    o->control = pair[0];
-    if (send(o->control, &o->asked, sizeof o->asked, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-        return err_set(err, -errno, "start %s", name);
-    r = program_spawn(path, argv, &(struct program_fd){theirs, ACME_CONTROL}, 1, false, &o->pid);
-    return r < 0 ? err_set(err, r, "start %s", path) : 0;
+    int r = helper_start(&o->client, (const char *[]){"orlop-fetch", "acme", NULL}, -1, err);
+    if (!r && send(o->client.control, &o->asked, sizeof o->asked, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+        r = err_set(err, -errno, "start orlop-fetch");
+    return r;
 }
 
 static void certificate_proposed(void *ctx, int status, uint64_t idx) {
@@ -108,7 +93,7 @@ static void finish_order(struct certificates *c, const char *fault) {
 
 static void look_at_order(struct certificates *c) {
     struct certificate_order *o = c->order;
-    ssize_t n = recv(o->control, &o->got, sizeof o->got, MSG_DONTWAIT);
+    ssize_t n = recv(o->client.control, &o->got, sizeof o->got, MSG_DONTWAIT);
     if (n == sizeof o->got)
         finish_order(c, NULL);
     else if (n >= 0 || errno != EAGAIN)
@@ -123,7 +108,6 @@ static void begin_order(struct certificates *c, const char *host) {
     struct err err = {0};
     if (!o) return;
     struct acme_order *q = &o->asked;
-    o->control = -1;
     o->ver = ingress_ver(&c->sched->state);
     o->deadline_ms = clock_mono_ms() + ACME_ORDER_MS;
     snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);

@@ -8,7 +8,6 @@
 #include "proto/model/microvm.h"
 #include "request_limit.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/write.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/session/agents.h"
