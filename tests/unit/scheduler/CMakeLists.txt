@@ -62,7 +62,7 @@ orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_D
   ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_proto PkgConfig::libuv)
 target_include_directories(test_spread_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
 orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/watch_limit.c
-  ${PROJECT_SOURCE_DIR}/scheduler/api/status.c LIBS orlop_scheduler_core PkgConfig::libuv)
+  ${PROJECT_SOURCE_DIR}/scheduler/api/status.c ${PROJECT_SOURCE_DIR}/scheduler/api/long_poll.c LIBS orlop_scheduler_core PkgConfig::libuv)
 add_library(orlop_test_sessions OBJECT session_rig.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/heartbeat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/hello.c ${PROJECT_SOURCE_DIR}/scheduler/session/claims.c ${PROJECT_SOURCE_DIR}/scheduler/session/push.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/agents.c ${PROJECT_SOURCE_DIR}/scheduler/session/agent_state.c ${PROJECT_SOURCE_DIR}/scheduler/session/dispatch.c ${PROJECT_SOURCE_DIR}/scheduler/session/status.c

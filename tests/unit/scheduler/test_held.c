@@ -12,7 +12,6 @@
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
-#include "scheduler/api/long_poll.c"
 #include "scheduler/core/fairness.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/features/tenants/state/shares.h"
