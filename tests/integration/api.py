@@ -95,7 +95,7 @@ def check_login():
     refused("a link as a token", 401, "invalid token", Api(url, link).ask("app-list"))
     refused("a token as a link", 401, "link", nobody.ask("login", {"link": admin.token}))
     session = Api(url, nobody("login", {"link": link})["token"])
-    refused("a link for the second time", 401, "was used", nobody.ask("login", {"link": link}))
+    refused("a link for the second time", 401, "already used", nobody.ask("login", {"link": link}))
     who = session("whoami")
     same("a session", ("admin", "token_session"), (who["role"], who["kind"]))
     assert re.search(who["id"] + " +admin +as session", orlop("token", "ls"))

@@ -100,7 +100,7 @@ wait_until 20 grep -q begins followed || fail "logs -f shows nothing"
 echo A=2 >env
 expect "dry run of a change" " DRY-RUN MODE -  Container ci-web-1  Recreated on $on
  DRY-RUN MODE -  Container ci-db-1  Unchanged on $on" "$(orlop up --dry-run 2>&1)"
-expect_match "restart" "has changed for web since" "$(orlop restart web 2>&1)"
+expect_match "restart" "has changed for web: run" "$(orlop restart web 2>&1)"
 orlop scale web=2 2>/dev/null || fail "scale"
 both() { [ "$(sort followed)" = "$(printf '%s  | begins\n' ci-web-1 ci-web-1 ci-web-2)" ]; }
 wait_until 20 both || fail "logs -f through a restart and a new replica: $(cat followed)"
