@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Autoscaling state, shared by the planner (plan/autoscaler.h) and apply (apply_scale.c). The replica count belongs to
+/* Autoscaling state, shared by the planner (plan/autoscaler.h) and apply (apply/apply_scale.c). The replica count belongs to
  * the service, so scaling creates no revision, and `up` or a rollback does not undo it. Event loop only; pure except
  * for scale_get(). */
 #ifndef ORLOP_SCHEDULER_STATE_SCALE_H

@@ -99,7 +99,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret);
 Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
 Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 
-/* For tables.c, apply*.c and state_decode.c. */
+/* For tables.c, apply*.c and persist/state_decode.c. */
 
 /* ID must outlive T. */
 void task__init(struct task *t, char *id);

@@ -398,7 +398,7 @@ static bool has_port(const Orlop__Service *def, const Orlop__Port *port) {
     return false;
 }
 
-/* Other apps may not take these ports meanwhile (apply_spec.c), but a service of this one may. */
+/* Other apps may not take these ports meanwhile (apply/apply_spec.c), but a service of this one may. */
 static const Orlop__Service *taker(const struct service *svc, const Orlop__Port *port) {
     const Orlop__App *app = svc->app->spec->app;
     for (size_t i = 0; i < app->n_services; i++)

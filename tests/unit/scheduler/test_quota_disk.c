@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/apply_internal.h"
+#include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"

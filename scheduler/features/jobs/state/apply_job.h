@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_JOBS_STATE_APPLY_JOB_H
 #define ORLOP_SCHEDULER_FEATURES_JOBS_STATE_APPLY_JOB_H
 
-#include "scheduler/state/apply_internal.h"
+#include "scheduler/state/apply/apply_internal.h"
 
 int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,
                    struct err *why);

@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_APPLY_SNAP_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_APPLY_SNAP_H
 
-#include "scheduler/state/apply_internal.h"
+#include "scheduler/state/apply/apply_internal.h"
 
 /* apply_snap.c */
 int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why);

@@ -4,19 +4,19 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "locality.h"
-#include "net.h"
-#include "policy.h"
-#include "prefetch.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
-#include "quota_nodes.h"
-#include "rules_place.h"
-#include "rules_update.h"
-#include "slots.h"
-#include "swap_locks.h"
-#include "update.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/prefetch.h"
+#include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/rules_update.h"
+#include "scheduler/state/slots.h"
+#include "scheduler/state/swap_locks.h"
+#include "scheduler/state/update.h"
 
 /* --- planned entries ------------------------------------------------------------------------- */
 

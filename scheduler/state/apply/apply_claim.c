@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "apply_internal.h"
-#include "place_policy.h"
-#include "preemption.h"
+#include "scheduler/state/place_policy.h"
+#include "scheduler/state/preemption.h"
 
 static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
     for (size_t i = 0; i < e->n_victims; i++)

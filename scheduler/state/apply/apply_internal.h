@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Handlers for log entries. Each returns 0, -ENOMEM (fatal), or another negative errno with a message in WHY, which
  * means that the entry was rejected and changed nothing. */
-#ifndef ORLOP_SCHEDULER_STATE_APPLY_INTERNAL_H
-#define ORLOP_SCHEDULER_STATE_APPLY_INTERNAL_H
+#ifndef ORLOP_SCHEDULER_STATE_APPLY_APPLY_INTERNAL_H
+#define ORLOP_SCHEDULER_STATE_APPLY_APPLY_INTERNAL_H
 
 #include "proto/base/buf.h"
-#include "quota_nodes.h"
-#include "rules.h"
-#include "state.h"
-#include "tables.h"
+#include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state.h"
+#include "scheduler/state/tables.h"
 
 /* Encodes the response M into ANSWER, with the current log position in its field VERSION. */
 must_use int apply__respond(const struct state *s, ProtobufCMessage *m, Orlop__Version **version,

@@ -5,15 +5,15 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "index.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "proto/model/defaults.h"
 #include "proto/model/state_version.h"
-#include "rules.h"
-#include "rules_place.h"
-#include "state_feature.h"
+#include "scheduler/state/index.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/state_feature.h"
 
 enum { PORT_FIRST = 32768, PORT_LAST = 60999 };
 

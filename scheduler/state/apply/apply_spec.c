@@ -4,18 +4,18 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "leftovers.h"
-#include "locality.h"
-#include "net.h"
-#include "net_standalone.h"
-#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
-#include "rules.h"
-#include "state_feature.h"
-#include "update.h"
-#include "volname.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/update.h"
+#include "scheduler/state/volname.h"
 
 /* --- can it be taken in? --------------------------------------------------------------------- */
 

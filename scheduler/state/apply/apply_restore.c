@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "apply_internal.h"
-#include "identities.h"
-#include "members.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
-#include "restore_running.h"
-#include "state_codec.h"
-#include "state_feature.h"
+#include "scheduler/state/identities.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/persist/restore_running.h"
+#include "scheduler/state/state_codec.h"
+#include "scheduler/state/state_feature.h"
 
 /* Does it decode? The state is given up only for one that does. */
 static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Encodes a Raft snapshot. The message borrows from the state until it is packed; the rest is built in an arena. */
-#include "state_codec.h"
-#include "locality.h"
+#include "scheduler/state/state_codec.h"
+#include "scheduler/state/locality.h"
 
 #include <errno.h>
 
-#include "job_state.h"
-#include "members.h"
-#include "net.h"
-#include "place_policy.h"
-#include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
-#include "scale.h"
-#include "secret_store.h"
-#include "state_feature.h"
+#include "scheduler/state/job_state.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/place_policy.h"
+#include "scheduler/state/preemption.h"
+#include "scheduler/state/scale.h"
+#include "scheduler/state/secret_store.h"
+#include "scheduler/state/state_feature.h"
 
 /* A list of N new messages of TYPE in OUT->FIELD. */
 #define NEW_LIST(a, out, field, n, type)                                                           \

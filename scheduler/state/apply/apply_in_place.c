@@ -5,15 +5,15 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "blocks.h"
-#include "net.h"
-#include "net_standalone.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
-#include "slots.h"
-#include "update.h"
+#include "scheduler/state/blocks.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/slots.h"
+#include "scheduler/state/update.h"
 
 /* Without what a start makes anew. The rest has made the container's files. */
 static uint8_t *pack_lasting(const Orlop__Service *def, size_t *ret_len) {

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "apply.h"
+#include "scheduler/state/apply.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "clock_set.h"
-#include "members.h"
-#include "net.h"
-#include "net_growth.h"
-#include "net_standalone.h"
-#include "place_policy.h"
-#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
-#include "quota_nodes.h"
-#include "rules_update.h"
-#include "secret_store.h"
-#include "shares.h"
-#include "state_feature.h"
+#include "scheduler/state/clock_set.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/net_growth.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/place_policy.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/rules_update.h"
+#include "scheduler/state/secret_store.h"
+#include "scheduler/state/shares.h"
+#include "scheduler/state/state_feature.h"
 
 enum {
     ANSWER_MAX = 64 << 10,

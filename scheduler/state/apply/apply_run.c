@@ -4,17 +4,17 @@
  * rejected or loses its node, and a node drain waits for it. */
 #include <errno.h>
 
-#include "apply.h"
 #include "apply_internal.h"
-#include "net.h"
-#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-#include "quota_bytes.h"
-#include "quota_nodes.h"
-#include "secret_store.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/secret_store.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     char full[TENANT_FULL_MAX];

@@ -10,7 +10,7 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-#include "quota_bytes.h"
+#include "scheduler/state/quota_bytes.h"
 
 static struct task *container(const struct state *s, const struct app *a, const char *name) {
     char full[TENANT_FULL_MAX];

@@ -7,14 +7,14 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
-#include "job_state.h"
-#include "leftovers.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
-#include "state_feature.h"
-#include "swap_locks.h"
+#include "scheduler/state/job_state.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/swap_locks.h"
 
 enum { ANSWER_LIST_MAX = 48 << 10, SIGNAL_MAX = 64 };
 

@@ -2,10 +2,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "clock_set.h"
 #include "proto/model/state_version.h"
-#include "state_feature.h"
-#include "tables.h"
+#include "scheduler/state/clock_set.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/tables.h"
 
 static void clamp(const struct state *s, int64_t *ms) {
     if (*ms > s->now_ms) *ms = s->now_ms;

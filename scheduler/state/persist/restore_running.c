@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "blocks.h"
-#include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "rules.h"
-#include "state_codec.h"
-#include "tables.h"
-#include "update.h"
+#include "scheduler/state/blocks.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state_codec.h"
+#include "scheduler/state/tables.h"
+#include "scheduler/state/update.h"
 
 /* Its number is 0 until it is in the restored app's history. */
 struct running_spec {

@@ -2,11 +2,11 @@
 /* Checks cluster-wide capacity for every new revision or one-off. All requests are checked at admission. Those of
  * tenants are checked again at apply, unless the leader has admitted them for that log index. */
 #include "apply_internal.h"
-#include "compat.h"
-#include "policy.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "quota_bytes.h"
+#include "scheduler/state/compat.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/quota_bytes.h"
 
 static int check(const struct state *s, const struct quota_nodes *q, struct err *why) {
     int e = state_policy.check_shares(s, q, why);

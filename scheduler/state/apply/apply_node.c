@@ -6,15 +6,15 @@
 #include <string.h>
 
 #include "apply_internal.h"
-#include "identities.h"
-#include "locality.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/model/state_version.h"
-#include "state_feature.h"
-#include "swap_locks.h"
-#include "volname.h"
+#include "scheduler/state/identities.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/swap_locks.h"
+#include "scheduler/state/volname.h"
 
 static int by_id(const void *a, const void *b) {
     return strcmp((*(struct task *const *) a)->id, (*(struct task *const *) b)->id);

@@ -3,15 +3,15 @@
 #include <errno.h>
 
 #include "apply_internal.h"
-#include "identities.h"
-#include "locality.h"
-#include "members.h"
-#include "only_copy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "state_feature.h"
+#include "scheduler/state/identities.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/only_copy.h"
+#include "scheduler/state/state_feature.h"
 
 /* What runs stays where it is: constraints are for what is placed from now on. */
 int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct err *why) {
