@@ -46,7 +46,7 @@ may=$((0x$(awk '$1 == "CapEff:" { print $2 }' /proc/self/status) >> 24 & 1)) # C
 # Only a child is killed, twice: the container goes on, and says so.
 for n in "1 process" "2 processes"; do
     orlop exec worker sh -c 'echo now >/tmp/go' || fail "exec worker"
-    wait_until 60 ps_has worker "\"state\": *\"running\".*killed $n of it" || fail "the OOM of a child is not seen: $(orlop ps -a)"
+    wait_until 60 ps_has worker "\"state\": *\"running\".*killed $n in the container" || fail "the OOM of a child is not seen: $(orlop ps -a)"
 done
 ps_has worker '"oom": *true' || fail "oom is not set: $(orlop ps --format json worker)"
 expect_match "ps of an OOM of a child" "Up .*out of memory: the kernel killed 2 processes in the container" "$(orlop ps worker)"

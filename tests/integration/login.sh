@@ -60,7 +60,7 @@ expect_code 0 orlop pull localhost:5000/team/box:several
 expect_code 0 orlop push localhost:5000/team/box:several
 expect_match "what stays behind" "linux/(amd|arm)64 was pushed; no other platform of linux/amd64, linux/arm64" "$out"
 expect_code 0 orlop image save -o "$test_dir/several.tar" localhost:5000/team/box:several
-expect_match "what stays behind" "alone was saved, .* linux/arm64" "$out"
+expect_match "what stays behind" "only linux.* was saved; .* linux/arm64" "$out"
 
 # All of them, with what build tools attach, when they were asked for: whoever gets them has the same index.
 blob() { # FILE: into the registry; its descriptor, without the last bracket
@@ -107,7 +107,7 @@ expect_code 0 orlop image rm localhost:5000/third/box:all
 expect_code 0 orlop image load -i "$test_dir/all.tar"
 expect_match "what was left behind" "was imported; no other platform of .*linux/s390x" "$out"
 expect_code 0 orlop push localhost:5000/third/box:all
-expect_match "what was left behind" "alone was pushed, .*linux/s390x" "$out"
+expect_match "what was left behind" "only linux.* was pushed; .*linux/s390x" "$out"
 expect_code 0 orlop image rm localhost:5000/third/box:all
 
 # `up` gets what is missing, with the login.

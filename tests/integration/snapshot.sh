@@ -76,7 +76,7 @@ expect_match "the way out" "orlop (app rollback t --undo|why t)" "$out"
 is_kept() { orlop why t | grep -q 'files from before the rollback are kept'; }
 wait_until 30 is_kept || fail "why: $(orlop why t)"
 expect_code 1 orlop app rollback --snapshot one
-expect_match "not on top of it" 'has not come to run' "$out"
+expect_match "not on top of it" 'did not start successfully' "$out"
 expect_code 0 orlop app rollback --undo
 expect "undone" "4 4 4 4 4 4, 4" "$(marks), $(version)"
 is_given_up() { [[ $(orlop why t) == *'its last rollback was aborted: by `orlop app rollback --undo`'* ]]; }

@@ -87,7 +87,7 @@ node_start
 kept "started again"
 # Somebody adds what we have already: he is told, and served.
 ip link add up1 type bridge && ip address add 10.1.2.3/24 dev up1 && ip link set up1 up || fail "another address"
-wait_until 30 told "reaches 10.1.2.0/24 by up1" || fail "nobody tells: $(orlop why; orlop doctor; orlop node inspect "$(hostname)")"
+wait_until 30 told "reaches 10.1.2.0/24 via up1" || fail "nobody tells: $(orlop why; orlop doctor; orlop node inspect "$(hostname)")"
 kept "an address later"
 expect "a service" here "$(orlop exec -T client nc web 80 </dev/null)"
 ip link del up1
