@@ -44,6 +44,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/state_reset.h"
 #include "proto/model/defaults.h"
@@ -56,8 +57,8 @@ struct process {
     struct identity *identity; /* until the schedulers have it */
     int lock, state_lock;
     uv_signal_t sigterm, sigint, sigusr1;
-    uv_timer_t check; /* while stopping: is it over? */
-    uv_timer_t hurry; /* nothing that must be done is left, and yet something holds us up */
+    struct timer check; /* while stopping: is it over? */
+    struct timer hurry; /* nothing that must be done is left, and yet something holds us up */
     bool ending, network_removed;
     int removals, log_checks;
 };
@@ -87,8 +88,8 @@ static const struct schedulers_ops schedulers_ops = {
 /* ---- end ---- */
 
 /* A write to a full disk, a file system that does not answer: the next agent begins them anew. */
-static void on_hurry(uv_timer_t *t) {
-    const struct process *p = container_of(t, struct process, hurry);
+static void on_hurry(void *ctx) {
+    const struct process *p = ctx;
     log_warn("agent.end",
              "jobs=%zu err=\"jobs did not finish in time\" next=\"left to the next agent\"",
              p->agent.core.jobs);
@@ -97,7 +98,7 @@ static void on_hurry(uv_timer_t *t) {
 
 /* A write may wait for room on the disk for ever. The next agent begins anew what was under way. */
 static void hurry(struct process *p) {
-    if (!uv_is_active((uv_handle_t *) &p->hurry)) uv_timer_start(&p->hurry, on_hurry, HURRY_MS, 0);
+    if (!timer_active(&p->hurry)) timer_start(&p->hurry, &p->loop, HURRY_MS, on_hurry, p);
 }
 
 static void begin_end(struct process *p) {
@@ -126,8 +127,8 @@ static void begin_end(struct process *p) {
     alease_close(a->lease);
     writer_close(a->core.writer);
     a->core.writer = NULL;
-    uv_close((uv_handle_t *) &a->core.tick, NULL);
-    uv_close((uv_handle_t *) &p->check, NULL);
+    core_close(&a->core);
+    timer_stop(&p->check);
     uv_close((uv_handle_t *) &p->sigterm, NULL);
     uv_close((uv_handle_t *) &p->sigint, NULL);
     uv_close((uv_handle_t *) &p->sigusr1, NULL);
@@ -166,8 +167,8 @@ static bool last_lines_sent(struct process *p) {
 }
 
 /* Has a wanted stop come to its end? */
-static void on_check(uv_timer_t *t) {
-    struct process *p = container_of(t, struct process, check);
+static void on_check(void *ctx) {
+    struct process *p = ctx;
     struct agent *a = &p->agent;
     if (p->ending || a->core.stop == CORE_RUNS || a->core.jobs || !writer_idle(a->core.writer))
         return;
@@ -181,7 +182,7 @@ static void on_check(uv_timer_t *t) {
  * be there. */
 static void check_soon(struct process *p) {
     if (p->agent.core.stop != CORE_RUNS && !p->ending)
-        uv_timer_start(&p->check, on_check, 0, HALT_CHECK_MS);
+        timer_repeat(&p->check, &p->loop, 0, HALT_CHECK_MS, on_check, p);
 }
 
 static void settled(void *ctx) {
@@ -203,7 +204,7 @@ static void stop(struct process *p, enum core_stop how) {
     a->core.stop = how;
     log_info("agent.stop", "how=%s", how == CORE_HALTS ? "halt" : "leave");
     asnapshots_cancel(a->snapshots);
-    uv_timer_stop(&p->hurry);
+    timer_stop(&p->hurry);
     if (how == CORE_EXITS) hurry(p);
     if (how == CORE_HALTS) disk_rates_halt(a->disk_rates);
     core_event(&a->core,
@@ -455,9 +456,7 @@ static void hold_signals(int how) {
 }
 
 static int watch_signals(struct process *p) {
-    uv_timer_init(&p->loop, &p->check);
-    uv_timer_init(&p->loop, &p->hurry);
-    uv_unref((uv_handle_t *) &p->hurry);
+    p->hurry.background = true;
     struct {
         uv_signal_t *handle;
         int number;
@@ -575,7 +574,7 @@ int agent_main(int argc, char **argv) {
     }
     log_info("agent.ready", "run=%s state=%s", p->agent.core.paths.run, p->agent.core.paths.state);
     uv_run(&p->loop, UV_RUN_DEFAULT);
-    uv_close((uv_handle_t *) &p->hurry, NULL);
+    timer_stop(&p->hurry);
     uv_run(&p->loop, UV_RUN_DEFAULT);
     free_all(p);
     if (uv_loop_close(&p->loop) < 0) log_warn("agent.end", "err=\"a handle is still open\"");

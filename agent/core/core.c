@@ -66,19 +66,18 @@ static struct event *event_copy(const struct rec_event *ev) {
     return e;
 }
 
-static void on_tick(uv_timer_t *t) {
-    struct core *c = container_of(t, struct core, tick);
-    core_event(c, &(struct rec_event){.kind = REC_EV_TICK});
+static void on_tick(void *ctx) {
+    core_event(ctx, &(struct rec_event){.kind = REC_EV_TICK});
 }
 
 static void set_tick(struct core *c) {
     int64_t next = rec_next_ms(&c->rec), now = clock_mono_ms();
     if (next == INT64_MAX) {
-        uv_timer_stop(&c->tick);
+        timer_stop(&c->tick);
         return;
     }
     uv_update_time(c->loop);
-    uv_timer_start(&c->tick, on_tick, next > now ? (uint64_t) (next - now) : 1, 0);
+    timer_start(&c->tick, c->loop, next > now ? next - now : 1, on_tick, c);
 }
 
 static void step(struct core *c, struct event *e) {
@@ -90,6 +89,7 @@ static void step(struct core *c, struct event *e) {
 }
 
 void core_event(struct core *c, const struct rec_event *ev) {
+    if (c->closed) return;
     struct event *e = event_copy(ev);
     if (!e) core_fatal("cannot queue an event", -ENOMEM);
     list_add_tail(&c->events, &e->node);
@@ -168,13 +168,17 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
     if (!*c->node) snprintf(c->node, sizeof c->node, "%s", astore_info(c->store)->node);
     list_init(&c->events);
     core_init_threads(c);
-    uv_timer_init(c->loop, &c->tick);
     struct rec_input in = {.tasks = astore_tasks(c->store),
                            .services = astore_services(c->store),
                            .facts = astore_facts(c->store),
                            .volumes_gone = astore_volumes_gone(c->store),
                            .boot = astore_info(c->store)->boot};
     rec_init(&c->rec, &in, trace, c);
+}
+
+void core_close(struct core *c) {
+    c->closed = true;
+    timer_stop(&c->tick);
 }
 
 void core_fini(struct core *c) {

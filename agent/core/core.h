@@ -14,6 +14,7 @@
 #include "agent/store/store.h"
 #include "proto/base/list.h"
 #include "proto/base/paths.h"
+#include "proto/base/timer.h"
 
 enum core_stop {
     CORE_RUNS,
@@ -59,12 +60,13 @@ struct core {
     void *ctx;
     struct rec_actions actions;
     struct list events;
-    bool stepping;
-    uv_timer_t tick;
+    bool stepping, closed;
+    struct timer tick;
 };
 
 /* Set loop, paths, store and writer first. The node name defaults to the store's. */
 void core_init(struct core *c, const struct core_ops *ops, void *ctx);
+void core_close(struct core *c); /* later events are dropped */
 void core_fini(struct core *c);
 
 /* Queues a deep copy of EV for the reconciler. Exits when out of memory; the next agent recovers from the store and

@@ -11,10 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/fd.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
+#include "proto/base/vec.h"
 #include "proto/codec/arena.h"
 #include "runtime/keeper/client.h"
 
@@ -62,8 +65,8 @@ struct klink {
     void *ctx;
     char *socket;
     struct conn *conn;
-    uv_timer_t retry;
-    uint64_t retry_ms;
+    struct timer retry;
+    int64_t retry_ms;
     uint64_t next_id, losses;
     struct list requests, queue;
     size_t n_queue;
@@ -71,14 +74,13 @@ struct klink {
     /* The list as it comes in parts; an older request's is passed over. */
     uint64_t list_id;
     struct arena list_arena;
-    Orlop__SandboxEntry **list;
-    size_t n_list;
+    VEC(Orlop__SandboxEntry *) list;
 };
 
 static void connect_now(struct klink *k);
 
-static void on_retry(uv_timer_t *t) {
-    struct klink *k = t->data;
+static void on_retry(void *ctx) {
+    struct klink *k = ctx;
     if (!k->conn) {
         connect_now(k);
         return;
@@ -252,20 +254,16 @@ static void request_drop(struct request *q) {
 static void list_reset(struct klink *k) {
     arena_fini(&k->list_arena);
     arena_init(&k->list_arena, 64 << 20);
-    mem_free(k->list);
-    k->list = NULL;
-    k->n_list = 0;
+    mem_free(k->list.v);
+    k->list.v = NULL;
+    k->list.n = k->list.cap = 0;
 }
 
 static int list_add(struct klink *k, const Orlop__SandboxList *part) {
-    if (k->n_list + part->n_entries > KLINK_LIST_MAX) return -EFBIG;
-    Orlop__SandboxEntry **v = mem_resize(k->list, k->n_list + part->n_entries + 1, sizeof *v);
-    if (!v) return -ENOMEM;
-    k->list = v;
+    if (k->list.n + part->n_entries > KLINK_LIST_MAX) return -EFBIG;
     for (size_t i = 0; i < part->n_entries; i++) {
-        v[k->n_list] = arena_copy(&k->list_arena, &part->entries[i]->base);
-        if (!v[k->n_list]) return -ENOMEM;
-        k->n_list++;
+        Orlop__SandboxEntry *e = arena_copy(&k->list_arena, &part->entries[i]->base);
+        if (!e || vec_push(&k->list, e) < 0) return -ENOMEM;
     }
     return 0;
 }
@@ -279,7 +277,7 @@ static int on_list(struct klink *k, struct request *q, const Orlop__SandboxList 
     k->up = true;
     k->knows_groups = part->knows_groups;
     k->retry_ms = KLINK_RETRY_MIN_MS;
-    k->ops->listed(k->ctx, k->list, k->n_list);
+    k->ops->listed(k->ctx, k->list.v, k->list.n);
     list_reset(k);
     return 0;
 }
@@ -301,7 +299,7 @@ static void on_failed(struct klink *k, struct request *q, const Orlop__KeeperFai
     if (q->kind == R_DONE) q->done(q->ctx, status);
     if (q->kind ==
         R_CLOSE) /* its record could not be written; after the next list it is asked again */
-        uv_timer_start(&k->retry, on_retry, KLINK_RETRY_MAX_MS, 0);
+        timer_start(&k->retry, k->loop, KLINK_RETRY_MAX_MS, on_retry, k);
     request_drop(q);
 }
 
@@ -410,9 +408,8 @@ static void drop_requests(struct klink *k) {
 }
 
 static void again_later(struct klink *k) {
-    if (k->closing) return;
-    uv_timer_start(&k->retry, on_retry, k->retry_ms, 0);
-    k->retry_ms = k->retry_ms * 2 < KLINK_RETRY_MAX_MS ? k->retry_ms * 2 : KLINK_RETRY_MAX_MS;
+    timer_start(&k->retry, k->loop, k->retry_ms, on_retry, k);
+    k->retry_ms = backoff_next(k->retry_ms, KLINK_RETRY_MIN_MS, KLINK_RETRY_MAX_MS);
 }
 
 static void lost(struct klink *k, const struct err *why) {
@@ -490,29 +487,22 @@ int klink_new(uv_loop_t *loop, const char *socket, const struct klink_ops *ops, 
     list_init(&k->requests);
     list_init(&k->queue);
     arena_init(&k->list_arena, 64 << 20);
-    uv_timer_init(loop, &k->retry);
-    k->retry.data = k;
-    uv_timer_start(&k->retry, on_retry, 0, 0);
+    timer_start(&k->retry, k->loop, 0, on_retry, k);
     *ret = k;
     return 0;
 }
 
-static void on_timer_closed(uv_handle_t *h) {
-    struct klink *k = h->data;
-    list_reset(k);
-    arena_fini(&k->list_arena);
-    mem_free(k->socket);
-    mem_free(k);
-}
-
 void klink_close(struct klink *k) {
-    if (!k || k->closing) return;
+    if (!k) return;
     k->closing = true;
     k->up = false;
     conn_drop(k);
     drop_requests(k);
-    uv_timer_stop(&k->retry);
-    uv_close((uv_handle_t *) &k->retry, on_timer_closed);
+    timer_stop(&k->retry);
+    list_reset(k);
+    arena_fini(&k->list_arena);
+    mem_free(k->socket);
+    mem_free(k);
 }
 
 uint64_t klink_losses(const struct klink *k) {

@@ -49,7 +49,7 @@ struct klink_ops {
 
 must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_ops *ops, void *ctx,
                        struct klink **ret);
-void klink_close(struct klink *k); /* no callback after it; freed in a later loop turn */
+void klink_close(struct klink *k); /* frees K; not from one of its callbacks */
 
 bool klink_knows_groups(
     const struct klink *k);                   /* supports per-tenant cgroups, as of the last list */

@@ -6,6 +6,7 @@
 #include "proto/base/list.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/linux/work_thread.h"
 
 struct waiter {
@@ -15,9 +16,10 @@ struct waiter {
 };
 
 struct writer {
+    uv_loop_t *loop;
     struct astore *store;
     struct work_thread *lane;
-    uv_timer_t retry;
+    struct timer retry;
     struct astore_write write;
     struct list due, in_flight; /* waiters */
     bool busy, failing;
@@ -49,8 +51,8 @@ static void answer(struct list *done) {
     }
 }
 
-static void on_retry(uv_timer_t *t) {
-    begin(container_of(t, struct writer, retry));
+static void on_retry(void *ctx) {
+    begin(ctx);
 }
 
 static void failed(struct writer *w) {
@@ -62,7 +64,7 @@ static void failed(struct writer *w) {
     move_all(&w->due, &later);
     move_all(&w->in_flight, &w->due);
     move_all(&later, &w->due);
-    uv_timer_start(&w->retry, on_retry, WRITER_RETRY_MS, 0);
+    timer_start(&w->retry, w->loop, WRITER_RETRY_MS, on_retry, w);
 }
 
 static void after(void *ctx) {
@@ -88,7 +90,7 @@ static void after(void *ctx) {
 }
 
 static void begin(struct writer *w) {
-    if (w->busy || !astore_has_staged(w->store) || uv_is_active((uv_handle_t *) &w->retry)) return;
+    if (w->busy || !astore_has_staged(w->store) || timer_active(&w->retry)) return;
     w->busy = true;
     move_all(&w->due, &w->in_flight);
     astore_write_begin(w->store, &w->write);
@@ -118,12 +120,12 @@ int writer_new(uv_loop_t *loop, struct astore *s, writer_fatal_cb fatal, void *c
         mem_free(w);
         return r;
     }
+    w->loop = loop;
     w->store = s;
     w->fatal = fatal;
     w->ctx = ctx;
     list_init(&w->due);
     list_init(&w->in_flight);
-    uv_timer_init(loop, &w->retry);
     *ret = w;
     return 0;
 }
@@ -136,16 +138,12 @@ static void drop(struct list *l) {
     }
 }
 
-static void on_retry_closed(uv_handle_t *h) {
-    struct writer *w = container_of((uv_timer_t *) h, struct writer, retry);
-    drop(&w->due);
-    drop(&w->in_flight);
-    mem_free(w);
-}
-
 void writer_close(struct writer *w) {
     if (!w) return;
     ensure(!w->busy);
     work_thread_close(w->lane);
-    uv_close((uv_handle_t *) &w->retry, on_retry_closed);
+    timer_stop(&w->retry);
+    drop(&w->due);
+    drop(&w->in_flight);
+    mem_free(w);
 }

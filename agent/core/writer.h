@@ -23,6 +23,6 @@ must_use int writer_new(uv_loop_t *loop, struct astore *s, writer_fatal_cb fatal
 must_use int writer_kick(struct writer *w, writer_cb cb, void *ctx);
 /* No write is in flight and none is due. */
 bool writer_idle(const struct writer *w);
-void writer_close(struct writer *w); /* W must be idle; freed asynchronously */
+void writer_close(struct writer *w); /* W must be idle */
 
 #endif

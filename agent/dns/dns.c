@@ -69,7 +69,8 @@ static int listen_for(struct agent_dns *d, const Orlop__ViewNetwork *n) {
     if (r < 0) return r;
     l->network = n->id;
     char full[TENANT_FULL_MAX];
-    l->paid_ns = *n->tenant ? &d->paid_ns[tenant_index(tenant_full(n->tenant, "", full))] : NULL;
+    l->cpu_limit =
+        *n->tenant ? &d->cpu_limits[tenant_index(tenant_full(n->tenant, "", full))] : NULL;
     r = dns_listener_start(l);
     if (r < 0) dns_listener_close(l);
     return r;

@@ -25,8 +25,7 @@ struct client {
     uint32_t address;
     uint64_t party; /* see party_of */
     uv_tcp_t tcp;
-    uv_timer_t idle;
-    unsigned open_handles;
+    struct timer idle;
     bool closing;
     struct job *job; /* waiting for it; not reading meanwhile */
     uint64_t asked;  /* the number of its last question, of all that came by TCP */
@@ -50,20 +49,19 @@ struct job {
 /* It chooses what a question costs, and at how many gateways it asks. By the processor's time: what holds up the
  * agent is not its doing. */
 static int64_t work_begins(const struct dns_listener *l) {
-    return l->paid_ns ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+    return l->cpu_limit ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
 static void work_ends(const struct dns_listener *l, int64_t began_ns) {
-    if (!l->paid_ns) return;
-    int64_t now_ns = (int64_t) uv_now(l->dns->loop) * MS_NS;
-    if (*l->paid_ns < now_ns) *l->paid_ns = now_ns;
-    *l->paid_ns += PARTS * (clock__ns(CLOCK_THREAD_CPUTIME_ID) - began_ns);
+    if (!l->cpu_limit) return;
+    int64_t used_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) - began_ns;
+    ratelimit_charge(l->cpu_limit, PARTS * used_ns, (int64_t) uv_now(l->dns->loop) * MS_NS);
 }
 
-static uint64_t rest_ms(const struct dns_listener *l) {
-    uint64_t paid = l->paid_ns ? (uint64_t) (*l->paid_ns / MS_NS) : 0;
-    uint64_t ahead = uv_now(l->dns->loop) + PARTS * DNS_TENANT_WORK_MS;
-    return paid > ahead ? paid - ahead : 0;
+static int64_t rest_ms(const struct dns_listener *l) {
+    const int64_t burst_ns = (int64_t) PARTS * DNS_TENANT_WORK_MS * MS_NS;
+    int64_t now_ns = (int64_t) uv_now(l->dns->loop) * MS_NS;
+    return l->cpu_limit ? ratelimit_delay(l->cpu_limit, burst_ns, now_ns) / MS_NS : 0;
 }
 
 /* --- answering --- */
@@ -192,7 +190,7 @@ static void on_udp_alloc(uv_handle_t *h, size_t want, uv_buf_t *buf) {
     *buf = uv_buf_init((char *) l->dns->receive, sizeof l->dns->receive);
 }
 
-static void on_rested(uv_timer_t *timer);
+static void on_rested(void *ctx);
 
 static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct sockaddr *from,
                    unsigned flags) {
@@ -208,11 +206,11 @@ static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct s
     work_ends(l, began_ns);
     if (!rest_ms(l)) return;
     (void) uv_udp_recv_stop(udp);
-    (void) uv_timer_start(&l->rest, on_rested, rest_ms(l), 0);
+    timer_start(&l->rest, l->dns->loop, rest_ms(l), on_rested, l);
 }
 
-static void on_rested(uv_timer_t *timer) {
-    struct dns_listener *l = timer->data;
+static void on_rested(void *ctx) {
+    struct dns_listener *l = ctx;
     ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) == 0); /* it was, and is bound */
 }
 
@@ -220,7 +218,6 @@ static void on_rested(uv_timer_t *timer) {
 
 static void on_client_closed(uv_handle_t *h) {
     struct client *c = h->data;
-    if (--c->open_handles > 0) return;
     struct agent_dns *d = c->listener->dns;
     struct dns_listener *l = c->listener;
     list_del(&c->node);
@@ -237,23 +234,27 @@ static void client_close(struct client *c) {
     int fd, unread;
     if (c->closing) return;
     c->closing = true;
-    if (c->listener->paid_ns && uv_fileno((uv_handle_t *) &c->tcp, &fd) == 0 &&
+    if (c->listener->cpu_limit && uv_fileno((uv_handle_t *) &c->tcp, &fd) == 0 &&
         ioctl(fd, SIOCOUTQ, &unread) == 0 && unread > DNS_UDP_MAX)
         (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
     if (c->job) job_free(c->job);
     uv_close((uv_handle_t *) &c->tcp, on_client_closed);
-    uv_close((uv_handle_t *) &c->idle, on_client_closed);
+    timer_stop(&c->idle);
 }
 
-static void on_idle(uv_timer_t *timer) {
-    client_close(timer->data);
+static void on_idle(void *ctx) {
+    client_close(ctx);
 }
 
 static void client_next(struct client *c);
 
-static void on_client_rested(uv_timer_t *timer) {
-    (void) uv_timer_start(timer, on_idle, IDLE_MS, IDLE_MS);
-    client_next(timer->data);
+static void restart_idle_timeout(struct client *c) {
+    timer_start(&c->idle, c->tcp.loop, IDLE_MS, on_idle, c);
+}
+
+static void on_client_rested(void *ctx) {
+    restart_idle_timeout(ctx);
+    client_next(ctx);
 }
 
 static void on_written(uv_write_t *w, int status) {
@@ -264,7 +265,7 @@ static void on_written(uv_write_t *w, int status) {
     if (status < 0)
         client_close(c);
     else if (rest_ms(c->listener))
-        (void) uv_timer_start(&c->idle, on_client_rested, rest_ms(c->listener), 0);
+        timer_start(&c->idle, c->tcp.loop, rest_ms(c->listener), on_client_rested, c);
     else
         client_next(c);
 }
@@ -312,7 +313,7 @@ static void client_next(struct client *c) {
         return;
     }
     (void) uv_read_stop((uv_stream_t *) &c->tcp); /* never fails */
-    (void) uv_timer_again(&c->idle);
+    restart_idle_timeout(c);
     c->asked = ++c->listener->dns->asked;
     uint8_t data[DNS_QUERY_MAX];
     memcpy(data, c->in + 2, size);
@@ -340,11 +341,8 @@ static bool peer_address(const uv_tcp_t *tcp, uint32_t *ret) {
 static int client_init(struct dns_listener *l, struct client *c) {
     int r = uv_tcp_init(l->dns->loop, &c->tcp);
     if (r < 0) return r;
-    r = uv_timer_init(l->dns->loop, &c->idle);
-    ensure(r == 0); /* documented never to fail */
     c->listener = l;
-    c->tcp.data = c->idle.data = c->write.data = c;
-    c->open_handles = 2;
+    c->tcp.data = c->write.data = c;
     l->dns->open_handles++;
     l->n_clients++;
     list_add_tail(&l->clients, &c->node);
@@ -407,13 +405,13 @@ static void on_again(uv_timer_t *timer) {
         (void) uv_timer_start(&l->again, on_again, AGAIN_MS, 0);
         return;
     }
-    if (uv_accept(s, (uv_stream_t *) &c->tcp) < 0 || !peer_address(&c->tcp, &c->address) ||
-        uv_timer_start(&c->idle, on_idle, IDLE_MS, IDLE_MS) < 0) {
+    if (uv_accept(s, (uv_stream_t *) &c->tcp) < 0 || !peer_address(&c->tcp, &c->address)) {
         client_close(c);
         work_ends(l, began_ns);
         return;
     }
-    if (l->paid_ns) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
+    restart_idle_timeout(c);
+    if (l->cpu_limit) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
     c->asked = ++l->dns->asked;
     c->party = party_of(l->dns, asker_at(l, c->address));
     make_room(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
@@ -426,7 +424,8 @@ static void on_again(uv_timer_t *timer) {
  * before 1.45 libuv goes on while somebody waits, which may be for ever. */
 static void on_connection(uv_stream_t *s, int status) {
     struct dns_listener *l = s->data;
-    if (status == 0 && !l->closing) (void) uv_timer_start(&l->again, on_again, rest_ms(l), 0);
+    if (status == 0 && !l->closing)
+        (void) uv_timer_start(&l->again, on_again, (uint64_t) rest_ms(l), 0);
 }
 
 /* --- listeners --- */
@@ -448,7 +447,7 @@ void dns_listener_close(struct dns_listener *l) {
     uv_close((uv_handle_t *) &l->udp, on_listener_closed);
     uv_close((uv_handle_t *) &l->tcp, on_listener_closed);
     uv_close((uv_handle_t *) &l->again, on_listener_closed);
-    uv_close((uv_handle_t *) &l->rest, on_listener_closed);
+    timer_stop(&l->rest);
 }
 
 int dns_listener_start(struct dns_listener *l) {
@@ -462,7 +461,7 @@ int dns_listener_new(struct agent_dns *d, uint32_t gateway, int *udp, int *tcp,
                      struct dns_listener **ret) {
     struct dns_listener *l = mem_zalloc(sizeof *l);
     if (!l) return -ENOMEM;
-    *l = (struct dns_listener){.dns = d, .gateway = gateway, .open_handles = 4};
+    *l = (struct dns_listener){.dns = d, .gateway = gateway, .open_handles = 3};
     list_init(&l->jobs);
     list_init(&l->clients);
     int r = uv_udp_init(d->loop, &l->udp);
@@ -473,8 +472,7 @@ int dns_listener_new(struct agent_dns *d, uint32_t gateway, int *udp, int *tcp,
     r = uv_tcp_init(d->loop, &l->tcp);
     ensure(r == 0);                           /* without a family it makes no socket yet */
     (void) uv_timer_init(d->loop, &l->again); /* documented never to fail */
-    (void) uv_timer_init(d->loop, &l->rest);
-    l->udp.data = l->tcp.data = l->again.data = l->rest.data = l;
+    l->again.data = l->udp.data = l->tcp.data = l;
     d->open_handles += l->open_handles;
     list_add_tail(&d->listeners, &l->node);
     r = uv_udp_open(&l->udp, *udp);

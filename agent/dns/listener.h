@@ -7,6 +7,8 @@
 #include "agent/dns/handover.h"
 #include "agent/dns/message.h"
 #include "proto/base/list.h"
+#include "proto/base/ratelimit.h"
+#include "proto/base/timer.h"
 #include "proto/model/tenant_index.h"
 
 enum { DNS_BACKLOG = 64 };
@@ -18,9 +20,9 @@ struct agent_dns {
     struct list listeners;
     struct dns_handover kept; /* their sockets */
     uint64_t asked;
-    int64_t paid_ns[TENANT_INDEXES]; /* per-tenant rate limit: time is used up until then */
-    unsigned open_handles;           /* listeners' and clients' */
-    void (*handle_closed)(struct agent_dns *d); /* called as each one closes; may free D */
+    struct ratelimit cpu_limits[TENANT_INDEXES]; /* per tenant, in ns */
+    unsigned open_handles;                       /* listeners' and clients' */
+    void (*handle_closed)(struct agent_dns *d);  /* called as each one closes; may free D */
     bool closing;
     agent_dns_task_cb task_at; /* NULL: the host's servers for all */
     void *tasks_arg;
@@ -35,10 +37,10 @@ struct dns_listener {
     uint32_t network, gateway;
     uv_udp_t udp;
     uv_tcp_t tcp;
-    uv_timer_t again;      /* retries a pending accept */
-    uv_timer_t rest;       /* resumes reading datagrams */
-    int64_t *paid_ns;      /* NULL: not a tenant's network */
-    unsigned open_handles; /* 4 to 0 = freed */
+    uv_timer_t again;  /* deferred accept; embedded, so that it can retry without memory */
+    struct timer rest; /* resumes reading datagrams */
+    struct ratelimit *cpu_limit; /* NULL: not a tenant's network */
+    unsigned open_handles;       /* 3 to 0 = freed */
     bool started, closing;
     struct list jobs; /* forwarded UDP queries */
     struct list clients;

@@ -8,6 +8,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 #include "proto/model/defaults.h"
 #include "proto/model/limits.h"
 #include "proto/model/tenant.h"
@@ -119,14 +120,12 @@ static void text_fini(struct text *t) {
 
 /* --- building --- */
 
+static int reserve(struct items *a, size_t more, size_t size) {
+    return vec__grow((void *) &a->v, &a->cap, a->n + more, size);
+}
+
 static int add(struct items *a, const void *item, size_t size) {
-    if (a->n == a->cap) {
-        size_t want = a->cap ? a->cap * 2 : 8;
-        void *more = mem_resize(a->v, want, size);
-        if (!more) return -ENOMEM;
-        a->v = more;
-        a->cap = want;
-    }
+    if (reserve(a, 1, size) < 0) return -ENOMEM;
     memcpy((char *) a->v + a->n++ * size, item, size);
     return 0;
 }
@@ -369,16 +368,6 @@ static void replace(struct items *all, const struct items *new, size_t size,
         memcpy(v + (at + i) * size, item, size);
         end = at;
     }
-}
-
-static int reserve(struct items *a, size_t more, size_t size) {
-    if (a->n + more <= a->cap) return 0;
-    size_t want = a->n + more + a->n / 4;
-    void *v = mem_resize(a->v, want, size);
-    if (!v) return -ENOMEM;
-    a->v = v;
-    a->cap = want;
-    return 0;
 }
 
 static int reserve_all(struct dns_table *t, const struct dns_table *new) {

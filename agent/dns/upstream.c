@@ -14,7 +14,9 @@
 #include "proto/base/fd.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/ratelimit.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/model/fair_share.h"
 #include "proto/model/tenant_index.h"
 #include "runtime/net/hang_up.h"
@@ -42,8 +44,8 @@ struct dns_upstream {
     struct servers host;
     int64_t read_mono_ms; /* resolv.conf; 0 = never */
     struct list asks;
-    int64_t paid_ms[TENANT_INDEXES]; /* a tenant's tries have used up the time until then */
-    int netlink;                     /* hang_up's */
+    struct ratelimit try_limits[TENANT_INDEXES]; /* per tenant, in ms */
+    int netlink;                                 /* hang_up's */
     unsigned open_handles;
     bool closing;
     void (*closed)(void *arg);
@@ -60,7 +62,7 @@ struct dns_lookup {
     struct servers own; /* empty: the host's, as they are at each try */
     unsigned tries;
     struct try *try; /* NULL between tries */
-    uv_timer_t timer;
+    struct timer timer;
     dns_answer_cb cb; /* NULL = cancelled or done */
     void *arg;
 };
@@ -196,19 +198,11 @@ static void try_drop(struct dns_lookup *a) {
     a->try = NULL;
 }
 
-static void on_ask_closed(uv_handle_t *h) {
-    struct dns_lookup *a = h->data;
-    struct dns_upstream *u = a->u;
-    mem_free(a);
-    u->open_handles--;
-    maybe_closed(u);
-}
-
 static void ask_close(struct dns_lookup *a) {
-    a->cb = NULL;
     try_drop(a);
     fair_share_release(&a->place);
-    uv_close((uv_handle_t *) &a->timer, on_ask_closed);
+    timer_stop(&a->timer);
+    mem_free(a);
 }
 
 static void ask_finish(struct dns_lookup *a, uint8_t *message, size_t n) {
@@ -228,22 +222,16 @@ void dns_upstream_cancel(struct dns_lookup *a) {
 
 /* Each try is a connection of the host's own, which the kernel remembers for half a minute, or two by TCP, and which
  * counts for no tenant. So each costs its tenant a millisecond, or more. NULL: APP is of none. */
-static int64_t *paid_ms(struct dns_upstream *u, const char *app) {
-    if (!tenant_len(app)) return NULL;
-    int64_t *paid = &u->paid_ms[tenant_index(app)], now = clock_mono_ms();
-    if (*paid < now) *paid = now;
-    return paid;
+static struct ratelimit *try_limit(struct dns_upstream *u, const char *app) {
+    uint32_t tenant = tenant_index(app);
+    return tenant ? &u->try_limits[tenant] : NULL;
 }
 
-static void next_try(struct dns_lookup *a);
-
-static void on_timeout(uv_timer_t *timer) {
-    next_try(timer->data);
-}
+static void next_try(void *ctx);
 
 /* Go on in a turn of its own, never from within the caller. */
-static void soon(struct dns_lookup *a, uint64_t ms) {
-    if (uv_timer_start(&a->timer, on_timeout, ms, 0) < 0) ask_finish(a, NULL, 0);
+static void soon(struct dns_lookup *a, int64_t ms) {
+    timer_start(&a->timer, a->u->loop, ms, next_try, a);
 }
 
 /* What one server cannot answer another one may; the last one's word counts. */
@@ -343,8 +331,8 @@ static int try_tcp(struct try *t, const struct sockaddr *server) {
 
 static int try_start(struct dns_lookup *a, const struct sockaddr *server) {
     struct dns_upstream *u = a->u;
-    int64_t *paid = paid_ms(u, a->place.app);
-    if (paid) *paid += a->by_tcp ? DNS_TCP_TRIES : 1;
+    struct ratelimit *limit = try_limit(u, a->place.app);
+    if (limit) ratelimit_charge(limit, a->by_tcp ? DNS_TCP_TRIES : 1, clock_mono_ms());
     struct try *t = mem_zalloc(sizeof *t);
     if (!t) return -ENOMEM;
     int r = a->by_tcp ? uv_tcp_init(u->loop, &t->tcp) : uv_udp_init(u->loop, &t->udp);
@@ -363,7 +351,8 @@ static int try_start(struct dns_lookup *a, const struct sockaddr *server) {
     return a->by_tcp ? try_tcp(t, server) : try_udp(t, server);
 }
 
-static void next_try(struct dns_lookup *a) {
+static void next_try(void *ctx) {
+    struct dns_lookup *a = ctx;
     const struct servers *s = servers_of(a);
     try_drop(a);
     size_t tries = s->n < TRIES_MIN ? TRIES_MIN : s->n;
@@ -411,8 +400,8 @@ int dns_upstream_query(struct dns_upstream *u, const struct dns_query *query,
     if (!fair_share_is_free(&u->asks, asker->app, ASKS_MAX, ASKS_PER_TENANT_MAX) ||
         asks_of(u, asker->address) >= ASKS_PER_ASKER_MAX)
         return -EBUSY;
-    const int64_t *paid = paid_ms(u, asker->app);
-    if (paid && *paid - clock_mono_ms() >= DNS_TENANT_TRIES) return -EBUSY;
+    const struct ratelimit *limit = try_limit(u, asker->app);
+    if (limit && ratelimit_left(limit, DNS_TENANT_TRIES, clock_mono_ms()) <= 0) return -EBUSY;
     struct dns_lookup *a = mem_zalloc(sizeof *a);
     if (!a) return -ENOMEM;
     *a = (struct dns_lookup){.u = u,
@@ -422,19 +411,13 @@ int dns_upstream_query(struct dns_upstream *u, const struct dns_query *query,
                              .cb = cb,
                              .arg = arg};
     take_own(a, asker);
-    int r = servers_of(a)->n ? uv_timer_init(u->loop, &a->timer) : -ENOENT;
-    if (r < 0) {
+    if (!servers_of(a)->n) {
         mem_free(a);
-        return r;
+        return -ENOENT;
     }
-    a->timer.data = a;
-    u->open_handles++;
     fair_share_take(&u->asks, &a->place, asker->app);
     *ret = a;
-    r = try_start(a, (const struct sockaddr *) &servers_of(a)->v[a->tries++]);
-    if (r < 0) try_drop(a);
-    r = uv_timer_start(&a->timer, on_timeout, r < 0 ? 0 : DNS_TRY_MS, 0);
-    ensure(r == 0); /* fails only for a closing handle or without a callback */
+    next_try(a);
     return 0;
 }
 
@@ -442,8 +425,6 @@ void dns_upstream_close(struct dns_upstream *u, void (*cb)(void *arg), void *arg
     u->closed = cb;
     u->closed_arg = arg;
     u->closing = true;
-    u->open_handles++; /* against an end within the loop */
     list_each_safe (it, &u->asks) ask_close(list_entry(it, struct dns_lookup, place.node));
-    u->open_handles--;
     maybe_closed(u);
 }

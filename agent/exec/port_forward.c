@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/bus/tunnel.h"
 #include "proto/model/microvm.h"
 
@@ -32,14 +33,9 @@ struct port_forward {
     uint16_t port;
     uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0: ::1 */
     size_t n, next;
-    uv_timer_t
-        timer; /* a connection within one kernel stands at once, unless its program is behind */
+    struct timer timer; /* polls the connect, then the delivery */
     int64_t began_ms;
 };
-
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
 
 /* Would a close leave bytes with the kernel that are still to be delivered? */
 static bool is_delivering(int fd) {
@@ -52,21 +48,22 @@ static bool is_delivering(int fd) {
 }
 
 /* What a tenant's program does not read would count for nobody, megabytes of each connection: it keeps the place. */
-static void end_when_delivered(uv_timer_t *timer) {
-    struct port_forward *f = timer->data;
+static void end_when_delivered(void *ctx) {
+    struct port_forward *f = ctx;
     if (f->fd >= 0 && f->core->stop == CORE_RUNS && is_delivering(f->fd)) {
-        uv_timer_start(timer, end_when_delivered, FORWARD_LOOK_MAX_MS, 0);
+        timer_start(&f->timer, f->core->loop, FORWARD_LOOK_MAX_MS, end_when_delivered, f);
         return;
     }
     fair_share_release(&f->share);
     fd_close(&f->netns);
     fd_close(&f->fd);
-    uv_close((uv_handle_t *) timer, on_timer_closed);
+    timer_stop(&f->timer);
+    mem_free(f);
 }
 
 static void end_forward(void *ctx, const struct err *err) {
     (void) err;
-    end_when_delivered(&((struct port_forward *) ctx)->timer);
+    end_when_delivered(ctx);
 }
 
 static int socket_within(int netns, int family) {
@@ -115,7 +112,7 @@ static void connected(struct port_forward *f) {
     bool keeps = tenant_len(f->share.app) > 0; /* for end_when_delivered */
     auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
     if (keeps && kept < 0) r = -errno;
-    if (r == 0 && !tunnel_new(f->timer.loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
+    if (r == 0 && !tunnel_new(f->core->loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
     if (r < 0) {
         bus_fail(f->stream, r, "the node cannot forward the connection; retry");
         return;
@@ -124,8 +121,8 @@ static void connected(struct port_forward *f) {
     f->fd = steal_fd(&kept);
 }
 
-static void look_at_connect(uv_timer_t *timer) {
-    struct port_forward *f = timer->data;
+static void look_at_connect(void *ctx) {
+    struct port_forward *f = ctx;
     int64_t waited_ms = clock_mono_ms() - f->began_ms;
     int r = f->next ? connect_result(f->fd) : -ECONNREFUSED;
     while (r == -ECONNREFUSED && f->next < f->n)
@@ -139,15 +136,15 @@ static void look_at_connect(uv_timer_t *timer) {
     else if (waited_ms >= FORWARD_CONNECT_MS)
         bus_fail(f->stream, ETIMEDOUT, "timed out connecting to %s on port %u", f->name, f->port);
     else
-        uv_timer_start(
-            timer, look_at_connect,
-            waited_ms < FORWARD_LOOK_MAX_MS ? (uint64_t) waited_ms + 1 : FORWARD_LOOK_MAX_MS, 0);
+        timer_start(&f->timer, f->core->loop,
+                    waited_ms < FORWARD_LOOK_MAX_MS ? waited_ms + 1 : FORWARD_LOOK_MAX_MS,
+                    look_at_connect, f);
 }
 
 static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     (void) body;
     (void) len;
-    uv_timer_stop(&((struct port_forward *) ctx)->timer);
+    timer_stop(&((struct port_forward *) ctx)->timer);
     bus_fail(s, EPROTO, "received data before the connection was established");
 }
 
@@ -198,7 +195,7 @@ static void begin_connect(struct port_forward *f) {
     else if (f->netns < 0)
         bus_fail(f->stream, -ESRCH, "%s is exiting", f->name);
     else
-        look_at_connect(&f->timer);
+        look_at_connect(f);
 }
 
 static void network_opened(uv_work_t *w, int status) {
@@ -228,8 +225,6 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
     for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
         f->addresses[f->n++] = spec->addresses[i]->address;
     fair_share_take(places, &f->share, spec->app);
-    uv_timer_init(c->loop, &f->timer);
-    f->timer.data = f;
     bus_stream_accept(s, &ops, f);
     f->opening = tenant_len(spec->app) > 0; /* it could keep the loop waiting */
     if (f->opening) {

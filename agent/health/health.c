@@ -12,6 +12,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/ratelimit.h"
+#include "proto/base/timer.h"
 #include "proto/model/fair_share.h"
 #include "proto/model/tenant_index.h"
 
@@ -25,21 +27,21 @@ struct health_watch {
     bool probing, excused;
     struct hooks_exec exec;
     int64_t deadline_ms;
-    uv_timer_t timer;
+    struct timer timer;
 };
 
 struct health {
     struct core *core;
     struct klink *klink;
-    struct list firsts, others;      /* probes under way: the only one of its app; more of them */
-    int64_t paid_ms[TENANT_INDEXES]; /* a tenant's changes have used up the time until then */
+    struct list firsts, others; /* probes under way: the only one of its app; more of them */
+    struct ratelimit change_limits[TENANT_INDEXES]; /* per tenant, in ms */
 };
 
-static void on_timer(uv_timer_t *t);
+static void on_timer(void *ctx);
 
 static void schedule(struct health_watch *w) {
     int64_t now = clock_mono_ms(), at = w->probing ? w->deadline_ms : w->state.next_ms;
-    uv_timer_start(&w->timer, on_timer, at > now ? (uint64_t) (at - now) : 0, 0);
+    timer_start(&w->timer, w->health->core->loop, at - now, on_timer, w);
 }
 
 static void post(struct health_watch *w, const char *text) {
@@ -64,13 +66,15 @@ static void no_verdict(struct health_watch *w) {
 }
 
 /* Each is a status, of which a node may send only so many, and news for all nodes. */
-static void pay_for_change(struct health_watch *w) {
+static void limit_changes(struct health_watch *w) {
     const char *app = w->task->st->spec->app;
     if (!tenant_len(app)) return;
-    int64_t *paid = &w->health->paid_ms[tenant_index(app)];
-    int64_t saved = clock_mono_ms() - (int64_t) HEALTH_CHANGES_AT_ONCE * HEALTH_CHANGE_MS;
-    *paid = (*paid > saved ? *paid : saved) + HEALTH_CHANGE_MS;
-    if (w->state.next_ms < *paid) w->state.next_ms = *paid;
+    struct ratelimit *limit = &w->health->change_limits[tenant_index(app)];
+    int64_t now = clock_mono_ms();
+    ratelimit_charge(limit, HEALTH_CHANGE_MS, now);
+    int64_t delay =
+        ratelimit_delay(limit, (int64_t) HEALTH_CHANGES_AT_ONCE * HEALTH_CHANGE_MS, now);
+    if (w->state.next_ms < now + delay) w->state.next_ms = now + delay;
 }
 
 static void finish(struct health_watch *w, bool ok, const char *text) {
@@ -81,7 +85,7 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
     struct tail *output = steal_ptr(&w->exec.output); /* TEXT may lie there */
     probe_over(w);
     bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
-    if (changed) pay_for_change(w);
+    if (changed) limit_changes(w);
     schedule(w); /* first: the verdict may end the watch */
     if (changed)
         log_info("task.health", "task=%s attempt=%u health=%s output=\"%s\"", w->task->id,
@@ -135,14 +139,14 @@ static void begin(struct health_watch *w) {
     schedule(w);
 }
 
-static void on_timer(uv_timer_t *t) {
-    struct health_watch *w = container_of(t, struct health_watch, timer);
+static void on_timer(void *ctx) {
+    struct health_watch *w = ctx;
     if (!w->probing) {
         begin(w);
         return;
     }
     if (w->task->parts.stilled) { /* CRIU gives up when a process that it holds is killed */
-        uv_timer_start(t, on_timer, LATER_MS, 0);
+        timer_start(&w->timer, w->health->core->loop, LATER_MS, on_timer, w);
         return;
     }
     char text[HEALTH_OUTPUT_MAX];
@@ -150,10 +154,6 @@ static void on_timer(uv_timer_t *t) {
     snprintf(text, sizeof text, "health check timed out after %llu ms",
              (unsigned long long) w->state.spec->timeout_ms);
     finish(w, false, text);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct health_watch, timer));
 }
 
 void health_watch(struct health *h, struct task *t) {
@@ -165,7 +165,6 @@ void health_watch(struct health *h, struct task *t) {
                                      ? ORLOP__HEALTH__HEALTH_STARTING
                                      : t->run.health;
     health_state_init(&w->state, &p->merged.health, known_health, t->was_healthy, clock_mono_ms());
-    uv_timer_init(h->core->loop, &w->timer);
     schedule(w);
     if (known_health != t->run.health) post(w, "");
 }
@@ -186,7 +185,8 @@ void health_unwatch(struct task *t) {
         probe_over(w);
     }
     tail_free(w->exec.output);
-    uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+    timer_stop(&w->timer);
+    mem_free(w);
 }
 
 int health_new(struct core *core, struct klink *k, struct health **ret) {

@@ -18,6 +18,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { AGAIN_MS = 200, WORDS_BYTES = 1 << 20 };
 
@@ -30,31 +31,27 @@ struct hook_run {
     size_t at;        /* the hook that runs, or is next */
     bool executing;
     struct hooks_exec exec; /* of the last hook */
-    uv_timer_t again;
+    struct timer again;
 };
 
 static void advance(struct hook_run *r);
 
 /* ---- the end of a run ---- */
 
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
-
 void hooks_end(struct task *t) {
     struct hook_run *r = steal_ptr(&t->parts.hooks);
     if (!r) return;
     if (r->executing) klink_exec_abandon(r->klink, r->exec.id);
     tail_free(r->exec.output);
-    uv_close((uv_handle_t *) &r->again, on_timer_closed);
+    timer_stop(&r->again);
+    mem_free(r);
 }
 
-/* R lives until its timer is closed. */
 static void end_with(struct hook_run *r, enum rec_event_kind kind, const char *text) {
-    hooks_end(r->task);
-    core_event(r->core,
-               &(struct rec_event){
-                   .kind = kind, .task = r->task->id, .attempt = r->attempt, .text = text});
+    struct core *core = r->core;
+    struct rec_event ev = {.kind = kind, .task = r->task->id, .attempt = r->attempt, .text = text};
+    hooks_end(r->task); /* frees R */
+    core_event(core, &ev);
 }
 
 static void over(struct hook_run *r) {
@@ -87,13 +84,13 @@ static void failed(struct hook_run *r, const char *why) {
     advance(r);
 }
 
-static void on_again(uv_timer_t *timer) {
-    advance(timer->data);
+static void on_again(void *ctx) {
+    advance(ctx);
 }
 
 /* Who killed it? If that was the end of the task, then there is no task in a moment. */
-static void on_killed(uv_timer_t *timer) {
-    struct hook_run *r = timer->data;
+static void on_killed(void *ctx) {
+    struct hook_run *r = ctx;
     if (hook_at_hand(r) && r->task->state == TASK_RUNNING)
         failed(r, "it was killed");
     else
@@ -106,9 +103,9 @@ static void on_closed(void *ctx, int status, int32_t wait_status, const struct e
     if (status == -ESRCH || !hook_at_hand(r)) {
         over(r); /* the task has ended */
     } else if (klink_exec_is_retryable(status)) {
-        uv_timer_start(&r->again, on_again, AGAIN_MS, 0);
+        timer_start(&r->again, r->core->loop, AGAIN_MS, on_again, r);
     } else if (status == 0 && WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL) {
-        uv_timer_start(&r->again, on_killed, AGAIN_MS, 0);
+        timer_start(&r->again, r->core->loop, AGAIN_MS, on_killed, r);
     } else if (status < 0 || wait_status != 0) {
         failed(r, status < 0 ? err->text : tail_summary(r->exec.output, wait_status));
     } else {
@@ -178,7 +175,7 @@ static void advance(struct hook_run *r) {
     int c = hooks_exec(r->klink, r->task, hook, &r->exec, &err);
     r->executing = c == 0;
     if (c == -ENOTCONN || c == -EAGAIN)
-        uv_timer_start(&r->again, on_again, AGAIN_MS, 0);
+        timer_start(&r->again, r->core->loop, AGAIN_MS, on_again, r);
     else if (c < 0)
         failed(r, err.text);
 }
@@ -195,7 +192,5 @@ void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_ki
     struct hook_run *r = t->parts.hooks = core_must(mem_dup(&new, sizeof new));
     int c = tail_new(core->loop, &r->exec.output);
     if (c < 0) core_fatal("cannot create a hook's output pipe", c);
-    r->again.data = r;
-    uv_timer_init(core->loop, &r->again);
     advance(r);
 }

@@ -11,6 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { PIECE = 256 << 10, AHEAD_MS = 20, STALL_MS = 60000 };
 
@@ -26,7 +27,7 @@ struct sending {
     struct arrival *arrival; /* NULL: it is here */
     int spool;               /* of the arrival */
     int64_t ahead_ms;        /* since then nothing more has come of it; 0: it has */
-    uv_timer_t timer;        /* AHEAD_MS, STALL_MS */
+    struct timer timer;      /* AHEAD_MS, STALL_MS */
     uv_work_t work;
     struct workq_job job;
     bool working;
@@ -35,8 +36,8 @@ struct sending {
     uint8_t piece[PIECE];
 };
 
-static void on_timer_closed(uv_handle_t *h) {
-    struct sending *s = container_of((uv_timer_t *) h, struct sending, timer);
+static void close_done(uv_work_t *w, int status) {
+    struct sending *s = container_of(w, struct sending, work);
     list_del(&s->link);
     agent_images__unref(s->owner);
     incoming_unref(s->arrival);
@@ -50,14 +51,9 @@ static void close_run(uv_work_t *w) {
     image_export_close(container_of(w, struct sending, work)->image);
 }
 
-static void close_done(uv_work_t *w, int status) {
-    (void) status;
-    uv_close((uv_handle_t *) &container_of(w, struct sending, work)->timer, on_timer_closed);
-}
-
 static void end(struct sending *s) {
     s->working = true;
-    (void) uv_timer_stop(&s->timer);
+    timer_stop(&s->timer);
     workq_queue(&s->owner->threads, &s->job, "", &s->work, close_run, close_done);
 }
 
@@ -85,26 +81,22 @@ static void run(uv_work_t *w) {
 
 static void next(struct sending *s);
 
-static void on_ahead(uv_timer_t *t) {
-    next(container_of(t, struct sending, timer));
+static void on_ahead(void *ctx) {
+    next(ctx);
 }
 
-static void on_stall(uv_timer_t *t) {
-    struct sending *s = container_of(t, struct sending, timer);
+static void on_stall(void *ctx) {
+    struct sending *s = ctx;
     bus_fail(s->stream, ETIMEDOUT, "the receiver read no image data for %d s", STALL_MS / 1000);
-}
-
-static void pause_for(struct sending *s, uv_timer_cb then, uint64_t ms) {
-    (void) uv_timer_start(&s->timer, then, ms, 0); /* has a callback */
 }
 
 static void send_piece(struct sending *s) {
     int r = bus_send(s->stream, s->piece, (size_t) s->n);
     if (r == -EAGAIN) {
-        if (*s->digest) pause_for(s, on_stall, STALL_MS);
+        if (*s->digest) timer_start(&s->timer, s->owner->loop, STALL_MS, on_stall, s);
         return;
     }
-    (void) uv_timer_stop(&s->timer);
+    timer_stop(&s->timer);
     s->at += (uint64_t) s->n;
     s->n = 0;
     s->ahead_ms = 0;
@@ -120,7 +112,7 @@ static void look_again(struct sending *s) {
     if (now - s->ahead_ms > STALL_MS)
         bus_fail(s->stream, EPIPE, "the source node's own download of the image stalled");
     else
-        pause_for(s, on_ahead, AHEAD_MS);
+        timer_start(&s->timer, s->owner->loop, AHEAD_MS, on_ahead, s);
 }
 
 static void no_more(struct sending *s) {
@@ -199,7 +191,6 @@ static struct sending *sending_new(struct agent_images *a, struct bus_stream *st
     s->owner = a;
     s->stream = stream;
     s->spool = -1;
-    uv_timer_init(a->loop, &s->timer);
     a->refs++;
     snprintf(s->to, sizeof s->to, "%s", to);
     list_add_tail(&a->sendings, &s->link);

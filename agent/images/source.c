@@ -12,6 +12,7 @@
 #include "bus.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, TICKET_MAX = 64 };
 
@@ -29,34 +30,29 @@ struct source {
     size_t n_ticket;
     uint64_t from;
     unsigned tries;
-    bool moved;       /* since the last look */
-    uv_timer_t timer; /* DIAL_MS, then SOURCE_STALL_MS again and again */
-    unsigned handles; /* the timer, and connections that still have a callback to come */
+    bool moved;         /* since the last look */
+    struct timer timer; /* DIAL_MS, then SOURCE_STALL_MS again and again */
+    unsigned refs;      /* the caller, and connections with a pending callback */
 };
 
 static void unref(struct source *s) {
-    if (--s->handles) return;
+    if (--s->refs) return;
     agent_images__unref(s->owner);
     mem_free(s);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    unref(container_of((uv_timer_t *) h, struct source, timer));
 }
 
 struct source *source_new(struct agent_images *a, const char *digest, const struct source_ops *ops,
                           void *ctx) {
     struct source *s = mem_zalloc(sizeof *s);
     if (!s) return NULL;
-    *s = (struct source){.owner = a, .ops = ops, .ctx = ctx, .handles = 1};
+    *s = (struct source){.owner = a, .ops = ops, .ctx = ctx, .refs = 1};
     snprintf(s->digest, sizeof s->digest, "%s", digest);
-    uv_timer_init(a->loop, &s->timer);
     a->refs++;
     return s;
 }
 
 static void hang_up(struct source *s) {
-    (void) uv_timer_stop(&s->timer);
+    timer_stop(&s->timer);
     if (s->node) bus_conn_close(s->node);
     s->node = NULL;
 }
@@ -68,8 +64,8 @@ static void fail(struct source *s, int code, const char *text) {
     s->ops->failed(s->ctx, &err);
 }
 
-static void on_look(uv_timer_t *t) {
-    struct source *s = container_of(t, struct source, timer);
+static void on_look(void *ctx) {
+    struct source *s = ctx;
     bool moved = s->moved;
     s->moved = false;
     if (!moved) s->ops->stalled(s->ctx);
@@ -78,8 +74,7 @@ static void on_look(uv_timer_t *t) {
 static void opened(struct source *s, struct bus_stream *stream) {
     bus_end(stream);
     s->moved = true;
-    (void) uv_timer_start(&s->timer, on_look, SOURCE_STALL_MS,
-                          SOURCE_STALL_MS); /* has a callback */
+    timer_repeat(&s->timer, s->owner->loop, SOURCE_STALL_MS, SOURCE_STALL_MS, on_look, s);
     s->ops->opened(s->ctx, stream);
 }
 
@@ -109,7 +104,7 @@ static void take(struct source *s) {
     struct bus_stream *stream;
     m.ticket = (ProtobufCBinaryData){s->n_ticket, s->ticket};
     m.from = s->from;
-    (void) uv_timer_stop(&s->timer);
+    timer_stop(&s->timer);
     int r = bus_request_pb(s->node, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, s->ops->stream,
                            s->ctx, &stream);
     if (r < 0) {
@@ -152,8 +147,8 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
         unref(s);
 }
 
-static void on_late(uv_timer_t *t) {
-    not_reached(container_of(t, struct source, timer), "no response");
+static void on_late(void *ctx) {
+    not_reached(ctx, "no response");
 }
 
 static void dial(struct source *s, const char *address) {
@@ -167,8 +162,8 @@ static void dial(struct source *s, const char *address) {
         not_reached(s, err.text);
         return;
     }
-    s->handles++;
-    (void) uv_timer_start(&s->timer, on_late, DIAL_MS, 0); /* has a callback */
+    s->refs++;
+    timer_start(&s->timer, s->owner->loop, DIAL_MS, on_late, s);
 }
 
 /* ---- the scheduler's answer ---- */
@@ -271,5 +266,5 @@ void source_end(struct source *s, bool whole) {
     s->ops = NULL;
     hang_up(s);
     close_question(s, whole);
-    uv_close((uv_handle_t *) &s->timer, on_timer_closed);
+    unref(s);
 }

@@ -8,6 +8,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
+#include "proto/base/vec.h"
 #include "runtime/linux/work_thread.h"
 
 enum {
@@ -23,14 +25,14 @@ struct routes_wish {
     struct astore_object **held; /* the services, then networks */
     Orlop__ViewService **services;
     Orlop__ViewRoute **lost;
-    size_t n_held, n_services, n_lost;
+    size_t n_held, n_services, n_lost, lost_cap;
 };
 
 struct aroutes {
     struct core *core;
     const struct aroutes_ops *ops;
     void *ctx;
-    uv_timer_t timer;
+    struct timer timer;
     struct work_thread *lane; /* NULL: this node has never run one */
     uint64_t view_idx;
     bool behind; /* a view has come while the lane was busy */
@@ -143,8 +145,8 @@ static void wish_lost(struct routes_wish *w, const struct astore *s, struct asto
     for (size_t i = 0; i < n->n_routes; i++) {
         const struct astore_object *peer = map_get(astore_peers(s), n->routes[i]->node);
         if (peer && !((const Orlop__ViewPeer *) peer->message)->down) continue;
-        if (w->n_lost == before)
-            w->lost = core_must(mem_resize(w->lost, before + n->n_routes, sizeof *w->lost));
+        if (array_grow(&w->lost, &w->lost_cap, w->n_lost + 1) < 0)
+            core_fatal("out of memory", -ENOMEM);
         w->lost[w->n_lost++] = n->routes[i];
     }
     if (w->n_lost > before) astore_hold(w->held[w->n_held++] = o);
@@ -219,11 +221,11 @@ static void proxy_tended(void *ctx) {
     if (news) r->ops->news(r->ctx);
     if (r->owed) tell_applied(r, r->wish_idx);
     if (r->behind) follow_view(r);
-    if (!r->wish.proxy.http_port && !r->again_ms && !r->busy) uv_timer_stop(&r->timer);
+    if (!r->wish.proxy.http_port && !r->again_ms && !r->busy) timer_stop(&r->timer);
 }
 
-static void on_routes_look(uv_timer_t *t) {
-    struct aroutes *r = t->data;
+static void on_routes_look(void *ctx) {
+    struct aroutes *r = ctx;
     if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
     if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
         (r->status.idx && !haproxy_lives(&r->haproxy)))
@@ -240,8 +242,8 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
     }
     if (!r->lane && work_thread_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
         core_fatal("cannot start the ingress thread", -ENOMEM);
-    if ((wanted || left) && !uv_is_active((uv_handle_t *) &r->timer))
-        uv_timer_start(&r->timer, on_routes_look, ROUTES_LOOK_MS, ROUTES_LOOK_MS);
+    if ((wanted || left) && !timer_active(&r->timer))
+        timer_repeat(&r->timer, r->core->loop, ROUTES_LOOK_MS, ROUTES_LOOK_MS, on_routes_look, r);
     if (left) go_tend(r);
     r->behind = true;
     if (!r->busy)
@@ -261,8 +263,6 @@ int aroutes_new(struct core *core, const struct aroutes_ops *ops, void *ctx, str
     *r =
         (struct aroutes){.core = core, .ops = ops, .ctx = ctx, .status = ORLOP__PROXY_STATUS__INIT};
     haproxy_init(&r->haproxy, &core->paths);
-    uv_timer_init(core->loop, &r->timer);
-    r->timer.data = r;
     *ret = r;
     return 0;
 }
@@ -273,14 +273,11 @@ void aroutes_halt(struct aroutes *r) {
     haproxy_kill(&r->haproxy);
 }
 
-static void on_routes_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
-
 void aroutes_close(struct aroutes *r) {
     ensure(!r->busy);
     work_thread_close(r->lane);
     wish_fini(&r->wish);
     haproxy_fini(&r->haproxy);
-    uv_close((uv_handle_t *) &r->timer, on_routes_closed);
+    timer_stop(&r->timer);
+    mem_free(r);
 }

@@ -21,11 +21,13 @@
 #include "agent/logs/logwatch.h"
 #include "agent/logs/message.h"
 #include "agent/logs/socket.h"
+#include "proto/base/backoff.h"
 #include "proto/base/list.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 
 enum { TURN_BYTES = 64 * 1024, TASK_TEXT_MAX = 64, LAST_PAUSE_MS = 500, FAILURES_TOLD = 2 };
 
@@ -58,9 +60,8 @@ struct log_forward {
     int64_t written, mark_written; /* on this connection; up to `mark` */
     bool marked;
 
-    uv_timer_t timer;    /* the pause, or while something is under way */
-    uv_timer_t deadline; /* of the last lines */
-    int handles;
+    struct timer timer;    /* the pause, or while something is under way */
+    struct timer deadline; /* of the last lines */
     bool last;
 };
 
@@ -71,10 +72,9 @@ struct log_forwards {
     char state[PATHS_MAX];
     struct logwatch *watch;
     struct list forwards;
-    size_t alive; /* those whose handles still close, too */
     struct list ready;
     uv_idle_t idle; /* active while one is ready */
-    bool closing, idle_closed;
+    bool closing;
     char message[LOG_MESSAGE_MAX];
 };
 
@@ -85,27 +85,6 @@ static bool same_place(const struct log_place *a, const struct log_place *b) {
 }
 
 /* ---- end ---- */
-
-static void maybe_free(struct log_forwards *l) {
-    if (!l->closing || !l->idle_closed || l->alive) return;
-    logwatch_close(l->watch);
-    mem_free(l);
-}
-
-static void handle_closed(struct log_forward *f) {
-    if (--f->handles) return;
-    f->all->alive--;
-    maybe_free(f->all);
-    mem_free(f);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    handle_closed(container_of((uv_timer_t *) h, struct log_forward, timer));
-}
-
-static void on_deadline_closed(uv_handle_t *h) {
-    handle_closed(container_of((uv_timer_t *) h, struct log_forward, deadline));
-}
 
 static void drop_reader(struct log_forward *f) {
     logwatch_forget(f->all->watch, &f->waiter);
@@ -130,15 +109,18 @@ static void end(struct log_forward *f) {
     list_del(&f->in_ready);
     list_del(&f->in_all);
     *f->member = NULL;
-    uv_close((uv_handle_t *) &f->timer, on_timer_closed);
-    uv_close((uv_handle_t *) &f->deadline, on_deadline_closed);
+    timer_stop(&f->timer);
+    timer_stop(&f->deadline);
+    mem_free(f);
 }
 
 static void finish(struct log_forward *f) {
     struct log_forwards *l = f->all;
     bool last = f->last;
+    char task[sizeof f->task];
+    memcpy(task, f->task, sizeof task);
     end(f);
-    if (last) l->ops->last_sent(l->ctx, f->task); /* F lives until its handles are closed */
+    if (last) l->ops->last_sent(l->ctx, task);
 }
 
 /* ---- what has arrived ---- */
@@ -175,8 +157,8 @@ static void make_ready(struct log_forward *f) {
     uv_idle_start(&f->all->idle, on_idle);
 }
 
-static void on_pause_over(uv_timer_t *t) {
-    struct log_forward *f = container_of(t, struct log_forward, timer);
+static void on_pause_over(void *ctx) {
+    struct log_forward *f = ctx;
     f->pausing = false;
     make_ready(f);
 }
@@ -186,17 +168,16 @@ static void on_pause_over(uv_timer_t *t) {
 static void failed(struct log_forward *f, const struct err *why) {
     bool idle = f->connected && f->dry && same_place(&f->next, &f->settled);
     disconnect(f);
-    uv_timer_stop(&f->timer);
+    timer_stop(&f->timer);
     if (idle) {
         make_ready(f); /* follows the log again */
         return;
     }
-    uint64_t pause = (uint64_t) FORWARD_PAUSE_MIN_MS << (f->failures < 8 ? f->failures : 8);
-    if (pause > FORWARD_PAUSE_MAX_MS) pause = FORWARD_PAUSE_MAX_MS;
+    int64_t pause = backoff_nth(f->failures, FORWARD_PAUSE_MIN_MS, FORWARD_PAUSE_MAX_MS);
     if (f->last && pause > LAST_PAUSE_MS) pause = LAST_PAUSE_MS;
     f->pausing = true;
     list_del(&f->in_ready);
-    uv_timer_start(&f->timer, on_pause_over, pause, 0);
+    timer_start(&f->timer, f->all->loop, pause, on_pause_over, f);
     if (++f->failures < FAILURES_TOLD) return; /* a server that was started again is no news */
     char text[ERR_TEXT_MAX];
     snprintf(text, sizeof text,
@@ -209,8 +190,8 @@ static void failed(struct log_forward *f, const struct err *why) {
 
 /* A mark is settled when everything written up to it has left this machine's hands. It is looked at
  * no sooner than a tick later: by then a refused datagram has come back. */
-static void on_settle(uv_timer_t *t) {
-    struct log_forward *f = container_of(t, struct log_forward, timer);
+static void on_settle(void *ctx) {
+    struct log_forward *f = ctx;
     int64_t under_way = log_socket_unacked(f->socket);
     if (under_way < 0) {
         struct err err = {0};
@@ -228,7 +209,7 @@ static void on_settle(uv_timer_t *t) {
         f->mark_written = f->written;
     }
     if (f->marked) return;
-    uv_timer_stop(t);
+    timer_stop(&f->timer);
     make_ready(f); /* this may have been all */
 }
 
@@ -379,8 +360,8 @@ static void one_turn(struct log_forward *f) {
     bool settled = same_place(&f->next, &f->settled);
     if (f->dry && !live && settled)
         finish(f);
-    else if (f->connected && !settled && !uv_is_active((uv_handle_t *) &f->timer))
-        uv_timer_start(&f->timer, on_settle, FORWARD_SETTLE_MS, FORWARD_SETTLE_MS);
+    else if (f->connected && !settled && !timer_active(&f->timer))
+        timer_repeat(&f->timer, f->all->loop, FORWARD_SETTLE_MS, FORWARD_SETTLE_MS, on_settle, f);
 }
 
 static void on_idle(uv_idle_t *h) {
@@ -433,10 +414,6 @@ static void begin(struct log_forwards *l, struct log_forward **member, const Orl
                  f->task, path);
     f->next = f->settled;
     list_init(&f->in_ready);
-    uv_timer_init(l->loop, &f->timer);
-    uv_timer_init(l->loop, &f->deadline);
-    f->handles = 2;
-    l->alive++;
     list_add_tail(&l->forwards, &f->in_all);
     f->member = member;
     *member = f;
@@ -455,8 +432,8 @@ void log_forward_update(struct log_forwards *l, struct log_forward **member,
                  task->task, err.code ? err.text : "out of memory");
 }
 
-static void on_deadline(uv_timer_t *t) {
-    struct log_forward *f = container_of(t, struct log_forward, deadline);
+static void on_deadline(void *ctx) {
+    struct log_forward *f = ctx;
     log_warn("log.lost", "task=%s name=%s to=\"%s\" what=\"its last lines are removed unsent\"",
              f->task, f->from.name, f->to_text);
     finish(f);
@@ -465,8 +442,8 @@ static void on_deadline(uv_timer_t *t) {
 bool log_forward_flush(struct log_forward *f) {
     if (!f) return false;
     f->last = true;
-    uv_timer_start(&f->deadline, on_deadline, FORWARD_LAST_MS, 0);
-    if (f->pausing) uv_timer_stop(&f->timer);
+    timer_start(&f->deadline, f->all->loop, FORWARD_LAST_MS, on_deadline, f);
+    if (f->pausing) timer_stop(&f->timer);
     f->pausing = false;
     make_ready(f);
     return true;
@@ -496,8 +473,8 @@ int log_forwards_new(uv_loop_t *loop, const char *state_dir, const struct log_fo
 
 static void on_idle_closed(uv_handle_t *h) {
     struct log_forwards *l = container_of((uv_idle_t *) h, struct log_forwards, idle);
-    l->idle_closed = true;
-    maybe_free(l);
+    logwatch_close(l->watch);
+    mem_free(l);
 }
 
 bool log_forwards_busy(const struct log_forwards *l) {
@@ -512,8 +489,8 @@ bool log_forwards_busy(const struct log_forwards *l) {
 void log_forwards_close(struct log_forwards *l) {
     if (!l || l->closing) return;
     l->closing = true;
-    while (!list_empty(&l->forwards)) {
-        struct log_forward *f = list_entry(l->forwards.next, struct log_forward, in_all);
+    list_each_safe (it, &l->forwards) {
+        struct log_forward *f = list_entry(it, struct log_forward, in_all);
         bool arrived = f->connected && log_socket_unacked(f->socket) == 0;
         if (arrived && !same_place(&f->next, &f->settled)) {
             f->settled = f->next;

@@ -25,6 +25,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/codec/arena.h"
 #include "runtime/keeper/logfile.h"
 
@@ -66,11 +67,9 @@ struct request {
         stays;    /* bytes in removed files at the last look; and at the one before, too */
     bool opening; /* the job is in the pool */
     bool finished;
-    size_t handles;
     uv_work_t work;
     struct workq_job job;
-    uv_timer_t timer; /* logs that have not appeared yet */
-    bool timing;
+    struct timer timer; /* logs that have not appeared yet */
     struct err err;
 };
 
@@ -83,10 +82,10 @@ struct logs {
     struct logwatch *watch;
     struct list requests, ready;
     size_t n_requests, n_readers;
-    size_t held;     /* bytes of lines that the readers of all requests keep */
-    size_t awake;    /* readers that may keep what makes reading fast, too */
-    uv_idle_t idle;  /* active while a request is ready */
-    uv_timer_t look; /* while tenants read */
+    size_t held;       /* bytes of lines that the readers of all requests keep */
+    size_t awake;      /* readers that may keep what makes reading fast, too */
+    uv_idle_t idle;    /* active while a request is ready */
+    struct timer look; /* while tenants read */
     bool closing, idle_closed;
     /* the batch under construction */
     Orlop__LogLine lines[LOGS_BATCH_LINES];
@@ -103,7 +102,7 @@ static void maybe_free_logs(struct logs *l) {
 }
 
 static void maybe_free(struct request *q) {
-    if (q->stream || q->opening || q->handles) return;
+    if (q->stream || q->opening) return;
     struct logs *l = q->logs;
     list_del(&q->node);
     list_del(&q->in_ready);
@@ -115,12 +114,6 @@ static void maybe_free(struct request *q) {
     l->awake -= q->awake ? q->n_sources : 0;
     mem_free(q);
     maybe_free_logs(l);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    struct request *q = container_of((uv_timer_t *) h, struct request, timer);
-    q->handles--;
-    maybe_free(q);
 }
 
 /* Its lines are as good as they can be; at the end the reader is told, too. */
@@ -161,8 +154,7 @@ static void release(struct request *q) {
     list_del(&q->in_ready);
     if (q->opening) return; /* the pool has the readers; again when they are back */
     for (size_t i = 0; i < q->n_sources; i++) source_done(&q->sources[i]);
-    if (q->timing) uv_close((uv_handle_t *) &q->timer, on_timer_closed);
-    q->timing = false;
+    timer_stop(&q->timer);
 }
 
 static void on_idle(uv_idle_t *h);
@@ -248,8 +240,8 @@ static void open_all(uv_work_t *w) {
 }
 
 /* A task whose log has not appeared: nothing to watch yet, so look again. */
-static void on_timer(uv_timer_t *t) {
-    struct request *q = container_of(t, struct request, timer);
+static void on_timer(void *ctx) {
+    struct request *q = ctx;
     bool missing = false;
     for (size_t i = 0; i < q->n_sources; i++) {
         struct source *s = &q->sources[i];
@@ -258,20 +250,12 @@ static void on_timer(uv_timer_t *t) {
         if (open_reader(s, -1, &err) < 0 || !s->reader) missing = true;
         int r = start_waiting(s);
         if (r < 0) {
-            uv_timer_stop(t);
             finish(q, r);
             return;
         }
     }
     make_ready(q);
-    if (!missing) uv_timer_stop(t);
-}
-
-static void start_timer(struct request *q) {
-    if (!q->follow || q->timing || uv_timer_init(q->logs->loop, &q->timer) < 0) return;
-    q->handles++;
-    q->timing = true;
-    uv_timer_start(&q->timer, on_timer, APPEAR_MS, APPEAR_MS);
+    if (!missing) timer_stop(&q->timer);
 }
 
 static void on_opened(uv_work_t *w, int status) {
@@ -296,7 +280,8 @@ static void on_opened(uv_work_t *w, int status) {
         finish(q, r);
         return;
     }
-    if (missing) start_timer(q);
+    if (missing && q->follow)
+        timer_repeat(&q->timer, q->logs->loop, APPEAR_MS, APPEAR_MS, on_timer, q);
     make_ready(q);
 }
 
@@ -466,8 +451,8 @@ static uint64_t stays_of_tenant(const struct logs *l, const char *app) {
 
 /* A reader keeps its file on the disk, where no quota counts it once it is rotated away; and its client chooses for
  * how long. Who is out of it by the next look was only a little behind. */
-static void on_look(uv_timer_t *t) {
-    struct logs *l = container_of(t, struct logs, look);
+static void on_look(void *ctx) {
+    struct logs *l = ctx;
     bool any = false;
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
@@ -485,7 +470,7 @@ static void on_look(uv_timer_t *t) {
         q->stays = 0;
         finish(q, err_say(&q->err, -EBUSY, "the log was removed before it was read; retry"));
     }
-    if (!any) uv_timer_stop(t);
+    if (!any) timer_stop(&l->look);
 }
 
 /* ---- the stream ---- */
@@ -559,8 +544,8 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     q->opening = true;
     workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", &q->work,
                 open_all, on_opened);
-    if (tenant_len(q->job.share.app) && !uv_is_active((uv_handle_t *) &l->look))
-        uv_timer_start(&l->look, on_look, REMOVED_LOOK_MS, REMOVED_LOOK_MS);
+    if (tenant_len(q->job.share.app) && !timer_active(&l->look))
+        timer_repeat(&l->look, l->loop, REMOVED_LOOK_MS, REMOVED_LOOK_MS, on_look, l);
 }
 
 /* A tenant has an eighth of the readers, all of them three quarters. Who only looks at its logs takes none of these. */
@@ -635,7 +620,6 @@ int logs_new(uv_loop_t *loop, const char *state_dir, const struct logs_ops *ops,
         mem_free(l);
         return r;
     }
-    (void) uv_timer_init(loop, &l->look);
     *ret = l;
     return 0;
 }
@@ -646,11 +630,6 @@ static void on_idle_closed(uv_handle_t *h) {
     maybe_free_logs(l);
 }
 
-static void on_look_closed(uv_handle_t *h) {
-    struct logs *l = container_of((uv_timer_t *) h, struct logs, look);
-    uv_close((uv_handle_t *) &l->idle, on_idle_closed);
-}
-
 void logs_close(struct logs *l) {
     if (!l || l->closing) return;
     l->closing = true;
@@ -659,6 +638,6 @@ void logs_close(struct logs *l) {
         if (q->stream && !q->finished) bus_fail(q->stream, ESHUTDOWN, "the agent is shutting down");
         q->finished = true;
     }
-    uv_idle_stop(&l->idle);
-    uv_close((uv_handle_t *) &l->look, on_look_closed);
+    timer_stop(&l->look);
+    uv_close((uv_handle_t *) &l->idle, on_idle_closed);
 }

@@ -9,6 +9,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { KEY_MAX = 16, EVENTS_BYTES = 64 * 1024, BLIND = -1, BLIND_MS = 500 };
 
@@ -18,10 +19,11 @@ struct logwatch_dir {
 };
 
 struct logwatch {
+    uv_loop_t *loop;
     uv_poll_t poll;
-    uv_timer_t timer; /* tells those who wait without a watch: see BLIND */
-    int inotify;      /* negative: none to be had */
-    struct map dirs;  /* number of the watch -> struct logwatch_dir */
+    struct timer timer; /* tells those who wait without a watch: see BLIND */
+    int inotify;        /* negative: none to be had */
+    struct map dirs;    /* number of the watch -> struct logwatch_dir */
 };
 
 static const char *key_of(int watch, char buf[static KEY_MAX]) {
@@ -78,14 +80,14 @@ static struct logwatch_dir *dir_of(struct logwatch *l, int watch) {
     return d;
 }
 
-static void on_timer(uv_timer_t *t) {
-    struct logwatch *l = container_of(t, struct logwatch, timer);
+static void on_timer(void *ctx) {
+    struct logwatch *l = ctx;
     char key[KEY_MAX];
     struct logwatch_dir *d = map_get(&l->dirs, key_of(BLIND, key));
     if (d)
         tell(d);
     else
-        uv_timer_stop(t);
+        timer_stop(&l->timer);
 }
 
 /* Instances and watches are counted for each user, and root in a container is root: one container
@@ -95,8 +97,7 @@ static int add_watch(struct logwatch *l, int dir) {
     snprintf(path, sizeof path, "/proc/self/fd/%d", dir);
     int watch = inotify_add_watch(l->inotify, path, IN_MODIFY | IN_CREATE | IN_MOVED_TO);
     if (watch >= 0) return watch;
-    if (!uv_is_active((uv_handle_t *) &l->timer))
-        uv_timer_start(&l->timer, on_timer, BLIND_MS, BLIND_MS);
+    if (!timer_active(&l->timer)) timer_repeat(&l->timer, l->loop, BLIND_MS, BLIND_MS, on_timer, l);
     return BLIND;
 }
 
@@ -129,6 +130,7 @@ void logwatch_forget(struct logwatch *l, struct logwatch_waiter *w) {
 int logwatch_new(uv_loop_t *loop, struct logwatch **ret) {
     struct logwatch *l = mem_zalloc(sizeof *l);
     if (!l) return -ENOMEM;
+    l->loop = loop;
     l->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     int r = l->inotify < 0 ? 0 : uv_poll_init(loop, &l->poll, l->inotify);
     if (r < 0) {
@@ -136,28 +138,23 @@ int logwatch_new(uv_loop_t *loop, struct logwatch **ret) {
         mem_free(l);
         return r;
     }
-    (void) uv_timer_init(loop, &l->timer);
     if (l->inotify >= 0) uv_poll_start(&l->poll, UV_READABLE, on_readable);
     *ret = l;
     return 0;
 }
 
-static void on_timer_closed(uv_handle_t *h) {
-    struct logwatch *l = container_of((uv_timer_t *) h, struct logwatch, timer);
-    fd_close(&l->inotify);
-    map_fini(&l->dirs);
-    mem_free(l);
-}
-
 static void on_poll_closed(uv_handle_t *h) {
     struct logwatch *l = container_of((uv_poll_t *) h, struct logwatch, poll);
-    uv_close((uv_handle_t *) &l->timer, on_timer_closed);
+    fd_close(&l->inotify);
+    mem_free(l);
 }
 
 void logwatch_close(struct logwatch *l) {
     if (!l) return;
+    timer_stop(&l->timer);
+    map_fini(&l->dirs);
     if (l->inotify >= 0)
         uv_close((uv_handle_t *) &l->poll, on_poll_closed);
     else
-        uv_close((uv_handle_t *) &l->timer, on_timer_closed);
+        mem_free(l);
 }

@@ -22,7 +22,7 @@ must_use int logwatch_new(uv_loop_t *loop, struct logwatch **ret);
 must_use int logwatch_wait(struct logwatch *l, struct logwatch_waiter *w, int dir,
                            void (*changed)(struct logwatch_waiter *w));
 void logwatch_forget(struct logwatch *l, struct logwatch_waiter *w); /* idempotent */
-/* Requires that no waiters remain. Frees L, which may be NULL, asynchronously. */
+/* Requires that no waiters remain. Frees L, which may be NULL. */
 void logwatch_close(struct logwatch *l);
 
 #endif

@@ -10,6 +10,8 @@
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
+#include "proto/base/vec.h"
 #include "proto/model/tenant.h"
 
 struct wish { /* one address of a task; those of a drain check lie side by side */
@@ -21,7 +23,7 @@ struct wish { /* one address of a task; those of a drain check lie side by side 
 
 struct wishes {
     struct wish *v;
-    size_t n, room;
+    size_t n, cap;
     bool counts; /* one is a drain check */
 };
 
@@ -29,10 +31,9 @@ struct conntrack_queue {
     struct core *core;
     struct net_thread *kernel;
     struct wishes wishes, patient; /* the latter: tenants' drain checks */
-    uv_timer_t timer;
+    struct timer timer;
     int64_t patient_ms; /* not before */
     int64_t next_ms;    /* not before: the last walk took its share of the network's thread */
-    bool closing;
 
     /* A walk, until `walked`. */
     struct net_thread_job job;
@@ -42,27 +43,21 @@ struct conntrack_queue {
     int64_t took_ms;
 };
 
-static void on_timer(uv_timer_t *t);
+static void on_timer(void *ctx);
 
 static void arm(struct conntrack_queue *c) {
     if (c->found || (!c->wishes.n && !c->patient.n)) return;
     int64_t due_ms = c->wishes.n || c->patient_ms < c->next_ms ? c->next_ms : c->patient_ms;
-    int64_t wait = due_ms - clock_mono_ms();
-    uv_timer_start(&c->timer, on_timer, wait > 0 ? (uint64_t) wait : 0, 0);
+    timer_start(&c->timer, c->core->loop, due_ms - clock_mono_ms(), on_timer, c);
 }
 
 static void put(struct wishes *w, const struct wish *wish) {
-    if (w->n == w->room) {
-        w->room = 2 * w->n + 8;
-        w->v = core_must(mem_resize(w->v, w->room, sizeof *w->v));
-    }
-    w->v[w->n++] = *wish;
+    if (vec_push(w, *wish) < 0) core_fatal("out of memory", -ENOMEM);
     w->counts |= wish->check;
 }
 
 static void add(struct conntrack_queue *c, const Orlop__TaskSpec *task, enum net_forget forget,
                 bool check) {
-    if (c->closing) return;
     for (size_t i = 0; i < task->n_addresses; i++) {
         struct wish new = {
             .address = task->addresses[i]->address, .forget = forget, .check = check};
@@ -163,8 +158,8 @@ static void walked(struct net_thread_job *j) {
     mem_free(w.v);
 }
 
-static void on_timer(uv_timer_t *t) {
-    struct conntrack_queue *c = container_of(t, struct conntrack_queue, timer);
+static void on_timer(void *ctx) {
+    struct conntrack_queue *c = ctx;
     c->asked = c->wishes;
     c->wishes = (struct wishes){0};
     /* With nothing else to do the timer was theirs, even if it is a little early. */
@@ -185,24 +180,14 @@ int conntrack_queue_new(struct core *core, struct net_thread *kernel,
     if (!c) return -ENOMEM;
     *c = (struct conntrack_queue){
         .core = core, .kernel = kernel, .job = {.run = walk, .after = walked}};
-    int r = uv_timer_init(core->loop, &c->timer);
-    if (r < 0) {
-        mem_free(c);
-        return r;
-    }
     *ret = c;
     return 0;
 }
 
-static void on_closed(uv_handle_t *h) {
-    struct conntrack_queue *c = container_of((uv_timer_t *) h, struct conntrack_queue, timer);
+void conntrack_queue_close(struct conntrack_queue *c) {
+    if (!c) return;
+    timer_stop(&c->timer);
     mem_free(c->wishes.v);
     mem_free(c->patient.v);
     mem_free(c);
-}
-
-void conntrack_queue_close(struct conntrack_queue *c) {
-    if (!c || c->closing) return;
-    c->closing = true;
-    uv_close((uv_handle_t *) &c->timer, on_closed);
 }

@@ -5,15 +5,10 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 
 static int add(struct faults *f, enum fault_kind kind, uint64_t id, const char *why) {
-    if (f->n == f->room) {
-        size_t room = f->room ? 2 * f->room : 4;
-        struct fault *v = mem_resize(f->v, room, sizeof *v);
-        if (!v) return -ENOMEM;
-        f->v = v;
-        f->room = room;
-    }
+    if (vec_reserve(f, 1) < 0) return -ENOMEM;
     struct fault *new = &f->v[f->n++];
     new->kind = kind;
     new->id = id;

@@ -16,7 +16,7 @@ struct fault {
 
 struct faults {
     struct fault *v;
-    size_t n, room;
+    size_t n, cap;
 };
 
 /* Collects the faults of W, which N has just applied. Network thread only. Fails with -ENOMEM. */

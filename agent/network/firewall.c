@@ -9,10 +9,13 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/ratelimit.h"
+#include "proto/base/timer.h"
 #include "proto/model/defaults.h"
 #include "proto/platform/program.h"
 #include "runtime/net/firewall.h"
@@ -37,7 +40,7 @@ struct afirewall {
     struct core *core;
     void (*news)(void *ctx);
     void *ctx;
-    uv_timer_t timer;
+    struct timer timer;
     uv_poll_t legacy;
     int legacy_fd; /* -1: not watched */
     uv_work_t work;
@@ -47,10 +50,9 @@ struct afirewall {
     bool cut_off; /* somewhere ours are not there at all */
     bool others;  /* there were other machines at the last look */
     bool told;
-    int mends;    /* that may follow at once */
-    int retry_ms; /* 0: the last one did not fail */
-    int64_t mends_since_mono_ms, settled_mono_ms;
-    int open_handles;
+    struct ratelimit repairs;
+    int64_t retry_ms; /* 0: the last one did not fail */
+    int64_t settled_mono_ms;
     struct firewall_closer closer;
     uint32_t open[FIREWALL_OPEN_MAX];
     size_t n_open;
@@ -191,8 +193,8 @@ static enum firewall_mode wish(struct afirewall *f) {
 
 static void start(struct afirewall *f);
 
-static void on_timer(uv_timer_t *t) {
-    start(container_of(t, struct afirewall, timer));
+static void on_timer(void *ctx) {
+    start(ctx);
 }
 
 static void retry(struct afirewall *f) {
@@ -200,9 +202,8 @@ static void retry(struct afirewall *f) {
         f->retry_ms = 0;
         return;
     }
-    f->retry_ms = f->retry_ms ? f->retry_ms * 2 : RETRY_MS;
-    if (f->retry_ms > RETRY_MS_MAX) f->retry_ms = RETRY_MS_MAX;
-    uv_timer_start(&f->timer, on_timer, (uint64_t) f->retry_ms, 0);
+    f->retry_ms = backoff_next(f->retry_ms, RETRY_MS, RETRY_MS_MAX);
+    timer_start(&f->timer, f->core->loop, f->retry_ms, on_timer, f);
 }
 
 static void run(uv_work_t *w) {
@@ -225,12 +226,10 @@ static void done(uv_work_t *w, int status) {
 static int64_t wait_ms(struct afirewall *f, int64_t now) {
     if (f->settled_mono_ms == 0) f->settled_mono_ms = f->cut_off ? now : now + SETTLE_MS;
     if (!f->cut_off && now < f->settled_mono_ms) return f->settled_mono_ms - now;
-    int64_t regained = (now - f->mends_since_mono_ms) / AFIREWALL_PAUSE_MS;
-    f->mends_since_mono_ms += regained * AFIREWALL_PAUSE_MS;
-    f->mends =
-        regained < AFIREWALL_REPAIRS - f->mends ? f->mends + (int) regained : AFIREWALL_REPAIRS;
-    if (f->mends == 0) return f->mends_since_mono_ms + AFIREWALL_PAUSE_MS - now;
-    f->mends--;
+    int64_t delay =
+        ratelimit_delay(&f->repairs, (int64_t) (AFIREWALL_REPAIRS - 1) * AFIREWALL_PAUSE_MS, now);
+    if (delay) return delay;
+    ratelimit_charge(&f->repairs, AFIREWALL_PAUSE_MS, now);
     f->settled_mono_ms = 0;
     return 0;
 }
@@ -246,7 +245,7 @@ static void start(struct afirewall *f) {
     int64_t wait = wait_ms(f, clock_mono_ms());
     if (wait > 0) {
         log_debug("firewall.wait", "chain=\"%s\" ms=%d", f->commands[0].chain, (int) wait);
-        uv_timer_start(&f->timer, on_timer, (uint64_t) wait, 0);
+        timer_start(&f->timer, f->core->loop, wait, on_timer, f);
         return;
     }
     f->busy = true;
@@ -256,9 +255,8 @@ static void start(struct afirewall *f) {
 void afirewall_changed(struct afirewall *f) {
     if (!f || f->closing || f->core->stop != CORE_RUNS) return;
     f->due = true;
-    bool soon =
-        uv_is_active((uv_handle_t *) &f->timer) && uv_timer_get_due_in(&f->timer) <= LOOK_PAUSE_MS;
-    if (!f->busy && !soon) uv_timer_start(&f->timer, on_timer, LOOK_PAUSE_MS, 0);
+    bool soon = timer_active(&f->timer) && uv_timer_get_due_in(f->timer.handle) <= LOOK_PAUSE_MS;
+    if (!f->busy && !soon) timer_start(&f->timer, f->core->loop, LOOK_PAUSE_MS, on_timer, f);
 }
 
 void afirewall_view(struct afirewall *f) {
@@ -288,7 +286,6 @@ static int watch_legacy(struct afirewall *f) {
     if (lock < 0 || fd < 0 || inotify_add_watch(fd, path, IN_CLOSE) < 0) return -errno;
     int r = uv_poll_init(f->core->loop, &f->legacy, fd);
     if (r < 0) return r;
-    f->open_handles++;
     f->legacy_fd = steal_fd(&fd);
     return uv_poll_start(&f->legacy, UV_READABLE, on_legacy);
 }
@@ -302,10 +299,6 @@ int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct 
     f->news = news;
     f->ctx = ctx;
     f->legacy_fd = -1;
-    f->mends = AFIREWALL_REPAIRS;
-    f->mends_since_mono_ms = clock_mono_ms();
-    f->open_handles = 1;
-    uv_timer_init(core->loop, &f->timer);
     int r = watch_legacy(f);
     if (r < 0)
         log_warn("firewall.watch", "err=\"%s\" next=\"changes by iptables-legacy are not seen\"",
@@ -327,23 +320,18 @@ void afirewall_remove(struct afirewall *f) {
                      f->commands[i].chain, f->commands[i].err.text);
 }
 
-static void on_closed(struct afirewall *f) {
-    if (--f->open_handles) return;
+static void on_legacy_closed(uv_handle_t *h) {
+    struct afirewall *f = container_of((uv_poll_t *) h, struct afirewall, legacy);
     fd_close(&f->legacy_fd);
     mem_free(f);
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    on_closed(container_of((uv_timer_t *) h, struct afirewall, timer));
-}
-
-static void on_legacy_closed(uv_handle_t *h) {
-    on_closed(container_of((uv_poll_t *) h, struct afirewall, legacy));
 }
 
 void afirewall_close(struct afirewall *f) {
     if (!f || f->closing) return;
     f->closing = true;
-    uv_close((uv_handle_t *) &f->timer, on_timer_closed);
-    if (f->legacy_fd >= 0) uv_close((uv_handle_t *) &f->legacy, on_legacy_closed);
+    timer_stop(&f->timer);
+    if (f->legacy_fd >= 0)
+        uv_close((uv_handle_t *) &f->legacy, on_legacy_closed);
+    else
+        mem_free(f);
 }

@@ -7,17 +7,19 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/net/listeners.h"
 
 struct listen_check {
     struct core *core;
     struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
-    uint64_t pause_ms;
-    uv_timer_t timer;
+    int64_t pause_ms;
+    struct timer timer;
     bool looking; /* the pool has PORTS, and what follows */
     uv_work_t work;
     int pid;
@@ -67,21 +69,18 @@ static void look(uv_work_t *work) {
     w->ports = now.n_silent ? now : (struct task_ports){0};
 }
 
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct listen_check, timer));
-}
-
-static void on_timer(uv_timer_t *timer);
+static void on_timer(void *ctx);
 
 static void looked(uv_work_t *work, int status) {
     struct listen_check *w = container_of(work, struct listen_check, work);
+    struct core *core = w->core;
     struct task *t = w->task;
     int r = w->err.code;
     (void) status;
     w->core->jobs--;
     w->looking = false;
     if (!t) {
-        uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+        mem_free(w);
         return;
     }
     /* Who is not known to be silent gets requests, and takes its predecessor's place: so not for what passes. */
@@ -94,17 +93,16 @@ static void looked(uv_work_t *work, int status) {
     struct rec_event ev = {
         .kind = REC_EV_PORTS, .task = t->id, .attempt = t->attempt, .ports = w->ports};
     if (w->ports.n_silent) {
-        w->pause_ms = w->pause_ms * 2 < LISTEN_CHECK_PAUSE_MAX_MS ? w->pause_ms * 2
-                                                                  : LISTEN_CHECK_PAUSE_MAX_MS;
-        uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
+        w->pause_ms = backoff_next(w->pause_ms, LISTEN_CHECK_FIRST_MS, LISTEN_CHECK_PAUSE_MAX_MS);
+        timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
     } else {
         listen_check_unwatch(t);
     }
-    core_event(w->core, &ev);
+    core_event(core, &ev);
 }
 
-static void on_timer(uv_timer_t *timer) {
-    struct listen_check *w = container_of(timer, struct listen_check, timer);
+static void on_timer(void *ctx) {
+    struct listen_check *w = ctx;
     ensure(w->task->state == TASK_RUNNING); /* else it is not watched */
     w->pid = w->task->run.pid;
     w->err = (struct err){0};
@@ -119,12 +117,13 @@ void listen_check_watch(struct core *core, struct task *t) {
     struct listen_check *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
     *w = (struct listen_check){
         .core = core, .task = t, .ports = ports, .pause_ms = LISTEN_CHECK_FIRST_MS};
-    uv_timer_init(core->loop, &w->timer);
-    uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
+    timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
 }
 
 void listen_check_unwatch(struct task *t) {
     struct listen_check *w = steal_ptr(&t->parts.silent);
-    if (w) w->task = NULL;
-    if (w && !w->looking) uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+    if (!w) return;
+    w->task = NULL;
+    timer_stop(&w->timer);
+    if (!w->looking) mem_free(w);
 }

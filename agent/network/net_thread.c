@@ -5,6 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/linux/work_thread.h"
 
 struct net_thread {
@@ -19,7 +20,7 @@ struct net_thread {
     bool dispatching, closing;
     void (*heard)(void *ctx, unsigned news);
     void *ctx;
-    uv_timer_t step;
+    struct timer step;
     uv_poll_t polls[NET_FDS_MAX];
     int n_polls, open_handles;
 };
@@ -68,15 +69,15 @@ static void dispatched(struct net_thread_job *j) {
     if (!k->closing) listen_again(k);
 }
 
-static void on_step(uv_timer_t *t) {
-    begin_dispatch(container_of(t, struct net_thread, step));
+static void on_step(void *ctx) {
+    begin_dispatch(ctx);
 }
 
 static void arm_step(struct net_thread *k) {
     if (k->wait_ms < 0)
-        uv_timer_stop(&k->step);
+        timer_stop(&k->step);
     else
-        uv_timer_start(&k->step, on_step, (uint64_t) k->wait_ms, 0);
+        timer_start(&k->step, k->core->loop, k->wait_ms, on_step, k);
 }
 
 /* ---- */
@@ -120,7 +121,6 @@ int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, 
         mem_free(k);
         return r;
     }
-    uv_timer_init(core->loop, &k->step);
     int fds[NET_FDS_MAX], n = net_fds(net, fds);
     for (int i = 0; i < n; i++) {
         r = uv_poll_init(core->loop, &k->polls[i], fds[i]);
@@ -143,8 +143,8 @@ void net_thread_close(struct net_thread *k) {
     ensure(!k->running);
     k->closing = true;
     work_thread_close(k->lane);
-    k->open_handles = k->n_polls + 1;
-    k->step.data = k;
+    k->open_handles = k->n_polls;
     for (int i = 0; i < k->n_polls; i++) uv_close((uv_handle_t *) &k->polls[i], on_closed);
-    uv_close((uv_handle_t *) &k->step, on_closed);
+    timer_stop(&k->step);
+    if (!k->n_polls) mem_free(k);
 }

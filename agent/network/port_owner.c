@@ -19,6 +19,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 
 enum { SOCKETS_MAX = 1 << 16, LINE_BYTES = 512 };
 enum { TCP_LISTENING = 0x0a, UDP_UNCONNECTED = 0x07, COMM_MAX = 32 };
@@ -53,14 +54,6 @@ bool port_owner_conflicts(const char *at, const char *host_ip) {
     return conflicts(at, address);
 }
 
-static bool add(struct port_owner_table *t, const struct port_owner_socket *s) {
-    struct port_owner_socket *more = mem_resize(t->v, t->n + 1, sizeof *more);
-    if (!more) return false;
-    t->v = more;
-    t->v[t->n++] = *s;
-    return true;
-}
-
 /* Anybody makes as many connections as he likes. They come behind the listeners, and are not read. */
 bool port_owner__read(struct port_owner_table *t, const char *file, unsigned state) {
     char line[LINE_BYTES];
@@ -73,7 +66,7 @@ bool port_owner__read(struct port_owner_table *t, const char *file, unsigned sta
         int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %*u %*u %" SCNu64,
                        s.at, &s.port, &st, &s.inode);
         if (n == 4 && st != state && state == TCP_LISTENING) break;
-        if (n == 4 && st == state && s.inode) whole = t->n < SOCKETS_MAX && add(t, &s);
+        if (n == 4 && st == state && s.inode) whole = t->n < SOCKETS_MAX && vec_push(t, s) == 0;
     }
     whole = whole && !ferror(f);
     (void) fclose(f);

@@ -19,7 +19,7 @@ struct port_owner_socket {
 struct port_owner_table {
     bool read, whole;
     struct port_owner_socket *v;
-    size_t n;
+    size_t n, cap;
 };
 
 /* Zero-initialized cache of listeners, filled on first use. Reading them costs time for every socket on the node,

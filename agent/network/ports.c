@@ -15,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 #include "proto/model/tenant_index.h"
 #include "runtime/keeper/client.h"
@@ -45,14 +46,14 @@ struct ports {
     void *ctx;
     char *socket;
     struct conn *conn;
-    uv_timer_t timer; /* connect again, or ask again for refused ones */
+    struct timer timer; /* connect again, or ask again for refused ones */
     uint64_t next_id, sent_id;
     struct port list[LIMIT_PORTS]; /* by_port */
     size_t n;
     bool full;          /* there are more than the list has */
     struct arena arena; /* the message that is wanted */
     Orlop__ProxyWant *want;
-    bool closing, searching;
+    bool searching;
     bool unsettled; /* the proxy may still work by an older list */
     uv_work_t search;
     struct port found[LIMIT_PORTS]; /* in the pool: those refused or left out; for a survey, all */
@@ -66,10 +67,10 @@ struct ports {
 };
 
 static void send_list(struct ports *p);
-static void on_timer(uv_timer_t *t);
+static void on_timer(void *ctx);
 
-static void again_in(struct ports *p, uint64_t ms) {
-    if (!p->closing) uv_timer_start(&p->timer, on_timer, ms, 0);
+static void again_in(struct ports *p, int64_t ms) {
+    timer_start(&p->timer, p->core->loop, ms, on_timer, p);
 }
 
 static bool leads_somewhere(const struct ports *p, const Orlop__ViewService *s,
@@ -299,7 +300,6 @@ static void search_done(uv_work_t *w, int status) {
     note_kept(p);
     leave_out(p);
     for (size_t i = 0; i < p->n_found; i++) changed |= take_found(p, &p->found[i]);
-    if (p->closing) return;
     if (changed) note_changed(p);
     p->answered(p->ctx);
 }
@@ -392,7 +392,7 @@ static int send_wanted(struct ports *p) {
 }
 
 static void send_list(struct ports *p) {
-    if (!p->want || p->closing) return;
+    if (!p->want) return;
     int r = p->conn ? 0 : connect_now(p);
     if (r == 0) {
         r = send_wanted(p);
@@ -401,8 +401,8 @@ static void send_list(struct ports *p) {
     if (r < 0) again_in(p, RECONNECT_MS);
 }
 
-static void on_timer(uv_timer_t *t) {
-    send_list(container_of(t, struct ports, timer));
+static void on_timer(void *ctx) {
+    send_list(ctx);
 }
 
 /* ---- the list ---- */
@@ -673,22 +673,15 @@ int ports_new(struct core *core, const char *socket, void (*answered)(void *ctx)
     }
     arena_init(&p->arena, 0);
     load_kept(p);
-    uv_timer_init(core->loop, &p->timer);
     *ret = p;
     return 0;
 }
 
-static void on_closed(uv_handle_t *h) {
-    struct ports *p = container_of((uv_timer_t *) h, struct ports, timer);
+void ports_close(struct ports *p) {
+    if (!p) return;
+    conn_drop(p);
+    timer_stop(&p->timer);
     arena_fini(&p->arena);
     mem_free(p->socket);
     mem_free(p);
-}
-
-void ports_close(struct ports *p) {
-    if (!p) return;
-    p->closing = true;
-    conn_drop(p);
-    uv_timer_stop(&p->timer);
-    uv_close((uv_handle_t *) &p->timer, on_closed);
 }

@@ -16,6 +16,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { NAMES_SOON_MS = 20, CROWDED_MS = 60000 };
 
@@ -26,18 +27,17 @@ struct aview {
     void (*applied)(void *ctx, uint64_t idx);
     void *ctx;
     struct agent_dns *dns;
-    uv_timer_t retry;
-    uv_timer_t names; /* the names alone, again */
+    struct timer retry;
+    struct timer names; /* the names alone, again */
     uint64_t applied_idx;
     struct faults faults;                         /* of what was applied */
     enum { LOOK_OLD, LOOK_ASKED, LOOK_NEW } look; /* at them, for a task that wants to start */
-    bool failing, closing;
+    bool failing;
     enum { FIRST_ASKS, FIRST_WAITS, FIRST_OVER } first; /* see waits_for_ports */
     unsigned names_failed;                              /* so many times, one after another */
     struct pools pools; /* as RUN/pools has them, once that is noted */
     bool pools_noted;
-    char plain[256]; /* machines to which nothing is encrypted */
-    int open_handles;
+    char plain[256];                      /* machines to which nothing is encrypted */
     char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
     struct map askers;                    /* dns_client_find's */
 
@@ -56,11 +56,9 @@ struct aview {
     bool crowd_busy;
 };
 
-static void apply(struct aview *v);
-
 /* ---- names ---- */
 
-static void on_names(uv_timer_t *t);
+static void on_names(void *ctx);
 
 /* A gateway of a network that is refused is an address of somebody else. */
 static void leave_out_refused(const struct aview *v, struct wanted *w) {
@@ -78,17 +76,17 @@ static void apply_names(struct aview *v, struct wanted *l) {
     leave_out_refused(v, l);
     int r = agent_dns_apply(v->dns, l->networks, l->n_networks, l->services, l->n_services, &err);
     if (r == -ENOMEM) core_fatal("cannot build the DNS table", r);
-    uv_timer_stop(&v->names);
+    timer_stop(&v->names);
     v->names_failed = r < 0 ? v->names_failed + 1 : 0;
     if (v->names_failed == 2)
         log_error("dns.apply", "err=\"%s\" next=\"retry every %d ms\"", err.text, VIEW_RETRY_MS);
     if (r < 0)
-        uv_timer_start(&v->names, on_names, v->names_failed == 1 ? NAMES_SOON_MS : VIEW_RETRY_MS,
-                       0);
+        timer_start(&v->names, v->core->loop, v->names_failed == 1 ? NAMES_SOON_MS : VIEW_RETRY_MS,
+                    on_names, v);
 }
 
-static void on_names(uv_timer_t *t) {
-    struct aview *v = container_of(t, struct aview, names);
+static void on_names(void *ctx) {
+    struct aview *v = ctx;
     struct wanted w;
     if (v->failing) return; /* they come with the whole view */
     if (desired_net_all(&w, v->core->store, v->ports) < 0)
@@ -129,7 +127,7 @@ static void note_pools(struct aview *v, const struct pools *p) {
     v->pools_noted = r == 0;
 }
 
-static void on_retry(uv_timer_t *t);
+static void on_retry(void *ctx);
 
 /* ---- [net] ---- */
 
@@ -191,7 +189,7 @@ static void failed(struct aview *v) {
     v->failing = true;
     faults_fini(&v->found);
     desired_net_fini(&v->wanted);
-    uv_timer_start(&v->retry, on_retry, VIEW_RETRY_MS, 0);
+    timer_start(&v->retry, v->core->loop, VIEW_RETRY_MS, on_retry, v);
 }
 
 static void succeeded(struct aview *v) {
@@ -204,7 +202,7 @@ static void succeeded(struct aview *v) {
     uint64_t idx = w.idx;
     bool ports = w.ports;
     desired_net_fini(&w);
-    if (v->look != LOOK_ASKED) uv_timer_stop(&v->retry);
+    if (v->look != LOOK_ASKED) timer_stop(&v->retry);
     v->failing = false;
     v->applied_idx = idx;
     if (ports) ports_update(v->ports);
@@ -234,7 +232,7 @@ static void applied(struct net_thread_job *j) {
     } else {
         failed(v);
     }
-    if (v->again && !v->busy) apply(v);
+    if (v->again && !v->busy) aview_changed(v);
 }
 
 /* The whole view is looked at when it must be, and after any failure: then nobody knows how far it
@@ -249,10 +247,10 @@ static void take(struct aview *v) {
     store_changes_reset(c);
 }
 
-static void on_retry(uv_timer_t *t) {
-    struct aview *v = container_of(t, struct aview, retry);
+static void on_retry(void *ctx) {
+    struct aview *v = ctx;
     v->first = FIRST_OVER;
-    apply(v);
+    aview_changed(v);
 }
 
 /* The first view: until the proxy has said which ports it holds, what an earlier agent left is right. One that
@@ -261,20 +259,16 @@ static bool waits_for_ports(struct aview *v) {
     if (v->first != FIRST_ASKS) return v->first == FIRST_WAITS;
     ports_update(v->ports);
     v->first = ports_pending(v->ports) ? FIRST_WAITS : FIRST_OVER;
-    if (v->first == FIRST_WAITS) uv_timer_start(&v->retry, on_retry, VIEW_RETRY_MS, 0);
+    if (v->first == FIRST_WAITS) timer_start(&v->retry, v->core->loop, VIEW_RETRY_MS, on_retry, v);
     return v->first == FIRST_WAITS;
 }
 
-static void apply(struct aview *v) {
+void aview_changed(struct aview *v) {
     v->again = v->busy;
     if (v->busy || waits_for_ports(v)) return;
     take(v);
     v->busy = true;
     net_thread_queue(v->kernel, &v->job);
-}
-
-void aview_changed(struct aview *v) {
-    if (!v->closing) apply(v);
 }
 
 void aview_ports_answered(struct aview *v) {
@@ -380,7 +374,7 @@ static int check_subnet(struct aview *v, const Orlop__ViewNetwork *n, struct err
         return err_say(err, -EADDRINUSE, "network %s: %s", n->name, f->why);
     v->look = LOOK_ASKED;
     store_changes_whole(astore_changes(v->core->store));
-    uv_timer_start(&v->retry, on_retry, 0, 0);
+    timer_start(&v->retry, v->core->loop, 0, on_retry, v);
     return -EINPROGRESS;
 }
 
@@ -462,26 +456,17 @@ int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
     int e = agent_dns_new(core->loop, "/etc/resolv.conf", keeper, &v->dns, NULL);
     if (e < 0) return e; /* the process ends */
     agent_dns_set_tasks(v->dns, describe, v);
-    uv_timer_init(core->loop, &v->retry);
-    uv_timer_init(core->loop, &v->names);
-    v->retry.data = v->names.data = v;
     *ret = v;
     return 0;
 }
 
-static void on_closed(uv_handle_t *h) {
-    struct aview *v = h->data;
-    if (--v->open_handles == 0) mem_free(v);
-}
-
 void aview_close(struct aview *v) {
-    if (!v || v->closing) return;
+    if (!v) return;
     ensure(!v->busy && !v->crowd_busy);
-    v->closing = true;
     faults_fini(&v->faults);
     map_fini(&v->askers);
     agent_dns_close(v->dns, NULL, NULL);
-    v->open_handles = 2;
-    uv_close((uv_handle_t *) &v->retry, on_closed);
-    uv_close((uv_handle_t *) &v->names, on_closed);
+    timer_stop(&v->retry);
+    timer_stop(&v->names);
+    mem_free(v);
 }

@@ -26,7 +26,7 @@ static int by_name_and_place(const void *x, const void *y) {
 
 int env_unique(char **env, size_t *n) {
     if (*n == 0) return 0;
-    auto_free struct variable *v = mem_resize(NULL, *n, sizeof *v);
+    auto_free struct variable *v = mem_array(*n, sizeof *v);
     if (!v) return -ENOMEM;
     for (size_t i = 0; i < *n; i++) v[i] = (struct variable){env[i], strcspn(env[i], "="), i};
     qsort(v, *n, sizeof *v, by_name_and_place);

@@ -16,6 +16,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
@@ -87,15 +88,11 @@ struct count {
     const char *app;
     int tasks, volumes; /* the folders */
     uint64_t bytes, files;
-    struct orphan *orphans;
-    size_t n;
+    VEC(struct orphan) orphans;
 };
 
 static int add_orphan(struct count *c, const struct orphan *o) {
-    struct orphan *more = mem_resize(c->orphans, c->n + 1, sizeof *more);
-    if (!more) return -ENOMEM;
-    c->orphans = more;
-    c->orphans[c->n++] = *o;
+    if (vec_push(&c->orphans, *o) < 0) return -ENOMEM;
     c->bytes += o->has.bytes;
     c->files += o->has.files;
     return 0;
@@ -183,11 +180,11 @@ static int count_disks(struct count *c) {
 /* Each may grow by its part of what is left: an anonymous volume on its way to the next root may still be written to. */
 static int limit_orphans(const struct count *c, uint64_t bytes, uint64_t files) {
     int r = 0;
-    for (size_t i = 0; r == 0 && i < c->n; i++) {
-        const struct orphan *o = &c->orphans[i];
-        uint64_t most = o->has.bytes + (bytes > c->bytes ? (bytes - c->bytes) / c->n : 0);
+    for (size_t i = 0; r == 0 && i < c->orphans.n; i++) {
+        const struct orphan *o = &c->orphans.v[i];
+        uint64_t most = o->has.bytes + (bytes > c->bytes ? (bytes - c->bytes) / c->orphans.n : 0);
         r = quota_set(o->home, o->project, most ? most : 1,
-                      o->has.files + (files > c->files ? (files - c->files) / c->n : 0));
+                      o->has.files + (files > c->files ? (files - c->files) / c->orphans.n : 0));
     }
     return r;
 }
@@ -208,7 +205,7 @@ int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err
     if (r == 0) r = count_notes(&c);
     if (r == 0) r = limit_orphans(&c, bytes, files);
     pthread_mutex_unlock(&mutex);
-    mem_free(c.orphans);
+    mem_free(c.orphans.v);
     if (r < 0) return err_set(err, r, "measure the tenant's leftover files");
     if (c.bytes <= bytes && c.files <= files) return 0;
     return err_say(err, -EDQUOT,

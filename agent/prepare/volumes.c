@@ -14,6 +14,7 @@
 #include "agent/prepare/volume_lock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/sys.h"
 #include "runtime/fs/copy_tree.h"
@@ -234,18 +235,19 @@ static bool is_of(const char *of, const struct volumes_info *v) {
 
 static int list_dir(DIR *d, const char *of, struct volumes_info **v, size_t *n) {
     struct dirent *e;
+    size_t cap = *n;
     int r = 0;
     while (r == 0 && (errno = 0, e = readdir(d)) != NULL) {
         if (!volumes_name_ok(e->d_name)) continue;
         if (*of && tenant_len(e->d_name) && !tenant_same(of, e->d_name)) continue;
-        struct volumes_info *more = mem_resize(*v, *n + 1, sizeof *more);
-        if (!more) return -ENOMEM;
-        *v = more;
-        more[*n] = (struct volumes_info){0};
-        r = read_info(dirfd(d), e->d_name, &more[(*n)++]);
+        if (array_grow(v, &cap, *n + 1) < 0) return -ENOMEM;
+        struct volumes_info *info = &(*v)[(*n)++];
+        *info = (struct volumes_info){0};
+        r = read_info(dirfd(d), e->d_name, info);
         /* no volume of ours, removed meanwhile, or another's */
-        if (r == -ENOENT || (r == 0 && !is_of(of, &more[*n - 1]))) {
-            info_fini(&more[--*n]);
+        if (r == -ENOENT || (r == 0 && !is_of(of, info))) {
+            info_fini(info);
+            --*n;
             r = 0;
         }
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/reconcile/internal.h"
+#include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
@@ -30,9 +31,7 @@ bool rec__never_again(const struct task *t) {
 
 static int64_t backoff_ms(const Orlop__RestartPolicy *p, uint32_t failures) {
     if (p->delay_ms) return (int64_t) (p->delay_ms < INT32_MAX ? p->delay_ms : INT32_MAX);
-    if (failures >= 16) return REC_BACKOFF_MAX_MS;
-    int64_t d = (int64_t) REC_BACKOFF_MIN_MS << failures;
-    return d < REC_BACKOFF_MAX_MS ? d : REC_BACKOFF_MAX_MS;
+    return backoff_nth(failures, REC_BACKOFF_MIN_MS, REC_BACKOFF_MAX_MS);
 }
 
 struct rec__verdict rec__policy(const struct task *t, int64_t ran_ms, uint32_t *ret_failures) {

@@ -9,6 +9,7 @@
 #include "agent/reconcile/internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 
 enum { EXIT_NOT_FOUND = 127, EXIT_NOT_EXECUTABLE = 126, EXIT_NOT_STARTED = 125 };
 
@@ -371,13 +372,7 @@ static void on_event(struct rec *r, const struct rec_event *ev) {
 }
 
 static int reserve(struct rec *r, struct rec_actions *out) {
-    size_t want = (map_len(&r->tasks) + 1) * REC__ACTIONS_PER_TASK;
-    if (out->cap >= want) return 0;
-    struct rec_action *v = mem_resize(out->v, want, sizeof *v);
-    if (!v) return -ENOMEM;
-    out->v = v;
-    out->cap = want;
-    return 0;
+    return array_grow(&out->v, &out->cap, (map_len(&r->tasks) + 1) * REC__ACTIONS_PER_TASK);
 }
 
 int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out) {

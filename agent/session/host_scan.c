@@ -47,7 +47,7 @@ void asession_rescan(struct asession *s) {
         return;
     }
     s->survey.state = SURVEY_RUNS;
-    s->open_handles++;
+    s->refs++;
     core_queue(s->core, CORE_QUERIES, "", &s->survey.work, survey_run, survey_done);
 }
 

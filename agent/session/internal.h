@@ -5,6 +5,8 @@
 #define ORLOP_AGENT_SESSION_INTERNAL_H
 
 #include "agent/session/session.h"
+#include "proto/base/ratelimit.h"
+#include "proto/base/timer.h"
 #include "proto/bus/bus.h"
 #include "proto/model/tenant_index.h"
 
@@ -55,7 +57,7 @@ struct asession {
     const struct asession_ops *ops;
     void *ctx;
     struct link links[SESSION_LINKS_MAX];
-    uv_timer_t reopen;
+    struct timer reopen;
 
     struct link *leader; /* sender of the newest Welcome, or NULL */
     enum stage stage;
@@ -65,13 +67,13 @@ struct asession {
     int64_t sent_ms[SESSION__SENT]; /* of the last heartbeats, by their numbers; CLOCK_BOOTTIME */
     bool report_due, applied_due, resync_due, status_due;
     struct list untold; /* tasks with an unreported status */
-    /* Rate limiters for status reports: for all tenants, and per tenant. */
-    int64_t all_paid_us, paid_us[TENANT_INDEXES];
+    /* Status bytes, in microseconds: of all tenants together, and of each. */
+    struct ratelimit total_limit, tenant_limits[TENANT_INDEXES];
     struct assignments sets;
     struct survey survey;
-    uv_timer_t heartbeat, status;
+    struct timer heartbeat, status;
     bool closing;
-    int open_handles; /* timers, the survey, and streams while closing */
+    int refs; /* the owner, a host scan, and streams while closing */
 };
 
 /* Sends pending messages in order until the streams are full. */

@@ -5,28 +5,24 @@
 
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/keeper/lease.h"
 
 struct alease {
     struct core *core;
     struct lease *page;
-    uv_timer_t timer; /* when it is about to end */
+    struct timer timer; /* when it is about to end */
     bool held;
 };
 
-static void look(struct alease *l);
-
-static void on_timer(uv_timer_t *t) {
-    look(container_of(t, struct alease, timer));
-}
-
-static void look(struct alease *l) {
+static void check_expiry(void *ctx) {
+    struct alease *l = ctx;
     int64_t left = lease_left_ms(l->page);
     bool held = left > LEASE_WARN_MS;
     if (held && left != INT64_MAX)
-        uv_timer_start(&l->timer, on_timer, (uint64_t) (left - LEASE_WARN_MS), 0);
+        timer_start(&l->timer, l->core->loop, left - LEASE_WARN_MS, check_expiry, l);
     else
-        uv_timer_stop(&l->timer);
+        timer_stop(&l->timer);
     if (held == l->held) return;
     l->held = held;
     log_info("lease", "held=%d", held);
@@ -37,7 +33,7 @@ void alease_renew(struct alease *l, int64_t sent_ms, bool needed) {
     int64_t until = needed ? sent_ms + LEASE_MS : LEASE_NONE, now = atomic_load(&l->page->until_ms);
     bool late = needed && now != LEASE_NONE && until < now;
     if (!late) atomic_store(&l->page->until_ms, until);
-    look(l);
+    check_expiry(l);
 }
 
 int alease_new(struct core *core, struct alease **ret, struct err *err) {
@@ -45,18 +41,15 @@ int alease_new(struct core *core, struct alease **ret, struct err *err) {
     struct alease *l = mem_zalloc(sizeof *l);
     if (!l) return err_set(err, -ENOMEM, "lease");
     l->core = core;
-    uv_timer_init(core->loop, &l->timer);
     int r = lease_open(paths_run(&core->paths, "lease", path), &l->page, err);
     if (r < 0) return r; /* the process ends */
     *ret = l;
-    look(l); /* an earlier agent's may last */
+    check_expiry(l); /* an earlier agent's may last */
     return 0;
 }
 
-static void on_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct alease, timer));
-}
-
 void alease_close(struct alease *l) {
-    if (l) uv_close((uv_handle_t *) &l->timer, on_closed);
+    if (!l) return;
+    timer_stop(&l->timer);
+    mem_free(l);
 }

@@ -10,13 +10,12 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 
-static void on_reopen(uv_timer_t *t) {
-    session__poll(t->data);
+static void on_reopen(void *ctx) {
+    session__poll(ctx);
 }
 
 static void look_in(struct asession *s, int64_t ms) {
-    if (!uv_is_active((uv_handle_t *) &s->reopen))
-        uv_timer_start(&s->reopen, on_reopen, ms > 0 ? (uint64_t) ms : 0, 0);
+    if (!timer_active(&s->reopen)) timer_start(&s->reopen, s->core->loop, ms, on_reopen, s);
 }
 
 /* ---- a stream ---- */
@@ -135,7 +134,7 @@ void asession_conn_down(struct asession *s, struct bus_conn *c) {
 void session__close_links(struct asession *s) {
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++) {
         if (!s->links[i].stream) continue;
-        s->open_handles++;
+        s->refs++;
         bus_cancel(s->links[i].stream);
     }
 }

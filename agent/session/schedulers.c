@@ -13,6 +13,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/bus/renewal.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
@@ -37,9 +38,9 @@ struct schedulers {
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
     struct bus_conn *own;     /* api.sock; NULL: no scheduler lives here */
     struct place places[SCHEDULERS_MAX];
-    uint64_t idx;     /* of the newest members */
-    bool demoted;     /* we have a scheduler's certificate, and are none of them */
-    uv_timer_t again; /* runs while somebody is not reached */
+    uint64_t idx;       /* of the newest members */
+    bool demoted;       /* we have a scheduler's certificate, and are none of them */
+    struct timer again; /* runs while somebody is not reached */
     bool closing;
 };
 
@@ -55,11 +56,11 @@ static struct place *place_of(struct schedulers *s, const struct bus_conn *c) {
     return NULL;
 }
 
-static void on_again(uv_timer_t *t);
+static void on_again(void *ctx);
 
 static void look_after(struct schedulers *s) {
-    if (!s->closing && !uv_is_active((uv_handle_t *) &s->again))
-        uv_timer_start(&s->again, on_again, SCHEDULERS_DIAL_MS, SCHEDULERS_DIAL_MS);
+    if (!s->closing && !timer_active(&s->again))
+        timer_repeat(&s->again, s->core->loop, SCHEDULERS_DIAL_MS, SCHEDULERS_DIAL_MS, on_again, s);
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
@@ -146,8 +147,8 @@ static void ask_for_another_role(struct schedulers *s) {
         if (s->places[i].up) renewal_up(s->renewal, s->places[i].conn);
 }
 
-static void on_again(uv_timer_t *t) {
-    struct schedulers *s = t->data;
+static void on_again(void *ctx) {
+    struct schedulers *s = ctx;
     int64_t now = clock_mono_ms();
     bool missing = s->demoted;
     ask_for_another_role(s);
@@ -159,7 +160,7 @@ static void on_again(uv_timer_t *t) {
         hang_up(s, p);
         dial(s, p);
     }
-    if (!missing) uv_timer_stop(t);
+    if (!missing) timer_stop(&s->again);
 }
 
 /* ---- who there is ---- */
@@ -294,8 +295,6 @@ int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
     }
     *s = (struct schedulers){.core = core, .bus = bus, .identity = id, .ops = ops, .ctx = ctx};
     paths_state(&core->paths, "cluster", s->dir);
-    uv_timer_init(core->loop, &s->again);
-    s->again.data = s;
     *ret = s;
     int r = dial_own(s, err);
     return r == 0 && id ? load(s, err) : r;
@@ -305,7 +304,7 @@ void schedulers_close(struct schedulers *s) {
     if (!s || s->closing) return;
     s->closing = true;
     renewal_close(s->renewal);
-    uv_close((uv_handle_t *) &s->again, NULL);
+    timer_stop(&s->again);
 }
 
 void schedulers_free(struct schedulers *s) {

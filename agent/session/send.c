@@ -80,13 +80,9 @@ bool session_send_hello(struct link *l) {
 enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* beside its own */ };
 
 /* NULL: T is of no tenant. */
-static int64_t *paid_us(struct asession *s, const struct task *t) {
+static struct ratelimit *status_limit(struct asession *s, const struct task *t) {
     const char *app = t->st ? t->st->spec->app : "";
-    return tenant_len(app) ? &s->paid_us[tenant_index(app)] : NULL;
-}
-
-static void pay(int64_t *paid, int64_t now_us, size_t us) {
-    *paid = (*paid > now_us ? *paid : now_us) + (int64_t) us;
+    return tenant_len(app) ? &s->tenant_limits[tenant_index(app)] : NULL;
 }
 
 /* Of the tasks that are untold; SHARED: as far as their tenants may. */
@@ -99,18 +95,20 @@ static Orlop__TaskStatus **statuses(struct asession *s, bool shared, struct aren
     if (!v) return NULL;
     list_each (it, &s->untold) {
         const struct task *t = list_entry(it, struct task, parts.untold);
-        int64_t *paid = shared ? paid_us(s, t) : NULL;
-        if (paid && (*paid > now_us + AHEAD_US || s->all_paid_us > now_us + AHEAD_US)) continue;
+        struct ratelimit *limit = shared ? status_limit(s, t) : NULL;
+        if (limit && (ratelimit_delay(limit, AHEAD_US, now_us) ||
+                      ratelimit_delay(&s->total_limit, AHEAD_US, now_us)))
+            continue;
         v[n] = arena_alloc(a, sizeof **v);
         if (!v[n]) return NULL;
         task_status(t, v[n]);
         v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
         v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
-        if (paid) {
-            size_t bytes = STATUS_BYTES + orlop__task_status__get_packed_size(v[n]);
-            pay(paid, now_us, bytes * ONE_US);
-            pay(&s->all_paid_us, now_us, bytes * ALL_US);
+        if (limit) {
+            int64_t bytes = STATUS_BYTES + (int64_t) orlop__task_status__get_packed_size(v[n]);
+            ratelimit_charge(limit, bytes * ONE_US, now_us);
+            ratelimit_charge(&s->total_limit, bytes * ALL_US, now_us);
         }
         n++;
     }

@@ -24,15 +24,15 @@ static void say_hellos(struct asession *s) {
     }
 }
 
-static void on_status_timer(uv_timer_t *t) {
-    struct asession *s = t->data;
+static void on_status_timer(void *ctx) {
+    struct asession *s = ctx;
     s->status_due = true;
     session__flush(s);
 }
 
 static void tell_soon(struct asession *s) {
-    if (!uv_is_active((uv_handle_t *) &s->status))
-        uv_timer_start(&s->status, on_status_timer, SESSION_BATCH_MS, 0);
+    if (!timer_active(&s->status))
+        timer_start(&s->status, s->core->loop, SESSION_BATCH_MS, on_status_timer, s);
 }
 
 void session__flush(struct asession *s) {
@@ -63,7 +63,7 @@ void asession_status(struct asession *s, struct task *t) {
     if (list_empty(&t->parts.untold)) list_add_tail(&s->untold, &t->parts.untold);
     if (s->closing) return;
     if (is_awaited(t))
-        uv_timer_start(&s->status, on_status_timer, 0, 0);
+        timer_start(&s->status, s->core->loop, 0, on_status_timer, s);
     else
         tell_soon(s);
 }
@@ -79,8 +79,8 @@ void asession_heartbeat(struct asession *s) {
     if (s && s->stage >= S_REPORTED) session_send_heartbeat(s);
 }
 
-static void on_heartbeat(uv_timer_t *t) {
-    asession_heartbeat(t->data);
+static void on_heartbeat(void *ctx) {
+    asession_heartbeat(ctx);
 }
 
 void asession_poll(struct asession *s) {
@@ -234,23 +234,15 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
     host_scan_initial(s);
     list_init(&s->untold);
     list_init(&s->sets.waiting);
-    uv_timer_t *timers[] = {&s->heartbeat, &s->status, &s->reopen};
-    for (size_t i = 0; i < array_len(timers); i++) {
-        uv_timer_init(core->loop, timers[i]);
-        timers[i]->data = s;
-    }
-    s->open_handles = (int) array_len(timers);
-    uv_timer_start(&s->heartbeat, on_heartbeat, SESSION_HEARTBEAT_MS, SESSION_HEARTBEAT_MS);
+    s->refs = 1;
+    timer_repeat(&s->heartbeat, s->core->loop, SESSION_HEARTBEAT_MS, SESSION_HEARTBEAT_MS,
+                 on_heartbeat, s);
     *ret = s;
     return 0;
 }
 
 void session__unref(struct asession *s) {
-    if (--s->open_handles == 0) mem_free(s);
-}
-
-static void on_handle_closed(uv_handle_t *h) {
-    session__unref(h->data);
+    if (--s->refs == 0) mem_free(s);
 }
 
 void asession_close(struct asession *s) {
@@ -258,7 +250,8 @@ void asession_close(struct asession *s) {
     s->closing = true;
     assignments_drop(s);
     session__close_links(s);
-    uv_close((uv_handle_t *) &s->heartbeat, on_handle_closed);
-    uv_close((uv_handle_t *) &s->status, on_handle_closed);
-    uv_close((uv_handle_t *) &s->reopen, on_handle_closed);
+    timer_stop(&s->heartbeat);
+    timer_stop(&s->status);
+    timer_stop(&s->reopen);
+    session__unref(s);
 }

@@ -17,6 +17,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
@@ -67,7 +68,7 @@ struct capture {
     struct quiesce **stills; /* one for each task of the request; NULL: not begun, or ended */
     size_t awaited;          /* of them */
     int64_t frozen_ns;
-    uv_timer_t timer;
+    struct timer timer;
     Orlop__CaptureNews sealed;
     struct capture_place *places; /* one for each of the request */
     uint64_t memory_bytes;        /* a guess */
@@ -138,15 +139,6 @@ static void queue_capture_job(struct capture *c, enum capture_step step) {
 
 /* ---- the end ---- */
 
-static void on_capture_closed(uv_handle_t *h) {
-    struct capture *c = h->data;
-    for (size_t i = 0; i < c->files.n; i++) fd_close(&c->files.v[i].folder);
-    for (size_t i = 0; i < c->memories.n; i++) fd_close(&c->memories.v[i].folder);
-    if (!--c->spent->users) mem_free(c->spent);
-    arena_fini(&c->arena);
-    mem_free(c);
-}
-
 /* It is over: what is left goes, as far as nobody has it. */
 static void clear_up_capture(struct capture *c) {
     if (!c->working && c->files.taking) queue_capture_job(c, CAPTURE_OVER);
@@ -155,7 +147,12 @@ static void clear_up_capture(struct capture *c) {
         if (c->places[i].memory)
             memory_remove_dir(c->part->core, c->request->app, c->places[i].memory);
     list_del(&c->link);
-    uv_close((uv_handle_t *) &c->timer, on_capture_closed);
+    timer_stop(&c->timer);
+    for (size_t i = 0; i < c->files.n; i++) fd_close(&c->files.v[i].folder);
+    for (size_t i = 0; i < c->memories.n; i++) fd_close(&c->memories.v[i].folder);
+    if (!--c->spent->users) mem_free(c->spent);
+    arena_fini(&c->arena);
+    mem_free(c);
 }
 
 static void fail_capture(struct capture *c, const struct err *err) {
@@ -163,7 +160,7 @@ static void fail_capture(struct capture *c, const struct err *err) {
     log_warn("snapshot.capture", "app=%s err=\"%s\"", c->request->app, err->text);
     c->step = CAPTURE_OVER;
     c->cancel = true;
-    uv_timer_stop(&c->timer);
+    timer_stop(&c->timer);
     for (size_t i = 0; i < c->request->n_tasks; i++)
         if (c->stills[i]) quiesce_end(steal_ptr(&c->stills[i]), NULL, NULL);
     quiesce_forget(c->part, c);
@@ -190,8 +187,8 @@ static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
         fail_with(c, -EIO, "cannot report progress to the leader");
 }
 
-static void on_capture_late(uv_timer_t *t) {
-    struct capture *c = t->data;
+static void on_capture_late(void *ctx) {
+    struct capture *c = ctx;
     fail_with(c, -ETIMEDOUT,
               c->may_go_on
                   ? (c->step == CAPTURE_SAVES
@@ -236,7 +233,7 @@ static void run_before(struct capture *c) {
     struct err err = {0};
     c->step = CAPTURE_HOOKS;
     c->awaited = c->request->n_tasks;
-    uv_timer_start(&c->timer, on_capture_late, CAPTURE_READY_MS, 0);
+    timer_start(&c->timer, c->part->core->loop, CAPTURE_READY_MS, on_capture_late, c);
     for (size_t i = 0; i < c->request->n_tasks; i++) {
         if (quiesce_begin(c->part, c->request->tasks[i], on_still_ready, c, &c->stills[i], &err) ==
             0)
@@ -261,12 +258,12 @@ static void save_all(struct capture *c) {
         return;
     }
     if (!c->awaited) queue_capture_job(c, CAPTURE_SETTLES);
-    uv_timer_start(&c->timer, on_capture_late, CAPTURE_SILENT_MS, 0);
+    timer_start(&c->timer, c->part->core->loop, CAPTURE_SILENT_MS, on_capture_late, c);
     tell_leader(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
 }
 
-static void freeze_all(uv_timer_t *t) {
-    struct capture *c = t->data;
+static void freeze_all(void *ctx) {
+    struct capture *c = ctx;
     struct err err = {0};
     bool all = true, only_guests = true; /* are waited for */
     for (size_t i = 0; i < c->request->n_tasks; i++) {
@@ -277,13 +274,13 @@ static void freeze_all(uv_timer_t *t) {
         fail_with(c, r, err.text);
         return;
     }
-    uv_update_time(t->loop);
+    uv_update_time(c->part->core->loop);
     /* A guest has to get its turn and answer; the kernel need not. */
     int64_t limit_ms = only_guests ? CAPTURE_FROZEN_MS : CAPTURE_SILENT_MS;
     if (all) {
         save_all(c);
     } else if (clock_mono_ns() - c->frozen_ns < limit_ms * 1000000) {
-        uv_timer_start(t, freeze_all, CAPTURE_LOOK_MS, 0);
+        timer_start(&c->timer, c->part->core->loop, CAPTURE_LOOK_MS, freeze_all, c);
     } else {
         fail_with(c, -ETIMEDOUT,
                   only_guests ? "a micro-VM did not pause within 30 s"
@@ -324,7 +321,7 @@ static void thaw_all(struct capture *c) {
         fail_with(c, err.code, err.text);
         return;
     }
-    uv_timer_stop(&c->timer);
+    timer_stop(&c->timer);
     c->awaited = c->request->n_tasks;
     for (size_t i = 0; i < c->request->n_tasks; i++)
         quiesce_end(steal_ptr(&c->stills[i]), on_still_ended, c);
@@ -365,12 +362,12 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__FREEZE && c->step == CAPTURE_READY) {
         c->step = CAPTURE_FREEZES;
         c->frozen_ns = clock_mono_ns();
-        freeze_all(&c->timer);
+        freeze_all(c);
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__GO_ON && !c->may_go_on &&
                c->step >= CAPTURE_SAVES && c->step <= CAPTURE_SETTLED) {
         c->may_go_on = true;
-        uv_timer_start(&c->timer, on_capture_late, CAPTURE_FROZEN_MS, 0);
-        if (!c->request->n_tasks) uv_timer_stop(&c->timer); /* nobody stands still for it */
+        timer_start(&c->timer, c->part->core->loop, CAPTURE_FROZEN_MS, on_capture_late, c);
+        if (!c->request->n_tasks) timer_stop(&c->timer); /* nobody stands still for it */
         thaw_all(c);
     } else {
         fail_with(c, -EPROTO, "the leader sent a snapshot step out of order");
@@ -492,8 +489,6 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     c->stream = s;
     c->spent = spent_of(p, c->request->app);
     c->spent->users++;
-    uv_timer_init(p->core->loop, &c->timer);
-    c->timer.data = c;
     list_add_tail(&p->captures, &c->link);
     bus_stream_accept(s, &ops, c);
     bus_stream_urgent(s);

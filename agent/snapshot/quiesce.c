@@ -20,6 +20,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/microvm.h"
 #include "runtime/container/cgroup.h"
 
@@ -49,7 +50,7 @@ struct quiesce {
     int64_t until_ms;
     struct hooks_exec exec;
     struct err result;
-    uv_timer_t timer;
+    struct timer timer;
     quiesce_done done;
     void *ctx;
 };
@@ -74,13 +75,7 @@ static const char *note_path(const struct quiesce *s, char buf[static STILL_PATH
 
 /* ---- the steps ---- */
 
-static void on_still_timer(uv_timer_t *timer);
-
-static void on_still_closed(uv_handle_t *h) {
-    struct quiesce *s = h->data;
-    arena_fini(&s->arena);
-    mem_free(s);
-}
+static void on_still_timer(void *ctx);
 
 static void end_command(struct quiesce *s) {
     if (s->executing) klink_exec_abandon(s->part->klink, s->exec.id);
@@ -91,14 +86,16 @@ static void end_command(struct quiesce *s) {
 static void drop_still(struct quiesce *s) {
     end_command(s);
     list_del(&s->link);
-    uv_close((uv_handle_t *) &s->timer, on_still_closed);
+    timer_stop(&s->timer);
+    arena_fini(&s->arena);
+    mem_free(s);
 }
 
 static void begin_step(struct quiesce *s, enum still_step step) {
     end_command(s);
     s->step = step;
     s->until_ms = clock_mono_ms() + QUIESCE_HOOK_MS;
-    uv_timer_start(&s->timer, on_still_timer, 0, 0);
+    timer_start(&s->timer, s->part->core->loop, 0, on_still_timer, s);
 }
 
 static void end_step(struct quiesce *s, const char *failure) {
@@ -111,23 +108,26 @@ static void end_step(struct quiesce *s, const char *failure) {
         begin_step(s, STILL_SYNC);
         return;
     }
+    quiesce_done done = s->done; /* the last step frees S */
+    void *ctx = s->ctx;
+    const struct err result = s->result;
     if (s->step == STILL_AFTER) {
         if (failure) log_warn("snapshot.hook", "task=%s err=\"%s\"", s->what->task, s->result.text);
         if (*s->cgroup) (void) unlink(note_path(s, path));
         drop_still(s);
     } else {
         end_command(s);
-        uv_timer_stop(&s->timer);
+        timer_stop(&s->timer);
         s->step = STILL_READY;
     }
-    if (s->done) s->done(s->ctx, &s->result);
+    if (done) done(ctx, &result);
 }
 
 static void on_command_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
     struct quiesce *s = container_of((struct hooks_exec *) ctx, struct quiesce, exec);
     s->executing = false;
     if (klink_exec_is_retryable(status))
-        uv_timer_start(&s->timer, on_still_timer, STILL_AGAIN_MS, 0);
+        timer_start(&s->timer, s->part->core->loop, STILL_AGAIN_MS, on_still_timer, s);
     else
         end_step(s, status < 0    ? err->text
                     : wait_status ? tail_summary(s->exec.output, wait_status)
@@ -187,8 +187,8 @@ static int start_command(struct quiesce *s, struct err *err) {
     return r < 0 ? r : 1;
 }
 
-static void on_still_timer(uv_timer_t *timer) {
-    struct quiesce *s = timer->data;
+static void on_still_timer(void *ctx) {
+    struct quiesce *s = ctx;
     struct err err = {0};
     int64_t left_ms = s->until_ms - clock_mono_ms();
     if (left_ms <= 0 || s->executing) {
@@ -198,7 +198,8 @@ static void on_still_timer(uv_timer_t *timer) {
     int r = start_command(s, &err);
     s->executing = r == 1;
     if (r == 1 || r == -EAGAIN || r == -ENOTCONN)
-        uv_timer_start(timer, on_still_timer, r == 1 ? (uint64_t) left_ms : STILL_AGAIN_MS, 0);
+        timer_start(&s->timer, s->part->core->loop, r == 1 ? left_ms : STILL_AGAIN_MS,
+                    on_still_timer, s);
     else
         end_step(s, r < 0 ? err.text : NULL);
 }
@@ -211,8 +212,6 @@ static struct quiesce *new_still(struct asnapshots *p, const void *what, size_t 
     s->exec.ops = &command_ops;
     arena_init(&s->arena, ASNAPSHOTS_REQUEST_BUDGET);
     s->what = arena_unpack(&s->arena, &orlop__capture_task__descriptor, what, len);
-    uv_timer_init(p->core->loop, &s->timer);
-    s->timer.data = s;
     list_add_tail(&p->stills, &s->link);
     return s;
 }

@@ -15,6 +15,7 @@
 #include "images.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 #include "runtime/snapshot/cipher.h"
 
@@ -32,7 +33,7 @@ struct pack_job {
     struct stream_pipe *conduit;
     struct agent_images_peer guest;
     struct bus_conn *source; /* NULL: none is dialed */
-    uv_timer_t timer;
+    struct timer timer;
 };
 
 static void release_job(struct pack_job *j) {
@@ -42,14 +43,10 @@ static void release_job(struct pack_job *j) {
     mem_free(j);
 }
 
-static void on_dial_timer_closed(uv_handle_t *h) {
-    release_job(container_of((uv_timer_t *) h, struct pack_job, timer));
-}
-
 static void hang_up_source(struct pack_job *j) {
     if (!j->source) return;
     bus_conn_close(steal_ptr(&j->source));
-    uv_close((uv_handle_t *) &j->timer, on_dial_timer_closed);
+    timer_stop(&j->timer);
 }
 
 /* ---- the bytes ---- */
@@ -149,7 +146,7 @@ static void on_source_up(void *ctx, struct bus_conn *c) {
     struct bus_stream *s;
     if (c != j->source) return;
     m.ticket = j->order->ticket;
-    (void) uv_timer_stop(&j->timer);
+    timer_stop(&j->timer);
     if (!str_eq(bus_conn_peer(c).name, j->order->node))
         source_not_reached(j, "a different node responded at that address");
     else if (bus_request_pb(c, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, &nobody, NULL, &s) < 0)
@@ -170,8 +167,8 @@ static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why)
         release_job(j);
 }
 
-static void on_source_late(uv_timer_t *t) {
-    source_not_reached(container_of(t, struct pack_job, timer), "no response");
+static void on_source_late(void *ctx) {
+    source_not_reached(ctx, "no response");
 }
 
 static int fetch_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
@@ -184,9 +181,8 @@ static int fetch_pack(struct pack_job *j, struct agent_images *images, struct er
         j->source = NULL;
         return err_say(err, -EHOSTUNREACH, "cannot connect to node %s", j->order->node);
     }
-    j->users += 2;
-    uv_timer_init(j->part->core->loop, &j->timer);
-    (void) uv_timer_start(&j->timer, on_source_late, PACK_DIAL_MS, 0); /* has a callback */
+    j->users++;
+    timer_start(&j->timer, j->part->core->loop, PACK_DIAL_MS, on_source_late, j);
     return 0;
 }
 

@@ -23,6 +23,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 #include "runtime/container/cgroup.h"
 
@@ -32,7 +33,7 @@ enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000 };
 
 struct clean_job {
     uv_work_t work;
-    uv_timer_t timer;
+    struct timer timer;
     bool has_worker; /* that of its docker.sock may be in its cgroup */
     struct agent *agent;
     char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX];
@@ -68,10 +69,6 @@ static void clean_run(uv_work_t *w) {
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
 }
 
-static void clean_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct clean_job, timer));
-}
-
 static void clean_end(struct clean_job *j) {
     struct agent *a = j->agent;
     a->core.jobs--;
@@ -82,7 +79,7 @@ static void clean_end(struct clean_job *j) {
                &(struct rec_event){.kind = j->status < 0 ? REC_EV_CLEAN_FAILED : REC_EV_CLEANED,
                                    .task = j->id,
                                    .text = j->err.text});
-    uv_close((uv_handle_t *) &j->timer, clean_closed);
+    mem_free(j);
 }
 
 /* A task that joined the network is stopped as well, and may need it for that. */
@@ -104,7 +101,7 @@ static void cut_run(uv_work_t *w) {
     j->status = aview_cut_links(j->spec, j->sandbox, &j->err);
 }
 
-static void clean_links(uv_timer_t *t);
+static void clean_links(void *ctx);
 
 static void cut_done(uv_work_t *w, int status) {
     struct clean_job *j = container_of(w, struct clean_job, work);
@@ -113,20 +110,19 @@ static void cut_done(uv_work_t *w, int status) {
     if (j->status < 0)
         log_warn("task.links", "sandbox=%s err=\"%s\" next=\"waiting\"", j->sandbox, j->err.text);
     j->status = 0;
-    clean_links(&j->timer);
+    clean_links(j);
 }
 
 /* A link vanishes with its namespace, which the kernel takes down at its leisure, one after the other.
  * A namespace lives on without its task while a socket's last packet is not answered, 100 s when the
  * other side has gone, or while somebody holds it open. So the links go alone: at once when there is no
  * socket, else after a while. */
-static void clean_links(uv_timer_t *t) {
-    struct clean_job *j = container_of(t, struct clean_job, timer);
+static void clean_links(void *ctx) {
+    struct clean_job *j = ctx;
     /* With the rest of the network. A tenant can put that off until its addresses are another's. */
     bool torn_down_later =
         j->agent->core.stop == CORE_HALTS && j->spec && !tenant_len(j->spec->app);
     if (!j->spec || torn_down_later || !aview_links_exist(j->spec, j->sandbox)) {
-        uv_timer_stop(t);
         clean_end(j);
         return;
     }
@@ -143,7 +139,7 @@ static void clean_links(uv_timer_t *t) {
                  j->sandbox);
     }
     fd_close(&j->sockets); /* it holds the namespace open */
-    uv_timer_start(t, clean_links, LINK_POLL_MS, 0);
+    timer_start(&j->timer, j->agent->core.loop, LINK_POLL_MS, clean_links, j);
 }
 
 static void clean_done(uv_work_t *w, int status) {
@@ -152,7 +148,7 @@ static void clean_done(uv_work_t *w, int status) {
     if (j->status < 0)
         clean_end(j);
     else
-        clean_links(&j->timer);
+        clean_links(j);
 }
 
 void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
@@ -167,7 +163,6 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     docker_socket_close(t);
     j->since_ms = clock_mono_ms();
     j->sockets = steal_fd(&t->parts.sockets);
-    uv_timer_init(a->core.loop, &j->timer);
     core_queue(&a->core, CORE_TASKS, core_app_of(&a->core, t->id), &j->work, clean_run, clean_done);
 }
 

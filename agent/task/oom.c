@@ -11,13 +11,14 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/container/cgroup.h"
 
 enum { VMSTAT_MAX = 64 * 1024 };
 
 struct oom {
     struct core *core;
-    uv_timer_t timer;
+    struct timer timer;
     uint64_t seen;
     bool look_again; /* the kernel counts for the machine first, then for the cgroup */
 };
@@ -44,8 +45,8 @@ static void look_at(struct core *core, const struct task *t) {
                                          .idx = usage.oom_kills});
 }
 
-static void on_look(uv_timer_t *timer) {
-    struct oom *o = container_of(timer, struct oom, timer);
+static void on_look(void *ctx) {
+    struct oom *o = ctx;
     struct core *core = o->core;
     uint64_t now = kills_on_this_machine();
     if (!core->rec.keeper_up || (now == o->seen && !o->look_again)) return;
@@ -62,16 +63,13 @@ int oom_new(struct core *core, struct oom **ret) {
     struct oom *o = mem_zalloc(sizeof *o);
     if (!o) return -ENOMEM;
     o->core = core;
-    uv_timer_init(core->loop, &o->timer);
-    uv_timer_start(&o->timer, on_look, OOM_POLL_MS, OOM_POLL_MS);
+    timer_repeat(&o->timer, o->core->loop, OOM_POLL_MS, OOM_POLL_MS, on_look, o);
     *ret = o;
     return 0;
 }
 
-static void on_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct oom, timer));
-}
-
 void oom_close(struct oom *o) {
-    if (o) uv_close((uv_handle_t *) &o->timer, on_closed);
+    if (!o) return;
+    timer_stop(&o->timer);
+    mem_free(o);
 }

@@ -12,6 +12,6 @@ struct oom;
 enum { OOM_POLL_MS = 1000 };
 
 must_use int oom_new(struct core *core, struct oom **ret);
-void oom_close(struct oom *o); /* freed in a later loop turn */
+void oom_close(struct oom *o);
 
 #endif

@@ -8,13 +8,14 @@
 #include "agent/usage/ring.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { HISTORY_BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 
 struct history {
     struct core *core;
     struct usage_ring hour;
-    uv_timer_t timer;
+    struct timer timer;
     uv_work_t work;
     bool reading, closing;
     int64_t step; /* that is being read */
@@ -63,21 +64,21 @@ static void keep_step(struct history *h) {
     h->now = before;
 }
 
-static void on_history_closed(uv_handle_t *timer) {
-    struct history *h = timer->data;
+static void history_free(struct history *h) {
+    timer_stop(&h->timer);
     counters_fini(h->now);
     counters_fini(h->before);
     usage_ring_fini(&h->hour);
     mem_free(h);
 }
 
-static void on_step(uv_timer_t *timer);
+static void on_step(void *ctx);
 
 static void await_step(struct history *h) {
-    uint64_t step_ms = h->hour.step_ms;
+    int64_t step_ms = h->hour.step_ms;
     uv_update_time(h->core->loop);
-    uv_timer_start(&h->timer, on_step,
-                   step_ms - (uint64_t) clock_unix_ms() % step_ms + HISTORY_BEHIND_MS, 0);
+    timer_start(&h->timer, h->core->loop, step_ms - clock_unix_ms() % step_ms + HISTORY_BEHIND_MS,
+                on_step, h);
 }
 
 static void read_step(uv_work_t *w) {
@@ -90,15 +91,15 @@ static void step_is_read(uv_work_t *w, int status) {
     h->core->jobs--;
     h->reading = false;
     if (h->closing) {
-        uv_close((uv_handle_t *) &h->timer, on_history_closed);
+        history_free(h);
         return;
     }
     keep_step(h);
     await_step(h);
 }
 
-static void on_step(uv_timer_t *timer) {
-    struct history *h = timer->data;
+static void on_step(void *ctx) {
+    struct history *h = ctx;
     h->step = clock_unix_ms() / h->hour.step_ms;
     if (h->core->stop != CORE_RUNS) return; /* it ends when it has no job */
     h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
@@ -119,8 +120,6 @@ int history_new(struct core *core, struct history **ret) {
     h->before = &h->both[1];
     h->hour.step_ms = series_step_ms();
     h->hour.step = clock_unix_ms() / h->hour.step_ms;
-    uv_timer_init(core->loop, &h->timer);
-    h->timer.data = h;
     await_step(h);
     *ret = h;
     return 0;
@@ -129,7 +128,7 @@ int history_new(struct core *core, struct history **ret) {
 void history_close(struct history *h) {
     if (!h) return;
     h->closing = true;
-    if (!h->reading) uv_close((uv_handle_t *) &h->timer, on_history_closed);
+    if (!h->reading) history_free(h);
 }
 
 void history_answer(const struct history *h, struct bus_stream *s, const uint8_t *body,

@@ -17,6 +17,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/platform/program.h"
 #include "proto/platform/sys.h"
 #include "runtime/image/fetch_protocol.h"
@@ -56,7 +57,7 @@ struct place {
 struct places {
     struct core *core;
     struct map all; /* struct place, by name: those that somebody waits for, or that hang */
-    uv_timer_t look;
+    struct timer look;
 };
 
 /* ---- who waits ---- */
@@ -142,11 +143,11 @@ static int mounter_new(struct place *p, const struct waiter *w, struct err *err)
 
 /* ---- one place ---- */
 
-static void on_look(uv_timer_t *t);
+static void on_look(void *ctx);
 
 static void place_free(struct place *p) {
     (void) map_del(&p->places->all, p->name);
-    if (!map_len(&p->places->all)) uv_timer_stop(&p->places->look);
+    if (!map_len(&p->places->all)) timer_stop(&p->places->look);
     mem_free(p->name);
     mem_free(p);
 }
@@ -231,8 +232,8 @@ static void look(struct place *p, int64_t now_ms) {
 }
 
 /* Nobody who is refused asks again at once, so the table stays as it is. */
-static void on_look(uv_timer_t *t) {
-    const struct places *p = container_of(t, struct places, look);
+static void on_look(void *ctx) {
+    const struct places *p = ctx;
     void *place;
     int64_t now_ms = clock_mono_ms();
     for (size_t i = 0; map_next(&p->all, &i, NULL, &place);) look(place, now_ms);
@@ -246,7 +247,7 @@ static struct place *place_new(struct places *p, const char *name) {
     x->name = core_must(mem_strdup(name));
     list_init(&x->waiting);
     if (map_set(&p->all, name, x) < 0) core_fatal("cannot track a mount", -ENOMEM);
-    if (map_len(&p->all) == 1) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
+    if (map_len(&p->all) == 1) timer_repeat(&p->look, p->core->loop, LOOK_MS, LOOK_MS, on_look, p);
     return x;
 }
 
@@ -292,13 +293,8 @@ int mount_helper_new(struct core *core, struct places **ret) {
     struct places *p = mem_zalloc(sizeof *p);
     if (!p) return -ENOMEM;
     p->core = core;
-    uv_timer_init(core->loop, &p->look);
     *ret = p;
     return 0;
-}
-
-static void on_look_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct places, look));
 }
 
 void mount_helper_close(struct places *p) {
@@ -313,5 +309,6 @@ void mount_helper_close(struct places *p) {
         mem_free(x);
     }
     map_fini(&p->all);
-    uv_close((uv_handle_t *) &p->look, on_look_closed);
+    timer_stop(&p->look);
+    mem_free(p);
 }

@@ -270,10 +270,9 @@ static void test_answers_that_come_at_once_cost_one_look_at_all(void **state) {
     c->ops = &ops;
     c->ctx = c;
     list_init(&c->events);
-    uv_timer_init(c->loop, &c->tick);
     compared = 0;
     __real_core_event(c, &(struct rec_event){.kind = REC_EV_VIEW, .idx = w.idx});
-    uv_close((uv_handle_t *) &c->tick, NULL);
+    core_close(c);
     assert_in_range(compared, 0, EACH * MANY);
     assert_int_equal(c->actions.n, MANY);
     for (size_t i = 0; i < MANY; i++) assert_int_equal(c->actions.v[i].kind, REC_SIGNAL);

@@ -351,7 +351,7 @@ static int tear_down(void **state) {
     w.session = NULL;
     schedulers_close(w.schedulers);
     writer_close(w.core.writer);
-    uv_close((uv_handle_t *) &w.core.tick, NULL);
+    core_close(&w.core);
     bus_close(w.bus, NULL, NULL);
     for (int i = 0; i < SCHEDULERS; i++) bus_close(w.s[i].bus, NULL, NULL);
     uv_run(&w.loop, UV_RUN_DEFAULT);
