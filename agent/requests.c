@@ -38,7 +38,6 @@ enum { REQUEST_BUDGET = 1 << 20 };
 /* ---- volumes ---- */
 
 struct volumes_request {
-    uv_work_t work;
     struct agent *agent;
     struct bus_stream *stream; /* NULL: closed meanwhile */
     char dir[PATHS_FULL_MAX];
@@ -76,8 +75,8 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
 
 static const struct bus_stream_ops volumes_ops = {.data = on_data, .closed = on_closed};
 
-static void run(uv_work_t *w) {
-    struct volumes_request *q = container_of(w, struct volumes_request, work);
+static void run(void *ctx) {
+    struct volumes_request *q = ctx;
     q->status = q->remove   ? volumes_remove(q->dir, q->remove->name, &q->err)
                 : q->create ? volumes_create(q->dir, q->create, &q->err)
                             : volumes_list(q->dir, q->asker, &q->list, &q->n, &q->err);
@@ -134,11 +133,9 @@ static void answer_list(struct volumes_request *q) {
     arena_fini(&a);
 }
 
-static void done(uv_work_t *w, int status) {
-    struct volumes_request *q = container_of(w, struct volumes_request, work);
+static void done(void *ctx) {
+    struct volumes_request *q = ctx;
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
-    (void) status;
-    q->agent->core.jobs--;
     if (q->remove) actions_release_volume(q->agent, q->remove->name);
     if (q->stream && q->status < 0)
         bus_fail(q->stream, -q->status, "%s", q->err.text);
@@ -234,7 +231,7 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     bus_stream_accept(s, &volumes_ops, q);
     const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
     enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_QUERIES;
-    core_queue(&a->core, kind, name, &q->work, run, done);
+    core_queue(&a->core, kind, name, run, done, q);
 }
 
 /* ---- logs, exec ---- */

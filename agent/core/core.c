@@ -124,22 +124,28 @@ char *core_app_of(const struct core *c, const char *id) {
 
 struct queued {
     struct workq_job job;
-    uv_after_work_cb after;
+    struct core *core;
+    workq_fn *run, *after;
+    void *ctx;
 };
 
-static void queued_after(uv_work_t *w, int status) {
-    struct queued *q = container_of((struct workq_job *) w->data, struct queued, job);
-    uv_after_work_cb after = q->after;
-    mem_free(q);
-    after(w, status);
+static void queued_run(void *ctx) {
+    struct queued *q = ctx;
+    q->run(q->ctx);
 }
 
-void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *w, uv_work_cb run,
-                uv_after_work_cb after) {
-    struct queued *q = core_must(mem_zalloc(sizeof *q));
-    q->after = after;
+static void queued_after(void *ctx) {
+    auto_free struct queued *q = ctx;
+    q->core->jobs--;
+    if (q->after) q->after(q->ctx);
+}
+
+void core_queue(struct core *c, enum core_work kind, const char *of, workq_fn *run, workq_fn *after,
+                void *ctx) {
+    struct queued *q = core_must(mem_alloc(sizeof *q));
+    *q = (struct queued){.core = c, .run = run, .after = after, .ctx = ctx};
     c->jobs++;
-    workq_queue(&c->threads[kind], &q->job, of, w, run, queued_after);
+    workq_queue(&c->threads[kind], &q->job, of, queued_run, queued_after, q);
 }
 
 void core_init_threads(struct core *c) {

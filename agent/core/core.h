@@ -52,7 +52,7 @@ struct core {
     uint8_t wireguard_key[32]; /* public key; zeros if standalone or without WireGuard */
 
     struct rec rec;
-    size_t jobs; /* pool jobs in progress */
+    size_t jobs; /* background work in progress; shutdown waits for it */
     struct workq threads[CORE_WORKS];
     enum core_stop stop;
 
@@ -78,10 +78,10 @@ void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec
 /* Returns task ID's app as "<tenant>@<app>", or "" if unknown. Valid until control returns to the loop. */
 char *core_app_of(const struct core *c, const char *id);
 
-/* Queues a pool job and increments `jobs`, which delays shutdown until AFTER decrements it. OF is the full name of
- * the app or volume to charge, or "". Overwrites W's `data`. */
-void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *w, uv_work_cb run,
-                uv_after_work_cb after);
+/* Calls RUN(CTX) in the pool, then AFTER(CTX) on the loop. The job counts in `jobs` until AFTER is called. OF is the
+ * full name of the app or volume to charge, or "". AFTER may be NULL. */
+void core_queue(struct core *c, enum core_work kind, const char *of, workq_fn *run, workq_fn *after,
+                void *ctx);
 void core_init_threads(struct core *c);
 
 /* Logs the error and exits. All durable state is outside the process. */

@@ -25,7 +25,7 @@ static struct workq_job *next(const struct workq *t) {
     struct workq_job *best = NULL;
     size_t fewest = SIZE_MAX;
     list_each (it, &t->waiting) {
-        struct workq_job *j = list_entry(it, struct workq_job, node);
+        struct workq_job *j = list_entry(it, struct workq_job, share.node);
         const char *app = j->share.app;
         struct share_count n = fair_share_count(&t->taken, app);
         size_t has = tenant_len(app) ? n.tenant : n.app;
@@ -37,21 +37,27 @@ static struct workq_job *next(const struct workq *t) {
     return best;
 }
 
-static void go_on(struct workq *t);
+static void dispatch(struct workq *t);
 
-/* Whoever has the threads may go with his last job. */
-static void done(uv_work_t *w, int status) {
-    struct workq_job *j = w->data;
-    fair_share_release(&j->share);
-    go_on(j->threads);
-    j->after(w, status);
+static void run_job(uv_work_t *w) {
+    struct workq_job *j = container_of(w, struct workq_job, work);
+    j->run(j->ctx);
 }
 
-static void go_on(struct workq *t) {
+/* AFTER comes last, because it may free the queue. */
+static void job_done(uv_work_t *w, int status) {
+    struct workq_job *j = container_of(w, struct workq_job, work);
+    (void) status;
+    fair_share_release(&j->share);
+    dispatch(j->threads);
+    j->after(j->ctx);
+}
+
+static void dispatch(struct workq *t) {
     for (struct workq_job *j; (j = next(t)) != NULL;) {
-        list_del(&j->node);
+        list_del(&j->share.node);
         list_add_tail(&t->taken, &j->share.node);
-        int r = uv_queue_work(t->loop, j->work, j->run, done);
+        int r = uv_queue_work(t->loop, &j->work, run_job, job_done);
         ensure(r == 0); /* fails only for a NULL callback */
     }
 }
@@ -66,18 +72,13 @@ int workq_admit(const struct workq *t, const char *of, struct err *why) {
                    (int) tenant_len(of) - 1, of);
 }
 
-void workq_queue(struct workq *t, struct workq_job *j, const char *of, uv_work_t *w, uv_work_cb run,
-                 uv_after_work_cb after) {
-    *j = (struct workq_job){.threads = t, .work = w, .run = run, .after = after};
-    snprintf(j->share.app, sizeof j->share.app, "%s", of);
-    w->data = j;
-    list_add_tail(&t->waiting, &j->node);
-    go_on(t);
+void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn *run,
+                 workq_fn *after, void *ctx) {
+    *j = (struct workq_job){.threads = t, .run = run, .after = after, .ctx = ctx};
+    fair_share_take(&t->waiting, &j->share, of);
+    dispatch(t);
 }
 
 size_t workq_waiting(const struct workq *t, const char *of) {
-    size_t n = 0;
-    list_each (it, &t->waiting)
-        n += tenant_same(list_entry(it, struct workq_job, node)->share.app, of);
-    return n;
+    return fair_share_count(&t->waiting, of).tenant;
 }

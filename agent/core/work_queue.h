@@ -35,18 +35,18 @@ enum { WORKQ_WAITING_MAX = 128, WORKQ_OTHERS_WAITING_MAX = 2048 };
 /* The queue of one class. */
 struct workq {
     uv_loop_t *loop;
-    size_t most;         /* THREADS_... */
-    struct list waiting; /* struct workq_job */
-    struct list taken;   /* struct fair_share */
+    size_t most;                /* WORKQ_... */
+    struct list waiting, taken; /* struct workq_job */
 };
 
+typedef void workq_fn(void *ctx);
+
 struct workq_job {
-    struct list node;
-    struct fair_share share;
+    struct fair_share share; /* in `waiting`, then in `taken` */
     struct workq *threads;
-    uv_work_t *work;
-    uv_work_cb run;
-    uv_after_work_cb after;
+    uv_work_t work;
+    workq_fn *run, *after;
+    void *ctx;
 };
 
 /* Sets the size of libuv's pool. Call before the first job. */
@@ -57,9 +57,9 @@ void workq_init(struct workq *t, uv_loop_t *loop, size_t most);
 /* Admission check for a request's job. -EAGAIN: the queue limit for OF's tenant (or non-tenants) is reached. */
 must_use int workq_admit(const struct workq *t, const char *of, struct err *why);
 
-/* OF is the full name (proto/model/tenant.h) of the object to charge, or "". Sets W's `data` to J. */
-void workq_queue(struct workq *t, struct workq_job *j, const char *of, uv_work_t *w, uv_work_cb run,
-                 uv_after_work_cb after);
+/* OF is the full name (proto/model/tenant.h) of the object to charge, or "". */
+void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn *run,
+                 workq_fn *after, void *ctx);
 /* Counts the queued jobs of OF's tenant. Non-tenants count as one group. */
 size_t workq_waiting(const struct workq *t, const char *of);
 

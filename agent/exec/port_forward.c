@@ -27,7 +27,6 @@ struct port_forward {
     char name[SPEC_NAME_MAX];
     int32_t pid;
     uint64_t start_ticks;
-    uv_work_t work;
     bool opening; /* the pool has NETNS */
     int netns, fd;
     uint16_t port;
@@ -183,8 +182,8 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
                    FORWARDS_TENANT_MAX, all);
 }
 
-static void open_network(uv_work_t *w) {
-    struct port_forward *f = container_of(w, struct port_forward, work);
+static void open_network(void *ctx) {
+    struct port_forward *f = ctx;
     f->netns = process_open_link(f->pid, f->start_ticks, "ns/net", O_RDONLY);
 }
 
@@ -198,10 +197,8 @@ static void begin_connect(struct port_forward *f) {
         look_at_connect(f);
 }
 
-static void network_opened(uv_work_t *w, int status) {
-    struct port_forward *f = container_of(w, struct port_forward, work);
-    (void) status;
-    f->core->jobs--;
+static void network_opened(void *ctx) {
+    struct port_forward *f = ctx;
     f->opening = false;
     begin_connect(f);
 }
@@ -228,9 +225,9 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
     bus_stream_accept(s, &ops, f);
     f->opening = tenant_len(spec->app) > 0; /* it could keep the loop waiting */
     if (f->opening) {
-        core_queue(c, CORE_QUERIES, spec->app, &f->work, open_network, network_opened);
+        core_queue(c, CORE_QUERIES, spec->app, open_network, network_opened, f);
     } else {
-        open_network(&f->work);
+        open_network(f);
         begin_connect(f);
     }
     return 0;

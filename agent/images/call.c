@@ -31,8 +31,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (!c->working) end(c);
 }
 
-static void run(uv_work_t *w) {
-    struct images_call *c = container_of(w, struct images_call, work);
+static void run(void *ctx) {
+    struct images_call *c = ctx;
     c->result = c->needless ? -ECANCELED : c->ops->run(c);
 }
 
@@ -46,10 +46,8 @@ void agent_images__called(struct images_call *c) {
         c->ops->answer(c);
 }
 
-static void on_done(uv_work_t *w, int status) {
-    struct images_call *c = container_of(w, struct images_call, work);
-    if (status < 0) c->result = err_set(&c->err, status, "images");
-    agent_images__called(c);
+static void on_done(void *ctx) {
+    agent_images__called(ctx);
 }
 
 void agent_images__note_use(struct images_call *c, const struct agent_images *a) {
@@ -76,7 +74,7 @@ void agent_images__query(struct images_call *c, const struct images_call_ops *op
     a->refs++;
     bus_stream_accept(s, &stream_ops, c);
     c->working = true;
-    workq_queue(t, &c->job, of, &c->work, run, on_done);
+    workq_queue(t, &c->job, of, run, on_done, c);
 }
 
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,

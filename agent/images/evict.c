@@ -12,7 +12,6 @@ struct shed {
     struct list link; /* in its owner's sheds */
     bool again;
     uint64_t again_bytes;
-    uv_work_t work;
     struct workq_job job;
     struct agent_images *owner;
     struct images_share share;
@@ -31,9 +30,8 @@ void agent_images__share_init(struct images_share *s, const struct agent_images 
     if (a->in_use) a->in_use(a->ctx, s->tenant, &s->in_use);
 }
 
-static void on_over(uv_work_t *w, int status) {
-    struct shed *h = container_of(w, struct shed, work);
-    (void) status;
+static void on_over(void *ctx) {
+    struct shed *h = ctx;
     if (h->err.code) log_warn("image.shed", "tenant=%s err=\"%s\"", h->share.tenant, h->err.text);
     for (size_t i = 0; i < h->removed.deleted.n; i++)
         log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
@@ -48,8 +46,8 @@ static void on_over(uv_work_t *w, int status) {
     mem_free(h);
 }
 
-static void remove_excess(uv_work_t *w) {
-    struct shed *h = container_of(w, struct shed, work);
+static void remove_excess(void *ctx) {
+    struct shed *h = ctx;
     struct image_store *s = h->owner->store;
     struct strv left = {0};
     const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
@@ -59,22 +57,22 @@ static void remove_excess(uv_work_t *w) {
     strv_fini(&left);
 }
 
-static void on_measured(uv_work_t *w, int status) {
-    struct shed *h = container_of(w, struct shed, work);
+static void on_measured(void *ctx) {
+    struct shed *h = ctx;
     struct agent_images *a = h->owner;
     if (!a->in_use) { /* the agent ends: nobody knows what is in use */
-        on_over(w, status);
+        on_over(h);
         return;
     }
     strv_fini(&h->share.in_use);
     a->in_use(a->ctx, h->share.tenant, &h->share.in_use);
     a->in_use(a->ctx, AGENT_IMAGES_STARTED, &h->started);
     h->takes = image_takes(a->store);
-    workq_queue(&a->threads, &h->job, h->share.tenant, w, remove_excess, on_over);
+    workq_queue(&a->threads, &h->job, h->share.tenant, remove_excess, on_over, ctx);
 }
 
-static void measure(uv_work_t *w) {
-    struct shed *h = container_of(w, struct shed, work);
+static void measure(void *ctx) {
+    struct shed *h = ctx;
     int r = image_quota_excess(h->owner->store, &h->share.of, &h->excess);
     if (r < 0) (void) err_set(&h->err, r, "measure the tenant's images");
 }
@@ -94,7 +92,7 @@ void agent_images__evict(struct agent_images *a, const struct image_quota *share
     h->owner = a;
     a->refs++;
     agent_images__share_init(&h->share, a, share->tenant, share->bytes);
-    workq_queue(&a->threads, &h->job, h->share.tenant, &h->work, measure, on_measured);
+    workq_queue(&a->threads, &h->job, h->share.tenant, measure, on_measured, h);
 }
 
 void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {

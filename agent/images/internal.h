@@ -70,7 +70,6 @@ struct images_call_ops {
     void (*free)(struct images_call *c);
 };
 struct images_call {
-    uv_work_t work;
     struct workq_job job;
     const struct images_call_ops *ops;
     struct agent_images *owner;

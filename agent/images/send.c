@@ -28,7 +28,6 @@ struct sending {
     int spool;               /* of the arrival */
     int64_t ahead_ms;        /* since then nothing more has come of it; 0: it has */
     struct timer timer;      /* AHEAD_MS, STALL_MS */
-    uv_work_t work;
     struct workq_job job;
     bool working;
     ssize_t n; /* of the piece; not sent yet */
@@ -36,8 +35,8 @@ struct sending {
     uint8_t piece[PIECE];
 };
 
-static void close_done(uv_work_t *w, int status) {
-    struct sending *s = container_of(w, struct sending, work);
+static void close_done(void *ctx) {
+    struct sending *s = ctx;
     list_del(&s->link);
     agent_images__unref(s->owner);
     incoming_unref(s->arrival);
@@ -47,14 +46,14 @@ static void close_done(uv_work_t *w, int status) {
 }
 
 /* It may wait for the store's lock. */
-static void close_run(uv_work_t *w) {
-    image_export_close(container_of(w, struct sending, work)->image);
+static void close_run(void *ctx) {
+    image_export_close(((struct sending *) ctx)->image);
 }
 
 static void end(struct sending *s) {
     s->working = true;
     timer_stop(&s->timer);
-    workq_queue(&s->owner->threads, &s->job, "", &s->work, close_run, close_done);
+    workq_queue(&s->owner->threads, &s->job, "", close_run, close_done, s);
 }
 
 static int open_images(struct sending *s) {
@@ -74,8 +73,8 @@ static ssize_t read_spool(struct sending *s) {
     return n < 0 ? err_set(&s->err, -errno, "read the partially received image") : n;
 }
 
-static void run(uv_work_t *w) {
-    struct sending *s = container_of(w, struct sending, work);
+static void run(void *ctx) {
+    struct sending *s = ctx;
     s->n = s->arrival ? read_spool(s) : read_image(s);
 }
 
@@ -125,9 +124,8 @@ static void no_more(struct sending *s) {
         bus_end(s->stream);
 }
 
-static void done(uv_work_t *w, int status) {
-    struct sending *s = container_of(w, struct sending, work);
-    (void) status;
+static void done(void *ctx) {
+    struct sending *s = ctx;
     s->working = false;
     if (!s->stream)
         end(s);
@@ -148,7 +146,7 @@ static void next(struct sending *s) {
     } else {
         s->spool = fd;
         s->working = true;
-        workq_queue(&s->owner->threads, &s->job, "", &s->work, run, done);
+        workq_queue(&s->owner->threads, &s->job, "", run, done, s);
     }
 }
 

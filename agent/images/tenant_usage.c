@@ -4,7 +4,6 @@
 #include "proto/base/mem.h"
 
 struct images_use {
-    uv_work_t work;
     struct workq_job job;
     struct agent_images *owner;
     bool measuring; /* MEASURED and RESULT are the pool's */
@@ -34,18 +33,18 @@ static Orlop__ImageUse *describe(const struct map *tenants, struct arena *a) {
     return m;
 }
 
-static void measure(uv_work_t *w) {
-    struct images_use *u = container_of(w, struct images_use, work);
+static void measure(void *ctx) {
+    struct images_use *u = ctx;
     u->result = image_taken_measure(u->owner->store, &u->measured);
 }
 
-static void on_measured(uv_work_t *w, int status) {
-    struct images_use *u = container_of(w, struct images_use, work);
+static void on_measured(void *ctx) {
+    struct images_use *u = ctx;
     u->measuring = false;
     u->told = NULL; /* without memory: again with the next question */
     arena_fini(&u->arena);
     arena_init(&u->arena, AGENT_IMAGES_ANSWER_MAX);
-    if (status == 0 && u->result == 0) u->told = describe(&u->measured.tenants, &u->arena);
+    if (u->result == 0) u->told = describe(&u->measured.tenants, &u->arena);
     u->serial++;
     agent_images__unref(u->owner);
 }
@@ -60,7 +59,7 @@ Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) 
         u->changes = changes;
         u->measuring = true;
         a->refs++;
-        workq_queue(&a->walks, &u->job, "", &u->work, measure, on_measured);
+        workq_queue(&a->walks, &u->job, "", measure, on_measured, u);
     }
     *ret_serial = u->serial;
     return u->told;

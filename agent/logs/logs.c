@@ -67,7 +67,6 @@ struct request {
         stays;    /* bytes in removed files at the last look; and at the one before, too */
     bool opening; /* the job is in the pool */
     bool finished;
-    uv_work_t work;
     struct workq_job job;
     struct timer timer; /* logs that have not appeared yet */
     struct err err;
@@ -230,8 +229,8 @@ static int find_first(struct source *s, struct err *err) {
     return r < 0 ? r : 0;
 }
 
-static void open_all(uv_work_t *w) {
-    struct request *q = container_of(w, struct request, work);
+static void open_all(void *ctx) {
+    struct request *q = ctx;
     for (size_t i = 0; i < q->n_sources && !q->err.code; i++)
         if (open_reader(&q->sources[i], q->tail, &q->err) == 0) q->err.code = 0;
     if (q->tail >= 0) share_tails(q);
@@ -258,9 +257,8 @@ static void on_timer(void *ctx) {
     if (!missing) timer_stop(&q->timer);
 }
 
-static void on_opened(uv_work_t *w, int status) {
-    (void) status;
-    struct request *q = container_of(w, struct request, work);
+static void on_opened(void *ctx) {
+    struct request *q = ctx;
     q->opening = false;
     if (!q->stream) {
         release(q);
@@ -542,8 +540,8 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     l->n_readers += q->n_sources;
     bus_stream_accept(s, &stream_ops, q);
     q->opening = true;
-    workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", &q->work,
-                open_all, on_opened);
+    workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", open_all,
+                on_opened, q);
     if (tenant_len(q->job.share.app) && !timer_active(&l->look))
         timer_repeat(&l->look, l->loop, REMOVED_LOOK_MS, REMOVED_LOOK_MS, on_look, l);
 }

@@ -43,7 +43,6 @@ struct afirewall {
     struct timer timer;
     uv_poll_t legacy;
     int legacy_fd; /* -1: not watched */
-    uv_work_t work;
     struct command commands[FIREWALL_CHAINS_MAX];
     size_t n;
     bool busy, due, failing, closing;
@@ -206,15 +205,13 @@ static void retry(struct afirewall *f) {
     timer_start(&f->timer, f->core->loop, f->retry_ms, on_timer, f);
 }
 
-static void run(uv_work_t *w) {
-    run_commands(container_of(w, struct afirewall, work));
+static void run(void *ctx) {
+    run_commands(ctx);
 }
 
-static void done(uv_work_t *w, int status) {
-    struct afirewall *f = container_of(w, struct afirewall, work);
-    (void) status;
+static void done(void *ctx) {
+    struct afirewall *f = ctx;
     f->busy = false;
-    f->core->jobs--;
     report(f);
     retry(f);
     if (f->due) afirewall_changed(f);
@@ -249,7 +246,7 @@ static void start(struct afirewall *f) {
         return;
     }
     f->busy = true;
-    core_queue(f->core, CORE_TASKS, "", &f->work, run, done);
+    core_queue(f->core, CORE_TASKS, "", run, done, f);
 }
 
 void afirewall_changed(struct afirewall *f) {

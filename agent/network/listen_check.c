@@ -21,7 +21,6 @@ struct listen_check {
     int64_t pause_ms;
     struct timer timer;
     bool looking; /* the pool has PORTS, and what follows */
-    uv_work_t work;
     int pid;
     struct err err;
 };
@@ -57,8 +56,8 @@ static void on_listener(const struct listener *l, void *arg) {
 
 /* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
  * seen in the namespace of another that has its number now goes with it. */
-static void look(uv_work_t *work) {
-    struct listen_check *w = container_of(work, struct listen_check, work);
+static void look(void *ctx) {
+    struct listen_check *w = ctx;
     char path[64];
     struct task_ports now = w->ports;
     memset(now.heard, 0, sizeof now.heard);
@@ -71,13 +70,11 @@ static void look(uv_work_t *work) {
 
 static void on_timer(void *ctx);
 
-static void looked(uv_work_t *work, int status) {
-    struct listen_check *w = container_of(work, struct listen_check, work);
+static void looked(void *ctx) {
+    struct listen_check *w = ctx;
     struct core *core = w->core;
     struct task *t = w->task;
     int r = w->err.code;
-    (void) status;
-    w->core->jobs--;
     w->looking = false;
     if (!t) {
         mem_free(w);
@@ -107,7 +104,7 @@ static void on_timer(void *ctx) {
     w->pid = w->task->run.pid;
     w->err = (struct err){0};
     w->looking = true;
-    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, &w->work, look, looked);
+    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, look, looked, w);
 }
 
 void listen_check_watch(struct core *core, struct task *t) {

@@ -54,8 +54,7 @@ struct ports {
     struct arena arena; /* the message that is wanted */
     Orlop__ProxyWant *want;
     bool searching;
-    bool unsettled; /* the proxy may still work by an older list */
-    uv_work_t search;
+    bool unsettled;                 /* the proxy may still work by an older list */
     struct port found[LIMIT_PORTS]; /* in the pool: those refused or left out; for a survey, all */
     size_t n_found;
     struct port_owners seen; /* by a survey */
@@ -160,32 +159,28 @@ static void drop_wanted(struct ports *p, const struct port *v, size_t n) {
         port_owners_drop(&p->seen, v[i].protocol, v[i].host_ip, v[i].number);
 }
 
-static void survey(uv_work_t *w) {
-    struct ports *p = container_of(w, struct ports, search);
+static void survey(void *ctx) {
+    struct ports *p = ctx;
     port_owners_read(&p->seen);
     drop_wanted(p, p->found, p->n_found);
 }
 
-static void save(uv_work_t *w) {
-    save_kept(container_of(w, struct ports, search));
+static void save(void *ctx) {
+    save_kept(ctx);
 }
 
-static void saved(uv_work_t *w, int status) {
-    struct ports *p = container_of(w, struct ports, search);
-    (void) status;
+static void saved(void *ctx) {
+    struct ports *p = ctx;
     p->searching = false;
-    p->core->jobs--;
 }
 
-static void survey_done(uv_work_t *w, int status) {
-    struct ports *p = container_of(w, struct ports, search);
+static void survey_done(void *ctx) {
+    struct ports *p = ctx;
     drop_wanted(p, p->list, p->n); /* those that have come meanwhile */
     reserved_ports_note_all(&p->kept, &p->seen, clock_mono_ms());
     port_owners_fini(&p->seen);
     note_kept(p);
-    (void) status;
-    p->core->jobs--;
-    core_queue(p->core, CORE_QUERIES, "(ports)", w, save, saved);
+    core_queue(p->core, CORE_QUERIES, "(ports)", save, saved, ctx);
 }
 
 void ports_survey(struct ports *p, int64_t now_mono_ms) {
@@ -195,13 +190,13 @@ void ports_survey(struct ports *p, int64_t now_mono_ms) {
     p->n_found = p->n;
     memcpy(p->found, p->list, p->n * sizeof *p->list);
     p->searching = true;
-    core_queue(p->core, CORE_QUERIES, "(ports)", &p->search, survey, survey_done);
+    core_queue(p->core, CORE_QUERIES, "(ports)", survey, survey_done, p);
 }
 
 /* ---- the answer ---- */
 
-static void search(uv_work_t *w) {
-    struct ports *p = container_of(w, struct ports, search);
+static void search(void *ctx) {
+    struct ports *p = ctx;
     struct port_owners all = {0};
     save_kept(p);
     for (size_t i = 0; i < p->n_found; i++)
@@ -286,13 +281,11 @@ static bool take_found(struct ports *p, const struct port *found) {
     return settle(x, !x->listens && !x->left_out && !found->left_out);
 }
 
-static void search_done(uv_work_t *w, int status) {
-    struct ports *p = container_of(w, struct ports, search);
-    (void) status;
+static void search_done(void *ctx) {
+    struct ports *p = ctx;
     bool changed = false;
     int64_t now = clock_mono_ms();
     p->searching = false;
-    p->core->jobs--;
     for (size_t i = 0; i < p->n_found; i++) {
         const struct port *x = &p->found[i];
         if (x->listens) reserved_ports_note(&p->kept, x->protocol, x->number, x->at, now);
@@ -315,7 +308,7 @@ static void on_reply(struct ports *p, const Orlop__ProxyReply *r) {
     if (p->n_found || p->unsaved) {
         p->searching = true;
         /* Starts wait for it: by a name of its own it is not behind what viewers ask. */
-        core_queue(p->core, CORE_QUERIES, "(ports)", &p->search, search, search_done);
+        core_queue(p->core, CORE_QUERIES, "(ports)", search, search_done, p);
         again_in(p, PORTS_RETRY_MS);
     }
     p->answered(p->ctx);

@@ -23,7 +23,6 @@
 enum { ARENA_MAX = 1 << 20 };
 
 struct relink_job {
-    uv_work_t work;
     struct core *core;
     char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX];
     int32_t pid;
@@ -81,26 +80,24 @@ int relink_make(int proc, const char *sandbox, const struct prepare_network *net
     return make(proc, sandbox, networks, n, false, err);
 }
 
-static void run_widen(uv_work_t *w) {
-    struct relink_job *j = container_of(w, struct relink_job, work);
+static void run_widen(void *ctx) {
+    struct relink_job *j = ctx;
     auto_fd int proc = process_open_first(j->pid, j->start_ticks);
     j->status = make(proc, j->sandbox, j->networks, j->n_networks, true, &j->err);
 }
 
-static void run(uv_work_t *w) {
-    struct relink_job *j = container_of(w, struct relink_job, work);
+static void run(void *ctx) {
+    struct relink_job *j = ctx;
     auto_fd int proc = process_open_first(j->pid, j->start_ticks);
     j->status = relink_make(proc, j->sandbox, j->networks, j->n_networks, &j->err);
 }
 
 /* ---- [loop] ---- */
 
-static void done(uv_work_t *w, int status) {
-    struct relink_job *j = container_of(w, struct relink_job, work);
+static void done(void *ctx) {
+    struct relink_job *j = ctx;
     struct core *core = j->core;
     struct task *t = rec_task(&core->rec, j->id);
-    (void) status;
-    core->jobs--;
     if (t) t->parts.relinking = false;
     if (j->status < 0 && j->status != -ESRCH)
         log_error("link.lost",
@@ -138,7 +135,7 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
     if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = new_job(core, view, t);
     t->parts.relinking = true;
-    core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run, done);
+    core_queue(core, CORE_TASKS, t->st->spec->app, run, done, j);
 }
 
 void relink_check(struct core *core, const struct aview *view) {
@@ -148,10 +145,8 @@ void relink_check(struct core *core, const struct aview *view) {
 
 /* ---- networks that grow ---- */
 
-static void widened(uv_work_t *w, int status) {
-    struct relink_job *j = container_of(w, struct relink_job, work);
-    (void) status;
-    j->core->jobs--;
+static void widened(void *ctx) {
+    struct relink_job *j = ctx;
     if (j->status < 0 && j->status != -ESRCH)
         log_warn("link.widen", "task=%s err=\"%s\" next=\"it may not reach all of its networks\"",
                  j->id, j->err.text);
@@ -179,7 +174,7 @@ void relink_widen(struct core *core, const struct aview *view, struct task *t) {
     t->parts.widened = count_large(core, t);
     if (!t->parts.widened || t->parts.widened == before) return;
     struct relink_job *j = new_job(core, view, t);
-    core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run_widen, widened);
+    core_queue(core, CORE_TASKS, t->st->spec->app, run_widen, widened, j);
 }
 
 void relink_widen_all(struct core *core, const struct aview *view) {

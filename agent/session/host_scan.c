@@ -16,8 +16,9 @@ static uint64_t hash_of(const struct inventory_net *n) {
            str_hash(n->addresses.v, n->addresses.n * sizeof *n->addresses.v);
 }
 
-static void survey_run(uv_work_t *w) {
-    look(&container_of(w, struct survey, work)->found);
+static void survey_run(void *ctx) {
+    struct asession *s = ctx;
+    look(&s->survey.found);
 }
 
 static void say_anew(struct asession *s) {
@@ -27,12 +28,10 @@ static void say_anew(struct asession *s) {
         if (s->links[i].stream) bus_cancel(s->links[i].stream);
 }
 
-static void survey_done(uv_work_t *w, int status) {
-    struct asession *s = container_of(w, struct asession, survey.work);
+static void survey_done(void *ctx) {
+    struct asession *s = ctx;
     struct survey *v = &s->survey;
     bool again = v->state == SURVEY_OUTDATED, changed = hash_of(&v->found) != hash_of(&v->known);
-    (void) status;
-    s->core->jobs--;
     v->state = SURVEY_NONE;
     v->known = v->found;
     if (changed && !s->closing) say_anew(s);
@@ -48,7 +47,7 @@ void asession_rescan(struct asession *s) {
     }
     s->survey.state = SURVEY_RUNS;
     s->refs++;
-    core_queue(s->core, CORE_QUERIES, "", &s->survey.work, survey_run, survey_done);
+    core_queue(s->core, CORE_QUERIES, "", survey_run, survey_done, s);
 }
 
 void host_scan_initial(struct asession *s) {

@@ -40,7 +40,6 @@ struct assignments {
 };
 
 struct survey {
-    uv_work_t work;
     enum {
         SURVEY_NONE,
         SURVEY_RUNS,

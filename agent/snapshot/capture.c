@@ -75,7 +75,6 @@ struct capture {
     struct capture_spent *spent;
 
     /* The job's, while there is one. */
-    uv_work_t work;
     enum capture_step job;
     atomic_bool cancel;
     struct capture_sources files, memories;
@@ -112,8 +111,8 @@ static int take_memories(struct capture *c) {
     return r;
 }
 
-static void run_capture_job(uv_work_t *w) {
-    struct capture *c = container_of(w, struct capture, work);
+static void run_capture_job(void *ctx) {
+    struct capture *c = ctx;
     struct capture_sources *s = &c->files;
     int r = 0;
     if (!s->n) return;
@@ -128,13 +127,13 @@ static void run_capture_job(uv_work_t *w) {
     if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&s->taking));
 }
 
-static void capture_job_done(uv_work_t *w, int status);
+static void capture_job_done(void *ctx);
 
 static void queue_capture_job(struct capture *c, enum capture_step step) {
     c->step = c->job = step;
     c->working = true;
     core_queue(c->part->core, step == CAPTURE_SETTLES ? CORE_FROZEN : CORE_SNAPSHOTS,
-               c->request->app, &c->work, run_capture_job, capture_job_done);
+               c->request->app, run_capture_job, capture_job_done, c);
 }
 
 /* ---- the end ---- */
@@ -329,10 +328,8 @@ static void thaw_all(struct capture *c) {
     queue_capture_job(c, CAPTURE_SEALS);
 }
 
-static void capture_job_done(uv_work_t *w, int status) {
-    struct capture *c = container_of(w, struct capture, work);
-    (void) status;
-    c->part->core->jobs--;
+static void capture_job_done(void *ctx) {
+    struct capture *c = ctx;
     c->working = false;
     if (c->err.code) fail_capture(c, &c->err);
     if (c->step == CAPTURE_OVER) {

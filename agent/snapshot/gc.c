@@ -27,7 +27,6 @@ struct trees_sweep {
     int64_t since_unix_ms;
     uint64_t freed_bytes;
     bool working;
-    uv_work_t work;
     struct err err; /* the last thing that failed */
 };
 
@@ -67,8 +66,8 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
                : r;
 }
 
-static void run_trees_sweep(uv_work_t *w) {
-    struct trees_sweep *j = container_of(w, struct trees_sweep, work);
+static void run_trees_sweep(void *ctx) {
+    struct trees_sweep *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     for (size_t i = 0; i < j->swaps.n; i++) {
         int r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
@@ -85,11 +84,9 @@ static void run_trees_sweep(uv_work_t *w) {
     closedir(d);
 }
 
-static void trees_sweep_done(uv_work_t *w, int status) {
+static void trees_sweep_done(void *ctx) {
     Orlop__NodeSweepAnswer m = ORLOP__NODE_SWEEP_ANSWER__INIT;
-    struct trees_sweep *j = container_of(w, struct trees_sweep, work);
-    (void) status;
-    j->part->core->jobs--;
+    struct trees_sweep *j = ctx;
     j->part->sweeping = j->working = false;
     if (j->freed_bytes || j->swaps.n || j->err.code)
         log_info("snapshot.sweep", "freed_bytes=%llu swaps=%zu err=\"%s\"",
@@ -154,5 +151,5 @@ void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     p->sweeping = j->working = true;
     choose_swaps(j);
     bus_stream_accept(s, &ops, j);
-    core_queue(p->core, CORE_REMOVALS, "", &j->work, run_trees_sweep, trees_sweep_done);
+    core_queue(p->core, CORE_REMOVALS, "", run_trees_sweep, trees_sweep_done, j);
 }

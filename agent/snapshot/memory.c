@@ -59,33 +59,14 @@ int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], st
     return r < 0 ? err_set(err, r, "create a directory in %s/" SNAPDIR_MEMORY, p->state) : r;
 }
 
-static void remove_memory(const char *path) {
+static void remove_memory(void *ctx) {
+    const char *path = ctx;
     int r = fd_remove_tree(AT_FDCWD, path);
     if (r < 0) log_warn("snapshot.memory", "path=%s err=\"%s\"", path, err_text(r));
 }
 
-struct removal {
-    uv_work_t work;
-    struct core *core;
-    char path[SNAPDIR_PATH_MAX];
-};
-
-static void run_removal(uv_work_t *w) {
-    remove_memory(container_of(w, struct removal, work)->path);
-}
-
-static void removal_done(uv_work_t *w, int status) {
-    struct removal *j = container_of(w, struct removal, work);
-    (void) status;
-    j->core->jobs--;
-    mem_free(j);
-}
-
 void memory_remove_dir(struct core *c, const char *app, const char *path) {
-    struct removal *j = core_must(mem_zalloc(sizeof *j));
-    j->core = c;
-    snprintf(j->path, sizeof j->path, "%s", path);
-    core_queue(c, CORE_SNAPSHOTS, app, &j->work, run_removal, removal_done);
+    core_queue(c, CORE_SNAPSHOTS, app, remove_memory, mem_free, core_must(mem_strdup(path)));
 }
 
 void memory_remove_all(const struct paths *p) {

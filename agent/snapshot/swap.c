@@ -18,7 +18,6 @@ struct swap_job {
     const Orlop__NodeSwapRequest *request;
     struct restore_dir *fills;
     bool working;
-    uv_work_t work;
     atomic_bool cancel;
     struct err err;
 };
@@ -29,8 +28,8 @@ static void free_swap_job(struct swap_job *j) {
     mem_free(j);
 }
 
-static void run_swap_job(uv_work_t *w) {
-    struct swap_job *j = container_of(w, struct swap_job, work);
+static void run_swap_job(void *ctx) {
+    struct swap_job *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
         snapdir_store(&j->part->core->paths, j->request->app, &j->cancel, path);
@@ -45,11 +44,9 @@ static void run_swap_job(uv_work_t *w) {
     j->err.code = r;
 }
 
-static void swap_job_done(uv_work_t *w, int status) {
+static void swap_job_done(void *ctx) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
-    struct swap_job *j = container_of(w, struct swap_job, work);
-    (void) status;
-    j->part->core->jobs--;
+    struct swap_job *j = ctx;
     j->working = false;
     list_del(&j->link);
     log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
@@ -176,7 +173,7 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
     core_queue(p->core,
                j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ? CORE_SNAPSHOTS
                                                                          : CORE_FROZEN,
-               j->request->app, &j->work, run_swap_job, swap_job_done);
+               j->request->app, run_swap_job, swap_job_done, j);
 }
 
 bool swap_is_running(const struct asnapshots *p, uint64_t id) {

@@ -39,7 +39,6 @@
 /* ---- prepare, describe ---- */
 
 struct prepare_job {
-    uv_work_t work;
     struct agent *agent;
     char id[TASK_ID_MAX];
     struct prepare_input in;
@@ -196,8 +195,8 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
     }
 }
 
-static void prepare_run(uv_work_t *w) {
-    struct prepare_job *j = container_of(w, struct prepare_job, work);
+static void prepare_run(void *ctx) {
+    struct prepare_job *j = ctx;
     if (j->status < 0) return;
     j->status = prepare_task_run(&j->in, &j->out, &j->retry, &j->err);
 }
@@ -297,9 +296,8 @@ static void place_next(struct prepare_job *j) {
     mount_helper_mount(j->agent->places, p, root, on_placed, j);
 }
 
-static void prepare_done(uv_work_t *w, int status) {
-    struct prepare_job *j = container_of(w, struct prepare_job, work);
-    (void) status;
+static void prepare_done(void *ctx) {
+    struct prepare_job *j = ctx;
     if (j->status == 0)
         place_next(j);
     else
@@ -399,24 +397,23 @@ static void prepare(struct agent *a, struct task *t) {
         t->parts.kept_out = j->status < 0; /* or two would wait for each other */
     }
     if (j->status == 0) j->status = fill_borrowed(a, j, t);
-    core_queue(&a->core, CORE_TASKS, t->st->spec->app, &j->work, prepare_run, prepare_done);
+    a->core.jobs++; /* until prepare_end */
+    core_queue(&a->core, CORE_TASKS, t->st->spec->app, prepare_run, prepare_done, j);
 }
 
 /* ---- an adopted sandbox: what was it made of ---- */
 
-static void describe_run(uv_work_t *w) {
-    struct prepare_job *j = container_of(w, struct prepare_job, work);
+static void describe_run(void *ctx) {
+    struct prepare_job *j = ctx;
     j->status = prepare_task_describe(&j->in, &j->out, &j->err);
 }
 
 /* Nothing waits for this job: its attempt may be over, and its task deleted. */
-static void describe_done(uv_work_t *w, int status) {
-    struct prepare_job *j = container_of(w, struct prepare_job, work);
+static void describe_done(void *ctx) {
+    struct prepare_job *j = ctx;
     struct core *core = &j->agent->core;
     struct task *t = rec_task(&core->rec, j->id);
     bool asked = t && t->run.made == MADE_DESCRIBING && t->attempt == j->in.attempt && t->st;
-    (void) status;
-    core->jobs--;
     if (asked && j->status < 0 && !t->run.describe_after_ms)
         log_warn("task.describe",
                  "task=%s err=\"%s\" next=\"retry; no health check, stop signal TERM until then\"",
@@ -440,7 +437,7 @@ static void describe(struct agent *a, struct task *t) {
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
     prepare_fill(a, j, t); /* networks do not matter */
     j->in.task = core_must(arena_copy(&j->arena, &t->st->spec->base));
-    core_queue(&a->core, CORE_TASKS, j->in.task->app, &j->work, describe_run, describe_done);
+    core_queue(&a->core, CORE_TASKS, j->in.task->app, describe_run, describe_done, j);
 }
 
 static void watch(struct agent *a, struct task *t) {

@@ -32,7 +32,6 @@ enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000 };
 /* ---- cleaning an attempt ---- */
 
 struct clean_job {
-    uv_work_t work;
     struct timer timer;
     bool has_worker; /* that of its docker.sock may be in its cgroup */
     struct agent *agent;
@@ -61,8 +60,8 @@ static bool is_silent(const struct clean_job *j) {
     return n == sizeof none - 1 && memcmp(text, none, sizeof none - 1) == 0;
 }
 
-static void clean_run(uv_work_t *w) {
-    struct clean_job *j = container_of(w, struct clean_job, work);
+static void clean_run(void *ctx) {
+    struct clean_job *j = ctx;
     const struct paths *p = &j->agent->core.paths;
     if (j->has_worker) /* no stray; whether all have ended is seen next */
         (void) !cgroup_kill(p->cgroup, j->cgroup, NULL);
@@ -96,17 +95,15 @@ static bool is_shared(const struct clean_job *j) {
     return false;
 }
 
-static void cut_run(uv_work_t *w) {
-    struct clean_job *j = container_of(w, struct clean_job, work);
+static void cut_run(void *ctx) {
+    struct clean_job *j = ctx;
     j->status = aview_cut_links(j->spec, j->sandbox, &j->err);
 }
 
 static void clean_links(void *ctx);
 
-static void cut_done(uv_work_t *w, int status) {
-    struct clean_job *j = container_of(w, struct clean_job, work);
-    (void) status;
-    j->agent->core.jobs--;
+static void cut_done(void *ctx) {
+    struct clean_job *j = ctx;
     if (j->status < 0)
         log_warn("task.links", "sandbox=%s err=\"%s\" next=\"waiting\"", j->sandbox, j->err.text);
     j->status = 0;
@@ -129,7 +126,7 @@ static void clean_links(void *ctx) {
     int64_t waited = clock_mono_ms() - j->since_ms;
     if (!j->cut && (waited > LINK_CUT_MS || is_silent(j)) && !is_shared(j)) {
         j->cut = true;
-        core_queue(&j->agent->core, CORE_TASKS, j->spec->app, &j->work, cut_run, cut_done);
+        core_queue(&j->agent->core, CORE_TASKS, j->spec->app, cut_run, cut_done, j);
         return;
     }
     if (!j->said && waited > LINK_SAY_MS) {
@@ -142,9 +139,8 @@ static void clean_links(void *ctx) {
     timer_start(&j->timer, j->agent->core.loop, LINK_POLL_MS, clean_links, j);
 }
 
-static void clean_done(uv_work_t *w, int status) {
-    struct clean_job *j = container_of(w, struct clean_job, work);
-    (void) status;
+static void clean_done(void *ctx) {
+    struct clean_job *j = ctx;
     if (j->status < 0)
         clean_end(j);
     else
@@ -163,13 +159,13 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     docker_socket_close(t);
     j->since_ms = clock_mono_ms();
     j->sockets = steal_fd(&t->parts.sockets);
-    core_queue(&a->core, CORE_TASKS, core_app_of(&a->core, t->id), &j->work, clean_run, clean_done);
+    a->core.jobs++; /* until clean_end */
+    core_queue(&a->core, CORE_TASKS, core_app_of(&a->core, t->id), clean_run, clean_done, j);
 }
 
 /* ---- deletion: files, then the keeper's records, then the store's ---- */
 
 struct delete_job {
-    uv_work_t work;
     struct agent *agent;
     char id[TASK_ID_MAX];
     int status;
@@ -209,14 +205,13 @@ static void delete_forgotten(void *ctx, int status) {
     if (r < 0) core_fatal("cannot store a task deletion", r);
 }
 
-static void delete_run(uv_work_t *w) {
-    struct delete_job *j = container_of(w, struct delete_job, work);
+static void delete_run(void *ctx) {
+    struct delete_job *j = ctx;
     j->status = cleanup_task(&j->agent->core.paths, j->id, &j->err);
 }
 
-static void delete_done(uv_work_t *w, int status) {
-    struct delete_job *j = container_of(w, struct delete_job, work);
-    (void) status;
+static void delete_done(void *ctx) {
+    struct delete_job *j = ctx;
     int r = j->status < 0 ? j->status : klink_forget(j->agent->klink, j->id, delete_forgotten, j);
     if (r < 0) delete_failed(j, r, j->status < 0 ? j->err.text : err_text(r));
 }
@@ -226,7 +221,8 @@ void actions_delete_files(struct agent *a, const char *task) {
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", task);
     const struct astore_task *st = astore_task(a->core.store, task); /* its row has let go of it */
-    core_queue(&a->core, CORE_REMOVALS, st ? st->spec->app : "", &j->work, delete_run, delete_done);
+    a->core.jobs++;                                                  /* until delete_end */
+    core_queue(&a->core, CORE_REMOVALS, st ? st->spec->app : "", delete_run, delete_done, j);
 }
 
 void actions_release(struct task *t) {
@@ -248,7 +244,6 @@ void actions__delete(struct agent *a, struct task *t) {
 /* ---- volumes of removed apps ---- */
 
 struct volume_job {
-    uv_work_t work;
     struct agent *agent;
     char *name;
     int status;
@@ -281,20 +276,18 @@ void actions_forget_volumes(struct agent *a) {
     map_fini(&a->volumes_going);
 }
 
-static void volume_run(uv_work_t *w) {
-    struct volume_job *j = container_of(w, struct volume_job, work);
+static void volume_run(void *ctx) {
+    struct volume_job *j = ctx;
     char dir[PATHS_FULL_MAX];
     paths_state(&j->agent->core.paths, "volumes", dir);
     /* The word may be old, and one made by hand since then goes by hand alone. */
     j->status = volumes_is_made(dir, j->name) ? -ENOENT : volumes_remove(dir, j->name, &j->err);
 }
 
-static void volume_done(uv_work_t *w, int status) {
-    struct volume_job *j = container_of(w, struct volume_job, work);
+static void volume_done(void *ctx) {
+    struct volume_job *j = ctx;
     struct agent *a = j->agent;
     struct err err = {0};
-    (void) status;
-    a->core.jobs--;
     actions_release_volume(a, j->name);
     bool done = j->status == 0 || j->status == -ENOENT;
     if (!done)
@@ -324,7 +317,7 @@ static void remove_volume(struct agent *a, const char *name, const struct task *
     struct volume_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
     j->name = core_must(mem_strdup(name));
-    core_queue(&a->core, CORE_REMOVALS, j->name, &j->work, volume_run, volume_done);
+    core_queue(&a->core, CORE_REMOVALS, j->name, volume_run, volume_done, j);
 }
 
 /* After every event, and a tenant chooses how many wait, for how long, and how many its tasks have. So these are
@@ -347,22 +340,19 @@ void actions_remove_volumes(struct agent *a) {
 /* ---- leftovers of nobody ---- */
 
 struct sweep_job {
-    uv_work_t work;
     struct agent *agent;
     struct strv known;
     int status;
     struct err err;
 };
 
-static void sweep_run(uv_work_t *w) {
-    struct sweep_job *j = container_of(w, struct sweep_job, work);
+static void sweep_run(void *ctx) {
+    struct sweep_job *j = ctx;
     j->status = cleanup_strays(&j->agent->core.paths, &j->known, &j->err);
 }
 
-static void sweep_done(uv_work_t *w, int status) {
-    struct sweep_job *j = container_of(w, struct sweep_job, work);
-    (void) status;
-    j->agent->core.jobs--;
+static void sweep_done(void *ctx) {
+    struct sweep_job *j = ctx;
     j->agent->sweeping = false;
     if (j->status < 0) log_warn("agent.sweep", "err=\"%s\" next=\"left as it is\"", j->err.text);
     strv_fini(&j->known);
@@ -380,5 +370,5 @@ void actions_sweep(struct agent *a) {
     void *value;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, &key, &value);)
         if (strv_add(&j->known, key) < 0) core_fatal("cannot allocate a job", -ENOMEM);
-    core_queue(&a->core, CORE_TASKS, "", &j->work, sweep_run, sweep_done);
+    core_queue(&a->core, CORE_TASKS, "", sweep_run, sweep_done, j);
 }

@@ -27,7 +27,6 @@
 enum { ARENA_MAX = 64 << 20, TEXT_MAX = 1 << 20 };
 
 struct job {
-    uv_work_t work;
     struct agent *agent;
     struct arena arena;
     struct prepare_input in; /* paths, task and networks */
@@ -123,8 +122,8 @@ static int follow_networks(struct job *j) {
     return r < 0 ? r : rewrite_etc(j, proc);
 }
 
-static void run(uv_work_t *w) {
-    struct job *j = container_of(w, struct job, work);
+static void run(void *ctx) {
+    struct job *j = ctx;
     struct cgroup_limits limits;
     char name[CGROUP_NAME_MAX];
     cgroup_name_of(j->in.paths, j->sandbox, j->in.task, name);
@@ -135,12 +134,10 @@ static void run(uv_work_t *w) {
 
 /* ---- [loop] ---- */
 
-static void done(uv_work_t *w, int status) {
-    struct job *j = container_of(w, struct job, work);
+static void done(void *ctx) {
+    struct job *j = ctx;
     struct task *t = rec_task(&j->agent->core.rec, j->in.task->task);
     bool failed = j->status < 0 && j->status != -ESRCH;
-    (void) status;
-    j->agent->core.jobs--;
     if (failed) log_warn("task.amend", "task=%s err=\"%s\"", j->in.task->task, j->err.text);
     if (t) {
         t->parts.relinking = false;
@@ -184,7 +181,7 @@ void live_update_task(struct agent *a, struct task *t) {
     task_sandbox_name(t->id, t->boot, t->attempt, j->sandbox);
     list_others(j, t->st);
     t->parts.relinking = true;
-    core_queue(&a->core, CORE_TASKS, bare.app, &j->work, run, done);
+    core_queue(&a->core, CORE_TASKS, bare.app, run, done, j);
 }
 
 void live_update_all(struct agent *a) {

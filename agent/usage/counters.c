@@ -178,7 +178,6 @@ void counters_fini(struct counters *c) {
 /* --- NODE_COUNTERS ---------------------------------------------------------------------------- */
 
 struct counters_call {
-    uv_work_t work;
     struct core *core;         /* NULL: it is done */
     struct bus_stream *stream; /* NULL: closed meanwhile */
     atomic_bool unwanted;      /* the same, for the pool */
@@ -220,15 +219,13 @@ static void send_counters(struct bus_stream *s, struct counters *c) {
     bus_respond_pb(s, &m.base);
 }
 
-static void run_call(uv_work_t *w) {
-    struct counters_call *k = container_of(w, struct counters_call, work);
+static void run_call(void *ctx) {
+    struct counters_call *k = ctx;
     if (!k->unwanted) counters_read(&k->counters);
 }
 
-static void call_done(uv_work_t *w, int status) {
-    struct counters_call *k = container_of(w, struct counters_call, work);
-    (void) status;
-    k->core->jobs--;
+static void call_done(void *ctx) {
+    struct counters_call *k = ctx;
     k->core = NULL;
     if (k->stream)
         send_counters(k->stream, &k->counters); /* on_call_closed frees it */
@@ -271,5 +268,5 @@ void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, s
         return;
     }
     bus_stream_accept(s, &ops, k);
-    core_queue(c, CORE_QUERIES, of, &k->work, run_call, call_done);
+    core_queue(c, CORE_QUERIES, of, run_call, call_done, k);
 }

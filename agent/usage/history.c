@@ -16,7 +16,6 @@ struct history {
     struct core *core;
     struct usage_ring hour;
     struct timer timer;
-    uv_work_t work;
     bool reading, closing;
     int64_t step; /* that is being read */
     struct counters both[2], *now, *before;
@@ -81,14 +80,12 @@ static void await_step(struct history *h) {
                 on_step, h);
 }
 
-static void read_step(uv_work_t *w) {
-    counters_read(container_of(w, struct history, work)->now);
+static void read_step(void *ctx) {
+    counters_read(((struct history *) ctx)->now);
 }
 
-static void step_is_read(uv_work_t *w, int status) {
-    struct history *h = container_of(w, struct history, work);
-    (void) status;
-    h->core->jobs--;
+static void step_is_read(void *ctx) {
+    struct history *h = ctx;
     h->reading = false;
     if (h->closing) {
         history_free(h);
@@ -104,7 +101,7 @@ static void on_step(void *ctx) {
     if (h->core->stop != CORE_RUNS) return; /* it ends when it has no job */
     h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
     if (h->reading) {
-        core_queue(h->core, CORE_QUERIES, "", &h->work, read_step, step_is_read);
+        core_queue(h->core, CORE_QUERIES, "", read_step, step_is_read, h);
         return;
     }
     counters_fini(h->now);

@@ -31,7 +31,6 @@ struct sandbox {
 };
 
 struct job {
-    uv_work_t work;
     struct core *core;         /* NULL: it is done */
     struct bus_stream *stream; /* NULL: closed meanwhile */
     atomic_bool unwanted;      /* the same, for the pool */
@@ -162,8 +161,8 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
         (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
 }
 
-static void run(uv_work_t *w) {
-    struct job *j = container_of(w, struct job, work);
+static void run(void *ctx) {
+    struct job *j = ctx;
     static char nobody[] = "";
     char *text = NULL;
     struct sysinfo machine;
@@ -193,10 +192,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (!j->core) free_job(j);
 }
 
-static void done(uv_work_t *w, int status) {
-    struct job *j = container_of(w, struct job, work);
-    (void) status;
-    j->core->jobs--;
+static void done(void *ctx) {
+    struct job *j = ctx;
     j->core = NULL;
     if (j->stream)
         bus_respond_pb(j->stream, &j->answer.base); /* on_closed frees it */
@@ -315,5 +312,5 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
         return;
     }
     bus_stream_accept(s, &ops, j);
-    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, &j->work, run, done);
+    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, run, done, j);
 }

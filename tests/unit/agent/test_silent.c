@@ -36,14 +36,9 @@ static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
 
 static uv_sem_t go_on;
 
-static void hang(uv_work_t *w) {
-    (void) w;
+static void hang(void *ctx) {
+    (void) ctx;
     uv_sem_wait(&go_on);
-}
-
-static void nothing(uv_work_t *w, int status) {
-    (void) w;
-    (void) status;
 }
 
 /* A tenant may have a million listeners, and heartbeats and leases must not wait for a look at them. */
@@ -56,7 +51,6 @@ static void test_a_look_waits_for_its_tenants_thread(void **state) {
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT;
     uv_loop_t loop;
-    uv_work_t before;
     port.protocol = ORLOP__PORT__PROTOCOL__TCP;
     port.target = 80;
     service.ports = &ports;
@@ -68,7 +62,7 @@ static void test_a_look_waits_for_its_tenants_thread(void **state) {
     assert_int_equal(uv_loop_init(&loop) | uv_sem_init(&go_on, 0), 0);
     core.loop = &loop;
     core_init_threads(&core);
-    core_queue(&core, CORE_QUERIES, app, &before, hang, nothing);
+    core_queue(&core, CORE_QUERIES, app, hang, NULL, NULL);
     listen_check_watch(&core, &t);
     while (!workq_waiting(&core.threads[CORE_QUERIES], app)) (void) uv_run(&loop, UV_RUN_ONCE);
     listen_check_unwatch(&t); /* this core takes no event */

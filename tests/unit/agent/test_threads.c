@@ -13,8 +13,7 @@
 #include "agent/usage/usage.h"
 
 enum {
-    PATIENCE_MS = 120000,
-    /* so that a failure ends */ HUNG_MAX = 2 * WORKQ_OTHERS_WAITING_MAX
+    PATIENCE_MS = 120000 /* so that a failure ends */
 };
 
 static struct {
@@ -22,13 +21,12 @@ static struct {
     uv_loop_t loop;
     uv_sem_t answered;
     uv_timer_t patience;
-    uv_work_t hung[HUNG_MAX], quick[HUNG_MAX];
     size_t n_hung, n_quick, over, quick_over;
     bool in_time; /* all that was quick, while the others hung */
 } w;
 
-static void hang(uv_work_t *job) {
-    (void) job;
+static void hang(void *ctx) {
+    (void) ctx;
     uv_sem_wait(&w.answered);
 }
 
@@ -42,33 +40,32 @@ static void on_patience(uv_timer_t *t) {
     let_go();
 }
 
-static void hung_over(uv_work_t *job, int status) {
-    (void) job;
-    (void) status;
-    w.core.jobs--;
+static void hung_over(void *ctx) {
+    (void) ctx;
     w.over++;
 }
 
-static void nothing(uv_work_t *job) {
-    (void) job;
+static void nothing(void *ctx) {
+    (void) ctx;
 }
 
-static void quick_over(uv_work_t *job, int status) {
-    (void) job;
-    (void) status;
-    w.core.jobs--;
+static void quick_over(void *ctx) {
+    (void) ctx;
     if (++w.quick_over < w.n_quick) return;
     w.in_time = w.over == 0;
     if (w.in_time) let_go();
 }
 
 static void queue_hung(enum core_work kind, const char *app, size_t n) {
-    for (size_t i = 0; i < n; i++)
-        core_queue(&w.core, kind, app, &w.hung[w.n_hung++], hang, hung_over);
+    for (size_t i = 0; i < n; i++) {
+        w.n_hung++;
+        core_queue(&w.core, kind, app, hang, hung_over, NULL);
+    }
 }
 
 static void queue_quick(enum core_work kind, const char *app) {
-    core_queue(&w.core, kind, app, &w.quick[w.n_quick++], nothing, quick_over);
+    w.n_quick++;
+    core_queue(&w.core, kind, app, nothing, quick_over, NULL);
 }
 
 static int begin(void **state) {

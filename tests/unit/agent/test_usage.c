@@ -110,14 +110,9 @@ static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
     requests_open(&node.agent, s, node.method, body, len);
 }
 
-static void hang(uv_work_t *w) {
-    (void) w;
+static void hang(void *ctx) {
+    (void) ctx;
     uv_sem_wait(&node.go_on);
-}
-
-static void hung(uv_work_t *w, int status) {
-    (void) w, (void) status;
-    node.agent.core.jobs--;
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -136,7 +131,6 @@ static void flood(uint32_t method, const ProtobufCMessage *tenants,
                                        served = {.closed = streams_on_closed};
     struct core *c = &node.agent.core;
     struct bus_stream *s;
-    uv_work_t work;
     memset(&node, 0, sizeof node);
     node.method = method;
     assert_int_equal(streams_open(serve), 0);
@@ -145,7 +139,7 @@ static void flood(uint32_t method, const ProtobufCMessage *tenants,
     c->loop = &streams.loop;
     snprintf(c->paths.state, sizeof c->paths.state, "%s", streams.dir);
     core_init_threads(c);
-    core_queue(c, CORE_QUERIES, "acme@shop", &work, hang, hung);
+    core_queue(c, CORE_QUERIES, "acme@shop", hang, NULL, NULL);
     for (size_t i = 0; i < WORKQ_WAITING_MAX + 3; i++)
         assert_int_equal(bus_request_pb(streams.conn, method, tenants, &waits, NULL, &s), 0);
     assert_int_equal(bus_request_pb(streams.conn, method, others, &served, NULL, &s), 0);

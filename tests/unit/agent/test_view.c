@@ -577,20 +577,14 @@ static void test_a_port_is_kept_that_nobody_wanted_before_the_restart(void **sta
 
 static uv_sem_t may_end;
 
-static void look_long(uv_work_t *w) {
-    (void) w;
+static void look_long(void *ctx) {
+    (void) ctx;
     uv_sem_wait(&may_end);
-}
-
-static void looked(uv_work_t *w, int status) {
-    (void) w, (void) status;
-    core.jobs--;
 }
 
 /* No port is answered for meanwhile. */
 static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
     (void) state;
-    static uv_work_t looks[WORKQ_QUERIES + 1];
     const struct workq *threads = &core.threads[CORE_QUERIES];
     struct set s;
     assert_int_equal(uv_sem_init(&may_end, 0), 0);
@@ -599,16 +593,16 @@ static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
     make_task(&s);
     publish(&s, 9002, "", 1);
     take(&s);
-    for (size_t i = 0; i < array_len(looks); i++)
-        core_queue(&core, CORE_QUERIES, "", &looks[i], look_long, looked);
+    for (size_t i = 0; i < WORKQ_QUERIES + 1; i++)
+        core_queue(&core, CORE_QUERIES, "", look_long, NULL, NULL);
     proxy_begin();
     proxy.error = EADDRINUSE;
     while (workq_waiting(threads, "") < 2) turn();
     uv_sem_post(&may_end);
     while (workq_waiting(threads, "") == 2) turn();
     bool is_behind = !list_empty(&threads->waiting) &&
-                     list_entry(threads->waiting.next, struct workq_job, node)->run != look_long;
-    for (size_t i = 1; i < array_len(looks); i++) uv_sem_post(&may_end);
+                     *list_entry(threads->waiting.next, struct workq_job, share.node)->share.app;
+    for (size_t i = 1; i < WORKQ_QUERIES + 1; i++) uv_sem_post(&may_end);
     proxy.error = 0;
     while (core.jobs) turn();
     proxy_end();
