@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/pending_call.h"
 #include "agent/core/process.h"
 #include "agent/exec/exec.h"
 #include "agent/exec/port_forward.h"
@@ -39,7 +40,7 @@ enum { REQUEST_BUDGET = 1 << 20 };
 
 struct volumes_request {
     struct agent *agent;
-    struct bus_stream *stream; /* NULL: closed meanwhile */
+    struct pending_call call;
     char dir[PATHS_FULL_MAX];
     struct arena arena; /* of the request */
     const Orlop__VolumeRef *remove;
@@ -56,24 +57,6 @@ static void free_request(struct volumes_request *q) {
     arena_fini(&q->arena);
     mem_free(q);
 }
-
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct volumes_request *q = ctx;
-    (void) s;
-    (void) err;
-    q->stream = NULL;
-    if (q->agent) return; /* the job ends later */
-    free_request(q);
-}
-
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx;
-    (void) s;
-    (void) body;
-    (void) len;
-}
-
-static const struct bus_stream_ops volumes_ops = {.data = on_data, .closed = on_closed};
 
 static void run(void *ctx) {
     struct volumes_request *q = ctx;
@@ -113,7 +96,7 @@ static Orlop__VolumeInfo *describe(const struct volumes_request *q, const struct
     return v;
 }
 
-static void answer_list(struct volumes_request *q) {
+static void answer_list(struct volumes_request *q, struct bus_stream *s) {
     struct arena a;
     arena_init(&a, 64 << 20);
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
@@ -126,9 +109,9 @@ static void answer_list(struct volumes_request *q) {
         m.volumes[m.n_volumes++] = v;
     }
     if (m.n_volumes == q->n)
-        bus_respond_pb(q->stream, &m.base);
+        bus_respond_pb(s, &m.base);
     else
-        bus_fail(q->stream, ENOMEM, "out of memory");
+        bus_fail(s, ENOMEM, "out of memory");
     map_fini(&holders);
     arena_fini(&a);
 }
@@ -136,16 +119,16 @@ static void answer_list(struct volumes_request *q) {
 static void done(void *ctx) {
     struct volumes_request *q = ctx;
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    struct bus_stream *s = pending_call_finish(&q->call);
     if (q->remove) actions_release_volume(q->agent, q->remove->name);
-    if (q->stream && q->status < 0)
-        bus_fail(q->stream, -q->status, "%s", q->err.text);
-    else if (q->stream && (q->remove || q->create))
-        bus_respond_pb(q->stream, &empty.base);
-    else if (q->stream)
-        answer_list(q);
+    if (s && q->status < 0)
+        bus_fail(s, -q->status, "%s", q->err.text);
+    else if (s && (q->remove || q->create))
+        bus_respond_pb(s, &empty.base);
+    else if (s)
+        answer_list(q, s);
     volumes_infos_free(q->list, q->n);
-    q->agent = NULL;
-    if (!q->stream) free_request(q); /* else with its stream */
+    free_request(q);
 }
 
 /* In use: a task of the set has it, running or not (yet). */
@@ -226,9 +209,8 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
         return;
     }
     q->agent = a;
-    q->stream = s;
     paths_state(&a->core.paths, "volumes", q->dir);
-    bus_stream_accept(s, &volumes_ops, q);
+    pending_call_accept(&q->call, s);
     const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
     enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_QUERIES;
     core_queue(&a->core, kind, name, run, done, q);

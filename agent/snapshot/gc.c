@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/pending_call.h"
 #include "agent/snapshot/dirs.h"
 #include "agent/snapshot/swap.h"
 #include "proto/base/clock.h"
@@ -19,19 +20,17 @@
 
 struct trees_sweep {
     struct asnapshots *part;
-    struct bus_stream *stream; /* NULL: closed */
+    struct pending_call call;
     struct arena arena;
     const Orlop__NodeSweepRequest *request;
     struct strv swaps;   /* that go */
     struct strv unswept; /* tenants */
     int64_t since_unix_ms;
     uint64_t freed_bytes;
-    bool working;
     struct err err; /* the last thing that failed */
 };
 
 static void free_sweep(struct trees_sweep *j) {
-    if (j->stream || j->working) return;
     strv_fini(&j->swaps);
     strv_fini(&j->unswept);
     arena_fini(&j->arena);
@@ -87,26 +86,19 @@ static void run_trees_sweep(void *ctx) {
 static void trees_sweep_done(void *ctx) {
     Orlop__NodeSweepAnswer m = ORLOP__NODE_SWEEP_ANSWER__INIT;
     struct trees_sweep *j = ctx;
-    j->part->sweeping = j->working = false;
+    struct bus_stream *s = pending_call_finish(&j->call);
+    j->part->sweeping = false;
     if (j->freed_bytes || j->swaps.n || j->err.code)
         log_info("snapshot.sweep", "freed_bytes=%llu swaps=%zu err=\"%s\"",
                  (unsigned long long) j->freed_bytes, j->swaps.n, j->err.text);
     m.unswept = j->unswept.v;
     m.n_unswept = j->unswept.n;
-    if (j->stream && j->err.code) {
-        (void) !bus_send_pb(j->stream, &m.base); /* without it no store counts as swept */
-        bus_fail(j->stream, j->err.code, "%s", j->err.text);
-    } else if (j->stream) {
-        bus_respond_pb(j->stream, &m.base);
+    if (s && j->err.code) {
+        (void) !bus_send_pb(s, &m.base); /* without it no store counts as swept */
+        bus_fail(s, j->err.code, "%s", j->err.text);
+    } else if (s) {
+        bus_respond_pb(s, &m.base);
     }
-    free_sweep(j);
-}
-
-static void on_sweep_gone(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct trees_sweep *j = ctx;
-    (void) s;
-    (void) err;
-    j->stream = NULL;
     free_sweep(j);
 }
 
@@ -134,7 +126,6 @@ static void choose_swaps(struct trees_sweep *j) {
 }
 
 void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops ops = {.closed = on_sweep_gone};
     struct trees_sweep *j = core_must(mem_zalloc(sizeof *j));
     arena_init(&j->arena, 4 * ASNAPSHOTS_REQUEST_BUDGET);
     j->request = arena_unpack(&j->arena, &orlop__node_sweep_request__descriptor, body, len);
@@ -146,10 +137,9 @@ void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
         return;
     }
     j->part = p;
-    j->stream = s;
     j->since_unix_ms = clock_unix_ms();
-    p->sweeping = j->working = true;
+    p->sweeping = true;
     choose_swaps(j);
-    bus_stream_accept(s, &ops, j);
+    pending_call_accept(&j->call, s);
     core_queue(p->core, CORE_REMOVALS, "", run_trees_sweep, trees_sweep_done, j);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "agent/core/pending_call.h"
 #include "agent/snapshot/restore.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -12,18 +13,15 @@
 
 struct swap_job {
     struct asnapshots *part;
-    struct list link;          /* while it works */
-    struct bus_stream *stream; /* NULL: closed */
+    struct list link; /* while it works */
+    struct pending_call call;
     struct arena arena;
     const Orlop__NodeSwapRequest *request;
     struct restore_dir *fills;
-    bool working;
-    atomic_bool cancel;
     struct err err;
 };
 
 static void free_swap_job(struct swap_job *j) {
-    if (j->stream || j->working) return;
     arena_fini(&j->arena);
     mem_free(j);
 }
@@ -32,7 +30,7 @@ static void run_swap_job(void *ctx) {
     struct swap_job *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
-        snapdir_store(&j->part->core->paths, j->request->app, &j->cancel, path);
+        snapdir_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
     Orlop__NodeSwapRequest__Step step = j->request->step;
     int r = 0;
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
@@ -47,24 +45,15 @@ static void run_swap_job(void *ctx) {
 static void swap_job_done(void *ctx) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     struct swap_job *j = ctx;
-    j->working = false;
+    struct bus_stream *s = pending_call_finish(&j->call);
     list_del(&j->link);
     log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
              (unsigned long long) j->request->id, (int) j->request->step,
              j->err.code ? j->err.text : "");
-    if (j->stream && j->err.code)
-        bus_fail(j->stream, j->err.code, "%s", j->err.text);
-    else if (j->stream)
-        bus_respond_pb(j->stream, &empty.base);
-    free_swap_job(j);
-}
-
-static void on_swap_gone(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct swap_job *j = ctx;
-    (void) s;
-    (void) err;
-    j->stream = NULL;
-    j->cancel = true;
+    if (s && j->err.code)
+        bus_fail(s, j->err.code, "%s", j->err.text);
+    else if (s)
+        bus_respond_pb(s, &empty.base);
     free_swap_job(j);
 }
 
@@ -157,7 +146,6 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
 }
 
 void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops ops = {.closed = on_swap_gone};
     struct swap_job *j = core_must(mem_zalloc(sizeof *j));
     j->part = p;
     arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
@@ -166,10 +154,8 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
         free_swap_job(j);
         return;
     }
-    j->stream = s;
-    j->working = true;
     list_add_tail(&p->swaps, &j->link);
-    bus_stream_accept(s, &ops, j);
+    pending_call_accept(&j->call, s);
     core_queue(p->core,
                j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ? CORE_SNAPSHOTS
                                                                          : CORE_FROZEN,
@@ -183,5 +169,5 @@ bool swap_is_running(const struct asnapshots *p, uint64_t id) {
 }
 
 void swaps_cancel(struct asnapshots *p) {
-    list_each (it, &p->swaps) list_entry(it, struct swap_job, link)->cancel = true;
+    list_each (it, &p->swaps) list_entry(it, struct swap_job, link)->call.cancelled = true;
 }

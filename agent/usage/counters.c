@@ -10,6 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/core/pending_call.h"
 #include "agent/prepare/cgroup_name.h"
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
@@ -178,24 +179,14 @@ void counters_fini(struct counters *c) {
 /* --- NODE_COUNTERS ---------------------------------------------------------------------------- */
 
 struct counters_call {
-    struct core *core;         /* NULL: it is done */
-    struct bus_stream *stream; /* NULL: closed meanwhile */
-    atomic_bool unwanted;      /* the same, for the pool */
+    struct core *core;
+    struct pending_call call;
     struct counters counters;
 };
 
 static void free_call(struct counters_call *k) {
     counters_fini(&k->counters);
     mem_free(k);
-}
-
-static void on_call_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct counters_call *k = ctx;
-    (void) s;
-    (void) err;
-    k->stream = NULL;
-    k->unwanted = true;
-    if (!k->core) free_call(k);
 }
 
 static void send_counters(struct bus_stream *s, struct counters *c) {
@@ -221,16 +212,14 @@ static void send_counters(struct bus_stream *s, struct counters *c) {
 
 static void run_call(void *ctx) {
     struct counters_call *k = ctx;
-    if (!k->unwanted) counters_read(&k->counters);
+    if (!k->call.cancelled) counters_read(&k->counters);
 }
 
 static void call_done(void *ctx) {
     struct counters_call *k = ctx;
-    k->core = NULL;
-    if (k->stream)
-        send_counters(k->stream, &k->counters); /* on_call_closed frees it */
-    else
-        free_call(k);
+    struct bus_stream *s = pending_call_finish(&k->call);
+    if (s) send_counters(s, &k->counters);
+    free_call(k);
 }
 
 /* RET_OF: whose work it is. */
@@ -252,7 +241,6 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
 }
 
 void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops ops = {.closed = on_call_closed};
     char of[TENANT_FULL_MAX];
     struct err why = {0};
     struct counters_call *k = mem_zalloc(sizeof *k);
@@ -261,12 +249,11 @@ void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, s
         return;
     }
     k->core = c;
-    k->stream = s;
     if (open_call(k, body, len, of, &why) < 0) {
         bus_fail(s, why.code, "%s", why.text);
         free_call(k);
         return;
     }
-    bus_stream_accept(s, &ops, k);
+    pending_call_accept(&k->call, s);
     core_queue(c, CORE_QUERIES, of, run_call, call_done, k);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/sysinfo.h>
 
+#include "agent/core/pending_call.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
 #include "agent/usage/fs_diff.h"
@@ -31,9 +32,8 @@ struct sandbox {
 };
 
 struct job {
-    struct core *core;         /* NULL: it is done */
-    struct bus_stream *stream; /* NULL: closed meanwhile */
-    atomic_bool unwanted;      /* the same, for the pool */
+    struct core *core;
+    struct pending_call call;
     struct arena arena;
     bool processes, accepted, without_values, sizes, changes;
     struct image_store *images;
@@ -116,7 +116,7 @@ static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsag
     char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
     struct changes c = {.spec = s->mounted};
     struct fs_diff w = {.layers = &c.layers,
-                        .unwanted = &j->unwanted,
+                        .unwanted = &j->call.cancelled,
                         .each = j->changes ? add_change : NULL,
                         .ctx = &c};
     snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
@@ -171,7 +171,7 @@ static void run(void *ctx) {
         text = NULL;
     j->passwd = text ? text : nobody;
     j->boot_unix_ms = clock_unix_ms() - clock_boot_ms();
-    for (size_t i = 0; i < j->answer.n_tasks && !j->unwanted; i++)
+    for (size_t i = 0; i < j->answer.n_tasks && !j->call.cancelled; i++)
         read_one(j, j->core->paths.cgroup, &j->sandboxes[i], j->answer.tasks[i]);
     mem_free(text);
 }
@@ -183,22 +183,11 @@ static void free_job(struct job *j) {
     mem_free(j);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct job *j = ctx;
-    (void) s;
-    (void) err;
-    j->stream = NULL;
-    j->unwanted = true;
-    if (!j->core) free_job(j);
-}
-
 static void done(void *ctx) {
     struct job *j = ctx;
-    j->core = NULL;
-    if (j->stream)
-        bus_respond_pb(j->stream, &j->answer.base); /* on_closed frees it */
-    else
-        free_job(j);
+    struct bus_stream *s = pending_call_finish(&j->call);
+    if (s) bus_respond_pb(s, &j->answer.base);
+    free_job(j);
 }
 
 static bool is_meant(const Orlop__TaskUsageRequest *q, const struct map *named,
@@ -290,14 +279,12 @@ bool usage_has_room(const struct core *c, const char *app, bool files) {
 
 void usage_serve(struct core *c, struct image_store *images, struct bus_stream *s,
                  const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops ops = {.closed = on_closed};
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) {
         bus_fail(s, ENOMEM, "out of memory");
         return;
     }
-    *j = (struct job){
-        .core = c, .images = images, .stream = s, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
+    *j = (struct job){.core = c, .images = images, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
     arena_init(&j->arena, USAGE_BYTES);
     int r = choose(j, body, len);
     const char *app = r == 0 ? whose(j) : "";
@@ -311,6 +298,6 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
         free_job(j);
         return;
     }
-    bus_stream_accept(s, &ops, j);
+    pending_call_accept(&j->call, s);
     core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, run, done, j);
 }
