@@ -10,8 +10,8 @@ target_link_libraries(orlop_agent_core PUBLIC orlop_options orlop_base orlop_pro
 add_library(orlop_agent_dns STATIC dns/dns.c dns/handover.c dns/listener.c dns/message.c dns/table.c dns/upstream.c)
 target_link_libraries(orlop_agent_dns PUBLIC orlop_options orlop_attach orlop_base orlop_keeper_client orlop_proto PkgConfig::libuv)
 
-# Who has how many of the pool's threads.
-add_library(orlop_agent_threads STATIC core/work_queue.c)
+# The shared thread pool, and dedicated threads.
+add_library(orlop_agent_threads STATIC core/job_thread.c core/work_queue.c)
 target_link_libraries(orlop_agent_threads PUBLIC orlop_options orlop_base PkgConfig::libuv)
 
 add_library(orlop_agent_env STATIC prepare/env.c)

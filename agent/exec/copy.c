@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/job_thread.h"
 #include "agent/exec/internal.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -18,8 +19,6 @@ enum { COPIES_MAX = 16, COPIES_TENANT_MAX = 4, COPY_BUDGET = 64 << 10 };
 
 struct copy {
     struct fair_share place; /* in its execs' copies */
-    uv_thread_t thread;
-    uv_async_t done;
     struct session *session;
     const struct execs_ops *ops;
     struct copy_files files;
@@ -68,20 +67,12 @@ static void work(void *arg) {
     if (c->status >= 0) c->status = copy_files(c);
     if (c->status >= 0) tree_warn_skipped(c->left_out, c->notes);
     close_files(c);
-    (void) uv_async_send(&c->done);
 }
 
 /* ---- its end ---- */
 
-static void on_closed(uv_handle_t *h) {
-    struct copy *c = container_of((uv_async_t *) h, struct copy, done);
-    struct session *x = c->session;
-    arena_fini(&c->arena);
-    mem_free(c);
-    session__released(x);
-}
-
-static void end(struct copy *c) {
+static void on_done(void *ctx) {
+    struct copy *c = ctx;
     struct session *x = c->session;
     fair_share_release(&c->place);
     if (x->state != EXEC_OVER && c->status < 0) {
@@ -91,27 +82,12 @@ static void end(struct copy *c) {
         session__drain(x);
         if (x->state != EXEC_OVER) session__want(x);
     }
-    uv_close((uv_handle_t *) &c->done, on_closed);
-}
-
-static void on_done(uv_async_t *h) {
-    struct copy *c = container_of(h, struct copy, done);
-    (void) uv_thread_join(&c->thread);
-    end(c);
+    arena_fini(&c->arena);
+    mem_free(c);
+    session__released(x);
 }
 
 /* ---- opening ---- */
-
-static void begin(struct copy *c) {
-    int r = uv_thread_create(&c->thread, work, c);
-    if (r == 0) {
-        session__started(c->session);
-        return;
-    }
-    close_files(c);
-    c->status = err_set(&c->err, r, "start the copy thread");
-    end(c);
-}
 
 /* The guest copies, as one more process of its machine. */
 static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct err *err) {
@@ -134,22 +110,26 @@ static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct er
 }
 
 static int start(struct session *x, struct copy *c) {
+    static const struct job_thread_ops thread_ops = {.run = work, .done = on_done};
     struct pipes p = {{-1, -1, -1}};
     struct execs *e = x->execs;
     int r = e->ops->files(e->ctx, c->request->task, c->request->path, &c->files, &c->err);
     if (r < 0) return r;
     if (c->files.machine) return ask_machine(x, c->request, &c->err);
     r = pipes__make(x, true, &p);
-    if (r == 0) r = uv_async_init(e->loop, &c->done, on_done);
-    if (r == 0) {
-        c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
-        c->notes = steal_fd(&p.fds[ERR]);
-        x->handles++; /* the copy's own: session__released */
-        fair_share_take(&e->copies, &c->place, x->place.app);
-        begin(c);
-    }
+    c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
+    c->notes = steal_fd(&p.fds[ERR]);
     pipes__close(&p);
-    return r < 0 ? err_set(&c->err, r, "copy") : 0;
+    if (r < 0) return err_set(&c->err, r, "copy");
+    fair_share_take(&e->copies, &c->place, x->place.app);
+    r = job_thread_start(e->loop, &thread_ops, c, NULL);
+    if (r < 0) {
+        fair_share_release(&c->place);
+        return err_set(&c->err, r, "start the copy thread");
+    }
+    x->handles++; /* until on_done */
+    session__started(x);
+    return 0;
 }
 
 void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -173,7 +153,7 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
         int r = start(x, c);
         if (r == 0 && !c->files.machine) return; /* the thread has it */
         if (r < 0) session__fail(x, c->err.code, c->err.text);
-        fd_close(&c->files.root);
+        close_files(c);
     }
     if (c) arena_fini(&c->arena);
     mem_free(c);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
+#include "agent/core/job_thread.h"
 #include "agent/images/incoming.h"
 #include "agent/images/internal.h"
 #include "agent/images/source.h"
@@ -23,11 +24,9 @@ struct import {
     struct fair_share place;   /* in its owner's imports */
     struct bus_stream *stream; /* NULL: closed */
     char *name;
-    uv_thread_t thread;
-    uv_async_t done; /* the thread's last act */
-    uv_poll_t poll;  /* room in the socket */
+    uv_poll_t poll; /* room in the socket */
     int write_fd, read_fd;
-    unsigned handles; /* not yet closed */
+    unsigned handles; /* the poll handle and the thread */
     bool polling, finished, ended /* END came */;
     atomic_bool whole;
     struct buf pending;
@@ -61,12 +60,6 @@ static void free_if_over(struct import *m) {
     mem_free(m);
 }
 
-static void on_async_closed(uv_handle_t *h) {
-    struct import *m = container_of((uv_async_t *) h, struct import, done);
-    m->handles--;
-    free_if_over(m);
-}
-
 static void on_poll_closed(uv_handle_t *h) {
     struct import *m = container_of((uv_poll_t *) h, struct import, poll);
     m->handles--;
@@ -92,7 +85,6 @@ static void run(void *ctx) {
                     ? image_import_digest(s, m->read_fd, m->digest, &a, &m->info, &m->err)
                     : image_import_if(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
     fd_close(&m->read_fd); /* the loop's writes fail from here on */
-    uv_async_send(&m->done);
 }
 
 /* No more bytes for the thread: it sees the end once it has read what is in the socket. */
@@ -222,9 +214,8 @@ static void answer(struct import *m) {
     strv_fini(&in_use);
 }
 
-static void on_done(uv_async_t *h) {
-    struct import *m = container_of(h, struct import, done);
-    uv_thread_join(&m->thread); /* it has nothing left to do */
+static void on_done(void *ctx) {
+    struct import *m = ctx;
     m->finished = true;
     drop_pending(m);
     end_input(m);
@@ -232,27 +223,27 @@ static void on_done(uv_async_t *h) {
         tell_over(m);
     else
         answer(m);
-    uv_close((uv_handle_t *) h, on_async_closed);
+    m->handles--;
+    free_if_over(m);
 }
 
 static int start(struct import *m) {
+    static const struct job_thread_ops thread_ops = {.run = run, .done = on_done};
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0) return -errno;
     m->write_fd = fds[0];
     m->read_fd = fds[1];
-    int r = uv_async_init(m->owner->loop, &m->done, on_done);
+    int r = uv_poll_init(m->owner->loop, &m->poll, m->write_fd); /* makes it non-blocking */
     if (r < 0) return r;
     m->handles++;
-    r = uv_poll_init(m->owner->loop, &m->poll, m->write_fd); /* makes it non-blocking */
-    if (r < 0) return r;
-    m->handles++;
-    return uv_thread_create(&m->thread, run, m);
+    r = job_thread_start(m->owner->loop, &thread_ops, m, NULL);
+    if (r == 0) m->handles++;
+    return r;
 }
 
-/* Nothing runs yet: the handles that there are close, the last of them frees. */
+/* Frees an import whose thread did not start. */
 static void give_up(struct import *m) {
-    if (m->handles > 1) uv_close((uv_handle_t *) &m->poll, on_poll_closed);
-    if (m->handles > 0) uv_close((uv_handle_t *) &m->done, on_async_closed);
+    if (m->handles) uv_close((uv_handle_t *) &m->poll, on_poll_closed);
     free_if_over(m);
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/job_thread.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/model/fair_share.h"
@@ -23,11 +24,10 @@ struct pull {
     struct fair_share place; /* in its owner's pulls */
     const struct pull_ops *ops;
     void *ctx;
-    uv_thread_t thread;
-    uv_async_t wake;
+    struct job_thread *thread;
     int64_t began_ms;
     bool gives_way; /* to another tenant */
-    atomic_bool stopped, finished;
+    atomic_bool stopped;
 
     /* The thread's: */
     struct arena arena; /* of what follows */
@@ -75,7 +75,7 @@ static void on_news(void *ctx, const struct image_pull_event *n) {
     p->digest_fresh |= *n->digest != 0;
     p->waiting_fresh |= *n->waiting != 0;
     uv_mutex_unlock(&p->mutex);
-    uv_async_send(&p->wake);
+    job_thread_notify(p->thread);
 }
 
 static bool on_stopped(void *ctx) {
@@ -127,8 +127,6 @@ static void run(void *ctx) {
                 : p->ask     ? ask(p)
                              : image_pull(s, &p->request, &p->info, &p->err);
     if (p->request.share.tenant && !p->try_login && p->result >= 0) p->result = keep_own_name(p);
-    atomic_store(&p->finished, true);
-    uv_async_send(&p->wake);
 }
 
 /* --- the loop -------------------------------------------------------------------------------- */
@@ -154,16 +152,13 @@ static void pull_free(struct pull *p) {
     mem_free(p);
 }
 
-static void on_wake_closed(uv_handle_t *h) {
-    pull_free(container_of((uv_async_t *) h, struct pull, wake));
+static void on_progress(void *ctx) {
+    struct pull *p = ctx;
+    if (p->ops->news) p->ops->news(p->ctx, p);
 }
 
-static void on_wake(uv_async_t *h) {
-    struct pull *p = container_of(h, struct pull, wake);
-    bool finished = atomic_load(&p->finished);
-    if (p->ops->news) p->ops->news(p->ctx, p);
-    if (!finished) return;
-    uv_thread_join(&p->thread); /* it has nothing left to do */
+static void on_done(void *ctx) {
+    struct pull *p = ctx;
     if (p->gives_way && p->result == -ECANCELED)
         p->result = err_say(
             &p->err, -EAGAIN,
@@ -171,8 +166,11 @@ static void on_wake(uv_async_t *h) {
     if ((p->result >= 0 || p->result == -EAGAIN) && !p->ask && !p->try_login)
         agent_images__evict(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
-    uv_close((uv_handle_t *) h, on_wake_closed);
+    pull_free(p);
 }
+
+static const struct job_thread_ops thread_ops = {
+    .run = run, .progress = on_progress, .done = on_done};
 
 /* All strings, NULL when there is no memory for one. */
 static bool copy(struct pull *p, const struct pull_order *o) {
@@ -192,18 +190,6 @@ static bool copy(struct pull *p, const struct pull_order *o) {
     bare.login = NULL; /* it is above */
     p->ask = arena_copy(&p->arena, &bare.base);
     return p->ask != NULL;
-}
-
-static int start(struct pull *p, struct err *err) {
-    int r = uv_async_init(p->owner->loop, &p->wake, on_wake);
-    if (r < 0) {
-        pull_free(p);
-        return err_set(err, r, "pull an image");
-    }
-    r = uv_thread_create(&p->thread, run, p);
-    if (r == 0) return 0;
-    uv_close((uv_handle_t *) &p->wake, on_wake_closed);
-    return err_set(err, r, "pull an image");
 }
 
 /* The tenant who has pulled longest has had his turn: what has come of it stays for the next one. */
@@ -255,13 +241,13 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     uv_mutex_init(&p->mutex); /* cannot fail with default attributes */
     a->refs++;
     fair_share_take(&a->pulls, &p->place, owner);
-    if (!copy(p, o)) {
+    r = copy(p, o) ? job_thread_start(a->loop, &thread_ops, p, &p->thread) : -ENOMEM;
+    if (r < 0) {
         pull_free(p);
-        return err_set(err, -ENOMEM, "pull an image");
+        return err_set(err, r, "pull an image");
     }
-    r = start(p, err);
-    if (r == 0) *ret = p;
-    return r;
+    *ret = p;
+    return 0;
 }
 
 void pull_stop(struct pull *p) {

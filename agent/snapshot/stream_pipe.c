@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "agent/core/job_thread.h"
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -19,8 +20,7 @@ struct stream_pipe {
     const struct stream_pipe_ops *ops;
     void *ctx;
     struct bus_stream *stream; /* NULL: closed */
-    uv_async_t wake;
-    pthread_t thread;
+    struct job_thread *thread;
     atomic_bool cancel;
 
     struct buf reading, writing; /* the thread's */
@@ -32,7 +32,7 @@ struct stream_pipe {
     pthread_cond_t changed;
     struct buf come, going;
     size_t credit;
-    bool ended, finished; /* the other end's direction; the thread */
+    bool ended; /* the peer has half-closed */
     struct err broken;
 };
 
@@ -86,7 +86,7 @@ static int hand_over(struct stream_pipe *c, struct err *err) {
     int r = await(c, has_gone, err);
     if (r == 0) exchange(&c->writing, &c->going);
     pthread_mutex_unlock(&c->lock);
-    (void) uv_async_send(&c->wake); /* cannot fail */
+    job_thread_notify(c->thread);
     return r;
 }
 
@@ -98,7 +98,7 @@ static int take_over(struct stream_pipe *c, struct err *err) {
     if (r == 0) exchange(&c->reading, &c->come);
     c->credit += c->reading.len;
     pthread_mutex_unlock(&c->lock);
-    (void) uv_async_send(&c->wake); /* cannot fail */
+    job_thread_notify(c->thread);
     return r < 0 || c->reading.len ? r : err_say(err, -ENODATA, "the snapshot is truncated");
 }
 
@@ -129,7 +129,7 @@ static int conduit_write(void *ctx, const void *data, size_t n, struct err *err)
     return r;
 }
 
-static void *conduit_thread(void *arg) {
+static void run_pipe(void *arg) {
     struct stream_pipe *c = arg;
     const struct snapstore_pipe pipe = {.read = conduit_read, .write = conduit_write, .ctx = c};
     int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
@@ -138,10 +138,7 @@ static void *conduit_thread(void *arg) {
     if (r == 0 && c->going.len) r = await(c, has_gone, &c->result);
     c->result.code = r;
     if (r == -ECANCELED && c->broken.code) c->result = c->broken;
-    c->finished = true;
     pthread_mutex_unlock(&c->lock);
-    (void) uv_async_send(&c->wake); /* the loop joins us before it closes that */
-    return NULL;
 }
 
 /* ---- the loop ---- */
@@ -163,8 +160,7 @@ void stream_pipe_cancel(struct stream_pipe *c, int code, const char *text) {
     unlock_and_tell(c);
 }
 
-static void on_conduit_gone(uv_handle_t *h) {
-    struct stream_pipe *c = container_of((uv_async_t *) h, struct stream_pipe, wake);
+static void free_pipe(struct stream_pipe *c) {
     buf_fini(&c->reading);
     buf_fini(&c->writing);
     buf_fini(&c->come);
@@ -172,9 +168,9 @@ static void on_conduit_gone(uv_handle_t *h) {
     mem_free(c);
 }
 
-static void finish_conduit(struct stream_pipe *c) {
+static void on_done(void *ctx) {
     static const struct bus_stream_ops nobody = {0};
-    pthread_join(c->thread, NULL);
+    struct stream_pipe *c = ctx;
     if (c->stream) {
         bus_consumed(c->stream, c->come.len);
         bus_stream_accept(c->stream, &nobody, NULL);
@@ -184,11 +180,11 @@ static void finish_conduit(struct stream_pipe *c) {
             bus_end(c->stream);
     }
     c->ops->over(c->ctx, &c->result);
-    uv_close((uv_handle_t *) &c->wake, on_conduit_gone);
+    free_pipe(c);
 }
 
-static void on_conduit_wake(uv_async_t *wake) {
-    struct stream_pipe *c = container_of(wake, struct stream_pipe, wake);
+static void flush(void *ctx) {
+    struct stream_pipe *c = ctx;
     int r = -EAGAIN;
     pthread_mutex_lock(&c->lock);
     if (c->stream && c->credit) bus_consumed(c->stream, c->credit);
@@ -196,12 +192,10 @@ static void on_conduit_wake(uv_async_t *wake) {
     if (c->going.len) r = c->stream ? bus_send(c->stream, c->going.data, c->going.len) : -EPIPE;
     if (r == 0) buf_reset(&c->going);
     if (r < 0 && r != -EAGAIN) set_broken(c, r, "the snapshot cannot be sent");
-    bool finished = c->finished;
     unlock_and_tell(c);
-    if (finished) finish_conduit(c);
 }
 
-static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct stream_pipe *c = ctx;
     if (!len) return;
     bus_stream_hold(s);
@@ -210,7 +204,7 @@ static void on_conduit_data(void *ctx, struct bus_stream *s, const uint8_t *body
     unlock_and_tell(c);
 }
 
-static void on_conduit_end(void *ctx, struct bus_stream *s) {
+static void on_stream_end(void *ctx, struct bus_stream *s) {
     struct stream_pipe *c = ctx;
     (void) s;
     pthread_mutex_lock(&c->lock);
@@ -218,12 +212,12 @@ static void on_conduit_end(void *ctx, struct bus_stream *s) {
     unlock_and_tell(c);
 }
 
-static void on_conduit_writable(void *ctx, struct bus_stream *s) {
+static void on_stream_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    on_conduit_wake(&((struct stream_pipe *) ctx)->wake);
+    flush(ctx);
 }
 
-static void on_conduit_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct stream_pipe *c = ctx;
     (void) s;
     c->stream = NULL;
@@ -232,8 +226,10 @@ static void on_conduit_closed(void *ctx, struct bus_stream *s, const struct err 
 
 int stream_pipe_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
                       const struct stream_pipe_ops *ops, void *ctx, struct stream_pipe **ret) {
-    static const struct bus_stream_ops stream_ops = {on_conduit_data, on_conduit_end,
-                                                     on_conduit_writable, on_conduit_closed};
+    static const struct job_thread_ops thread_ops = {
+        .run = run_pipe, .progress = flush, .done = on_done};
+    static const struct bus_stream_ops stream_ops = {on_stream_data, on_stream_end,
+                                                     on_stream_writable, on_stream_closed};
     struct stream_pipe *c = mem_alloc(sizeof *c);
     if (!c) return -ENOMEM;
     *c = (struct stream_pipe){.ops = ops,
@@ -247,14 +243,9 @@ int stream_pipe_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
     buf_init(&c->come, BUS_WINDOW + BUS_FRAME_MAX);
     buf_init(&c->writing, CONDUIT_PIECE);
     buf_init(&c->going, CONDUIT_PIECE);
-    int r = uv_async_init(loop, &c->wake, on_conduit_wake);
+    int r = job_thread_start(loop, &thread_ops, c, &c->thread);
     if (r < 0) {
-        mem_free(c);
-        return r;
-    }
-    r = -pthread_create(&c->thread, NULL, conduit_thread, c);
-    if (r < 0) {
-        uv_close((uv_handle_t *) &c->wake, on_conduit_gone);
+        free_pipe(c);
         return r;
     }
     bus_stream_accept(s, &stream_ops, c);

@@ -14,7 +14,7 @@ foreach(name IN ITEMS test_agent_images test_tenant_images test_tenant_pulls tes
   add_dependencies(${name} orlop-fetch orlop-import)
 endforeach()
 # The store and the registry are played.
-orlop_unit_test(test_pull_order SOURCES test_pull_order.c ${PROJECT_SOURCE_DIR}/agent/images/pull.c LIBS orlop_proto PkgConfig::libuv)
+orlop_unit_test(test_pull_order SOURCES test_pull_order.c ${PROJECT_SOURCE_DIR}/agent/images/pull.c LIBS orlop_agent_threads orlop_proto PkgConfig::libuv)
 orlop_unit_test(test_image_confine SOURCES test_confine.c LIBS image_archive orlop_image_confine)
 target_link_options(test_image_confine PRIVATE -Wl,--wrap=seccomp_load)
 set_tests_properties(unit/test_image_confine PROPERTIES SKIP_RETURN_CODE 77)
