@@ -337,7 +337,7 @@ static int find_volume(const Orlop__TaskSpec *t, const char *path, struct copy_f
     if (!m) return 0;
     for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < t->n_volumes; i++)
         if (str_eq(t->volumes[i]->key, m->source)) v = t->volumes[i];
-    if (!v || v->n_options || v->size_bytes || *m->subpath || tenant_len(t->app) ||
+    if (!v || v->n_options || v->size_bytes || *m->subpath || tenant_of(t->app).set ||
         !volumes_name_ok(v->name) || strlen(m->target) >= sizeof ret->target)
         return refuse_volume(path, err);
     snprintf(ret->volume, sizeof ret->volume, "%s", v->name);
@@ -379,7 +379,7 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     ret->is_new = !t->run.started_unix_ms;
     const Orlop__Resources *limits = t->st->spec->spec->resources;
     ret->root_bytes = limits ? limits->root_bytes : 0;
-    ret->root_files = tenant_len(t->st->spec->app) ? quota_files(ret->root_bytes) : 0;
+    ret->root_files = t->st->owner.set ? quota_files(ret->root_bytes) : 0;
     snprintf(ret->task, sizeof ret->task, "%s", id);
     snprintf(ret->digest, sizeof ret->digest, "%s", t->st->spec->spec->image_digest);
     return find_volume(t->st->spec, path, ret, err);
@@ -443,7 +443,7 @@ static bool is_of(const struct task *t, const char *whose) {
     const Orlop__TaskSpec *spec = t->st ? t->st->spec : NULL;
     if (!whose) return true;
     if (!str_eq(whose, AGENT_IMAGES_STARTED)) return spec && str_starts(spec->app, whose);
-    return !spec || !tenant_len(spec->app) || !spec->image_bytes || t->parts.prepared ||
+    return !spec || !t->st->owner.set || !spec->image_bytes || t->parts.prepared ||
            t->st->last.boot || t->ran;
 }
 
@@ -473,11 +473,11 @@ static int recall_images(struct agent *a) {
     for (size_t i = 0; r == 0 && map_next(astore_tasks(a->core.store), &i, NULL, &value);) {
         const struct astore_task *t = value;
         const Orlop__TaskSpec *spec = t->spec;
-        char tenant[TENANT_NAME_MAX + 2];
+        char tenant[TENANT_FULL_MAX];
         struct strv digests = {0};
         struct map seen = {0};
-        if (!t->last.boot || !tenant_len(spec->app) || !spec->image_bytes) continue;
-        snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(spec->app), spec->app);
+        if (!t->last.boot || !t->owner.set || !spec->image_bytes) continue;
+        tenant_beside(spec->app, "", tenant);
         r = add_pinned(&digests, &seen, spec->spec);
         for (size_t k = 0; r == 0 && k < digests.n; k++)
             r = image_quota_restore(a->images, tenant, digests.v[k], microvm_wanted(spec->spec));

@@ -28,7 +28,7 @@ static struct workq_job *next(const struct workq *t) {
         struct workq_job *j = list_entry(it, struct workq_job, share.node);
         const char *app = j->share.app;
         struct share_count n = fair_share_count(&t->taken, app);
-        size_t has = tenant_len(app) ? n.tenant : n.app;
+        size_t has = j->share.owner.set ? n.tenant : n.app;
         if (has >= fewest || !fair_share_is_free(&t->taken, app, t->most, t->most / 2)) continue;
         best = j;
         fewest = has;
@@ -63,13 +63,13 @@ static void dispatch(struct workq *t) {
 }
 
 int workq_admit(const struct workq *t, const char *of, struct err *why) {
+    const struct tenant_id owner = tenant_of(of);
     size_t n = workq_waiting(t, of);
-    if (n < (tenant_len(of) ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX)) return 0;
-    if (!tenant_len(of))
+    if (n < (owner.set ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX)) return 0;
+    if (!owner.set)
         return err_say(why, -EAGAIN, "%zu requests are already queued on this node; retry", n);
-    return err_say(why, -EAGAIN,
-                   "%zu requests of tenant %.*s are already queued on this node; retry", n,
-                   (int) tenant_len(of) - 1, of);
+    return err_say(why, -EAGAIN, "%zu requests of tenant %s are already queued on this node; retry",
+                   n, owner.name);
 }
 
 void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn *run,

@@ -370,7 +370,8 @@ static void gather(const struct agent_dns *d, const struct dns_listener *only, s
 static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
-    return tenant_len(t.app) ? str_hash(t.app, tenant_len(t.app)) : address;
+    const struct tenant_id owner = tenant_of(t.app);
+    return owner.set ? str_hash(owner.name, strlen(owner.name)) : address;
 }
 
 /* Of whoever has the most the one that asked longest ago: nobody keeps the others from asking. */

@@ -191,7 +191,7 @@ static void on_try_closed(uv_handle_t *h) {
 static void try_drop(struct dns_lookup *a) {
     int fd;
     if (!a->try) return;
-    if (tenant_len(a->place.app) && a->own.n && !a->by_tcp && uv_fileno(&a->try->handle, &fd) == 0)
+    if (a->place.owner.set && a->own.n && !a->by_tcp && uv_fileno(&a->try->handle, &fd) == 0)
         hang_up(&a->u->netlink, fd);
     a->try->ask = NULL;
     uv_close(&a->try->handle, on_try_closed);

@@ -47,7 +47,7 @@ static int copy_files(struct copy *c) {
                                   .into = r->into,
                                   .owners = r->owners,
                                   .changes = r->changes,
-                                  .disks_only = tenant_len(c->place.app) > 0};
+                                  .disks_only = c->place.owner.set};
     sys_obey_quotas(true); /* volumes have limits for who sends files, too */
     int done = tree_copy(&how, c->files.root, c->tar, &c->left_out, &c->err);
     sys_obey_quotas(false);

@@ -108,7 +108,7 @@ static int tell_container(struct bus_stream *s, char *name) {
 static void connected(struct port_forward *f) {
     int r = tell_container(f->stream, f->name);
     fd_close(&f->netns);
-    bool keeps = tenant_len(f->share.app) > 0; /* for end_when_delivered */
+    bool keeps = f->share.owner.set; /* for end_when_delivered */
     auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
     if (keeps && kept < 0) r = -errno;
     if (r == 0 && !tunnel_new(f->core->loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
@@ -172,9 +172,9 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
                        name);
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
-    int all = tenant_len(app) ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
+    int all = t->st->owner.set ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
     if (q->probe || fair_share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
-    if (!tenant_len(app))
+    if (!t->st->owner.set)
         return err_say(why, -EAGAIN, "the node is already forwarding %d connections", all);
     return err_say(why, -EAGAIN,
                    "too many forwarded connections on the node: the limit is %d per tenant and %d "
@@ -223,7 +223,7 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
         f->addresses[f->n++] = spec->addresses[i]->address;
     fair_share_take(places, &f->share, spec->app);
     bus_stream_accept(s, &ops, f);
-    f->opening = tenant_len(spec->app) > 0; /* it could keep the loop waiting */
+    f->opening = t->st->owner.set; /* it could keep the loop waiting */
     if (f->opening) {
         core_queue(c, CORE_QUERIES, spec->app, open_network, network_opened, f);
     } else {

@@ -68,7 +68,7 @@ static void no_verdict(struct health_watch *w) {
 /* Each is a status, of which a node may send only so many, and news for all nodes. */
 static void limit_changes(struct health_watch *w) {
     const char *app = w->task->st->spec->app;
-    if (!tenant_len(app)) return;
+    if (!w->task->st->owner.set) return;
     struct ratelimit *limit = &w->health->change_limits[tenant_index(app)];
     int64_t now = clock_mono_ms();
     ratelimit_charge(limit, HEALTH_CHANGE_MS, now);
@@ -120,7 +120,7 @@ static int probe(struct health_watch *w) {
 /* Where W's probe counts while it is under way. NULL: it has to wait. */
 static struct list *turn_of(struct health *h, const char *app) {
     struct share_count n = fair_share_count(&h->firsts, app);
-    if (n.app == 0 && (!tenant_len(app) || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
+    if (n.app == 0 && (!tenant_of(app).set || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
     bool is_free = fair_share_is_free(&h->others, app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
     return is_free ? &h->others : NULL;
 }

@@ -16,8 +16,7 @@
 struct docker_socket {
     struct docker_sockets *all;
     char task[TASK_ID_MAX];
-    bool of_tenant;
-    char tenant[TENANT_NAME_MAX];
+    struct tenant_id owner;
     struct http_worker *desk; /* NULL: it is closed, and freed with the last of its streams */
     size_t streams;
 };
@@ -28,7 +27,7 @@ static void free_if_over(struct docker_socket *d) {
 
 static void on_stream_freed(void *ctx) {
     struct docker_socket *d = ctx;
-    d->all->streams[d->of_tenant]--;
+    d->all->streams[d->owner.set]--;
     d->streams--;
     free_if_over(d);
 }
@@ -44,8 +43,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     m.task = d->task;
     m.method = method;
     m.body = (ProtobufCBinaryData){len, (uint8_t *) (uintptr_t) body};
-    if (d->streams >= (d->of_tenant ? DOCKER_TENANT_STREAMS_MAX : DOCKER_STREAMS_MAX) ||
-        d->all->streams[d->of_tenant] >= DOCKER_NODE_STREAMS_MAX) {
+    if (d->streams >= (d->owner.set ? DOCKER_TENANT_STREAMS_MAX : DOCKER_STREAMS_MAX) ||
+        d->all->streams[d->owner.set] >= DOCKER_NODE_STREAMS_MAX) {
         bus_fail(s, -EAGAIN, "too many concurrent requests on docker.sock; retry");
         return;
     }
@@ -55,10 +54,10 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         return;
     }
     d->streams++;
-    d->all->streams[d->of_tenant]++;
+    d->all->streams[d->owner.set]++;
     bus_stream_on_free(out, on_stream_freed, d);
     bus_stream_accept(s, &nobody, NULL);
-    bus_stream_count_for(s, d->tenant);
+    bus_stream_count_for(s, d->owner.name);
     bus_relay(s, out);
 }
 
@@ -68,11 +67,8 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
     char sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX], dir[PREPARE_PATH_MAX];
     if (t->parts.docker || !docker_socket_wanted(t->st->spec->spec)) return 0;
     auto_free struct docker_socket *d = core_must(mem_zalloc(sizeof *d));
-    *d = (struct docker_socket){.all = all, .of_tenant = tenant_len(t->st->spec->app) > 0};
+    *d = (struct docker_socket){.all = all, .owner = t->st->owner};
     snprintf(d->task, sizeof d->task, "%s", t->id);
-    if (d->of_tenant)
-        snprintf(d->tenant, sizeof d->tenant, "%.*s", (int) tenant_len(t->st->spec->app) - 1,
-                 t->st->spec->app);
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     const struct desk_config c = {
         .loop = all->core->loop,
@@ -80,7 +76,7 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
         .dir = prepare_private_dir(&all->core->paths, sandbox, dir),
         .socket = PREPARE_SOCKET_DIR "/" PREPARE_SOCKET,
         .cgroup_parent = all->core->paths.cgroup,
-        .cgroup = d->of_tenant ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
+        .cgroup = d->owner.set ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
         .ops = &ops,
         .ctx = d};
     int r = http_worker_open(&c, &d->desk, err);

@@ -24,8 +24,7 @@ struct shed {
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes) {
     *s = (struct images_share){.of = {.bytes = bytes, .in_use = &s->in_use}};
-    if (!tenant_len(app)) return;
-    (void) snprintf(s->tenant, sizeof s->tenant, "%.*s", (int) tenant_len(app), app);
+    if (!*tenant_beside(app, "", s->tenant)) return;
     s->of.tenant = s->tenant;
     if (a->in_use) a->in_use(a->ctx, s->tenant, &s->in_use);
 }
@@ -96,8 +95,7 @@ void agent_images__evict(struct agent_images *a, const struct image_quota *share
 }
 
 void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {
-    char tenant[TENANT_NAME_MAX + 2];
-    if (!a || !tenant_len(app) || !image_bytes) return;
-    (void) snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(app), app);
+    char tenant[TENANT_FULL_MAX];
+    if (!a || !image_bytes || !*tenant_beside(app, "", tenant)) return;
     agent_images__evict(a, &(struct image_quota){.tenant = tenant, .bytes = image_bytes});
 }

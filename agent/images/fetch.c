@@ -77,7 +77,7 @@ static char *key_of(const struct agent_images_wanted *w) {
     const Orlop__RegistryLogin *l = login_of(w);
     const char *app = w->app ? w->app : "";
     int registry = image_name_parse(w->name, &full, hex, NULL) < 0 ? 0 : (int) strcspn(full, "/");
-    return mem_printf("%.*s %.*s %s %s", (int) tenant_len(app), app, registry, full ? full : "",
+    return mem_printf("%s %.*s %s %s", tenant_of(app).name, registry, full ? full : "",
                       l ? l->user : "", w->digest);
 }
 

@@ -264,7 +264,7 @@ static struct import *import_new(struct agent_images *a, const char *name, const
 /* A tenant's first one waits for no other tenant: each image that is missing begins here. */
 static bool has_place(const struct agent_images *a, const char *app) {
     const struct share_count n = fair_share_count(&a->imports, app);
-    if (tenant_len(app) && !n.tenant) return n.group < AGENT_IMAGES_TENANTS_MAX;
+    if (tenant_of(app).set && !n.tenant) return n.group < AGENT_IMAGES_TENANTS_MAX;
     return fair_share_is_free(&a->imports, app, AGENT_IMAGES_IMPORTS_MAX,
                               AGENT_IMAGES_TENANT_PULLS_MAX);
 }

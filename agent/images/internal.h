@@ -51,7 +51,7 @@ void agent_images__unref(struct agent_images *a);
 /* The quota of the tenant that receives an image. Self-referential, so do not move it. The owner frees IN_USE. */
 struct images_share {
     struct image_quota of;
-    char tenant[TENANT_NAME_MAX + 1];
+    char tenant[TENANT_FULL_MAX];
     struct strv in_use;
 };
 /* APP: a full name (proto/model/tenant.h), or "". */

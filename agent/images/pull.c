@@ -196,7 +196,7 @@ static bool copy(struct pull *p, const struct pull_order *o) {
 static void end_a_turn(const struct agent_images *a) {
     list_each (it, &a->pulls) {
         struct pull *p = container_of(list_entry(it, struct fair_share, node), struct pull, place);
-        if (!tenant_len(p->place.app)) continue;
+        if (!p->place.owner.set) continue;
         p->gives_way |= clock_mono_ms() - p->began_ms >= a->turn_ms;
         if (p->gives_way) pull_stop(p);
         return;
@@ -206,12 +206,13 @@ static void end_a_turn(const struct agent_images *a) {
 /* A registry may take as long as it likes: what a tenant pulls is in nobody else's way. */
 static int check_share(const struct agent_images *a, const char *owner, struct err *err) {
     const struct share_count n = fair_share_count(&a->pulls, owner);
-    bool first = tenant_len(owner) && !n.tenant;
+    const struct tenant_id tenant = tenant_of(owner);
+    bool first = tenant.set && !n.tenant;
     if (first && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
     if (first) end_a_turn(a);
-    if (tenant_len(owner) && n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
-        return err_say(err, -EBUSY, "this node is already pulling %zu images for tenant %.*s",
-                       n.tenant, (int) tenant_len(owner) - 1, owner);
+    if (tenant.set && n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
+        return err_say(err, -EBUSY, "this node is already pulling %zu images for tenant %s",
+                       n.tenant, tenant.name);
     if (n.group >= AGENT_IMAGES_PULLS_MAX)
         return err_say(err, -EBUSY, "this node is already pulling %zu images", n.group);
     return 0;
@@ -226,7 +227,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     if (!p) return err_set(err, -ENOMEM, "pull an image");
     p->owner = a;
     p->began_ms = clock_mono_ms();
-    p->request.unnamed = tenant_len(owner) > 0; /* what a name means here is everybody's */
+    p->request.unnamed = tenant_of(owner).set; /* what a name means here is everybody's */
     agent_images__share_init(&p->share, a, owner, o->image_bytes);
     p->request.share = p->share.of;
     p->ops = ops;

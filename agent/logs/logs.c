@@ -380,11 +380,11 @@ static void rest(struct request *q) {
 }
 
 /* By the requests of APP's tenant, or by those of none. */
-static size_t held_by(const struct logs *l, const char *app) {
+static size_t held_by(const struct logs *l, const struct tenant_id *owner) {
     size_t sum = 0;
     list_each (it, &l->requests) {
         const struct request *q = list_entry(it, struct request, node);
-        if (q->held && tenant_same(app, q->job.share.app)) sum += q->held;
+        if (q->held && tenant_eq(owner, &q->job.share.owner)) sum += q->held;
     }
     return sum;
 }
@@ -396,7 +396,7 @@ static void keep_bounded(struct logs *l) {
     if (l->held <= LOGS_HELD_BYTES) return;
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
-        size_t all = q->held && !q->finished ? held_by(l, q->job.share.app) : 0;
+        size_t all = q->held && !q->finished ? held_by(l, &q->job.share.owner) : 0;
         if (!all || all < most_of_all) continue;
         if (!most || all > most_of_all || q->held > most->held) most = q;
         most_of_all = all;
@@ -438,11 +438,11 @@ static void on_idle(uv_idle_t *h) {
 
 /* ---- files that are gone ---- */
 
-static uint64_t stays_of_tenant(const struct logs *l, const char *app) {
+static uint64_t stays_of_tenant(const struct logs *l, const struct tenant_id *owner) {
     uint64_t sum = 0;
     list_each (it, &l->requests) {
         const struct request *q = list_entry(it, struct request, node);
-        if (q->stays && tenant_same(app, q->job.share.app)) sum += q->stays;
+        if (q->stays && tenant_eq(owner, &q->job.share.owner)) sum += q->stays;
     }
     return sum;
 }
@@ -455,7 +455,7 @@ static void on_look(void *ctx) {
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
         uint64_t bytes = 0;
-        if (!tenant_len(q->job.share.app)) continue;
+        if (!q->job.share.owner.set) continue;
         any = true;
         for (size_t i = 0; !q->opening && i < q->n_sources; i++)
             if (q->sources[i].reader) bytes += log_reader_removed(q->sources[i].reader);
@@ -464,7 +464,7 @@ static void on_look(void *ctx) {
     }
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
-        if (!q->stays || stays_of_tenant(l, q->job.share.app) <= LOGS_REMOVED_BYTES) continue;
+        if (!q->stays || stays_of_tenant(l, &q->job.share.owner) <= LOGS_REMOVED_BYTES) continue;
         q->stays = 0;
         finish(q, err_say(&q->err, -EBUSY, "the log was removed before it was read; retry"));
     }
@@ -542,7 +542,7 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     q->opening = true;
     workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", open_all,
                 on_opened, q);
-    if (tenant_len(q->job.share.app) && !timer_active(&l->look))
+    if (q->job.share.owner.set && !timer_active(&l->look))
         timer_repeat(&l->look, l->loop, REMOVED_LOOK_MS, REMOVED_LOOK_MS, on_look, l);
 }
 
@@ -550,11 +550,11 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
 static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
     const char *app = m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "";
     size_t own = m->n_tasks, tenants = m->n_tasks;
-    if (m->onlooker || !tenant_len(app)) return false;
+    if (m->onlooker || !tenant_of(app).set) return false;
     list_each (it, &l->requests) {
         const struct request *q = list_entry(it, struct request, node);
         if (q->onlooker) continue;
-        if (tenant_len(q->job.share.app)) tenants += q->n_sources;
+        if (q->job.share.owner.set) tenants += q->n_sources;
         if (tenant_same(q->job.share.app, app)) own += q->n_sources;
     }
     return own > LOGS_READERS_MAX / 8 || tenants > LOGS_READERS_MAX - LOGS_READERS_MAX / 4;

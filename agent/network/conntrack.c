@@ -62,7 +62,7 @@ static void add(struct conntrack_queue *c, const Orlop__TaskSpec *task, enum net
         struct wish new = {
             .address = task->addresses[i]->address, .forget = forget, .check = check};
         snprintf(new.task, sizeof new.task, "%s", task->task);
-        put(check && tenant_len(task->app) ? &c->patient : &c->wishes, &new);
+        put(check && tenant_of(task->app).set ? &c->patient : &c->wishes, &new);
     }
     arm(c);
 }

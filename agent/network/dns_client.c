@@ -80,7 +80,7 @@ size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *network
     uint32_t address;
     size_t n = 0;
     for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++)
-        if (!tenant_len(task->app) ||
+        if (!tenant_of(task->app).set ||
             (ipv4_of(s->dns[i], &address) ? reaches(task, networks, pools, address)
                                           : reaches_by_ipv6(s->dns[i])))
             ret[n++] = s->dns[i];

@@ -145,7 +145,7 @@ static void leave_out(struct ports *p) {
     for (size_t i = 0; i < p->n; i++) p->list[i].left_out = false;
     for (size_t i = 0; p->kept.n && map_next(astore_services(p->core->store), &i, &key, &value);) {
         const Orlop__ViewService *s = ((struct astore_object *) value)->message;
-        for (size_t k = 0; tenant_len(s->app) && k < s->n_ports; k++) {
+        for (size_t k = 0; tenant_of(s->app).set && k < s->n_ports; k++) {
             struct port *x = find_port(p, s->ports[k]);
             if (x && leads_somewhere(p, s, s->ports[k]))
                 x->left_out = reserved_ports_has(&p->kept, x->protocol, x->number, x->host_ip, now);
@@ -645,7 +645,8 @@ enum ports_answer ports_task_status(const struct ports *p, const Orlop__TaskSpec
             struct port x = look_up(p, s, s->ports[k]);
             if (x.answer <= worst) continue;
             worst = x.answer;
-            if (tenant_len(task->app)) *x.holder = 0; /* what runs here is none of its business */
+            if (tenant_of(task->app).set)
+                *x.holder = 0; /* what runs here is none of its business */
             if (worst == PORTS_REFUSED) say_refused(&x, p->n, text);
         }
     }

@@ -29,7 +29,7 @@ void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool grou
     char id[CONTAINER_ID_MAX], hash[CONTAINER_ID_MAX], tenant[TENANT_FULL_MAX];
     int room = RECORD_CGROUP_MAX - (int) sizeof "-" - (int) strlen(sandbox);
     container_id_of(*task->root ? task->root : task->task, id);
-    if (groups && tenant_len(task->app) && !(task->spec && microvm_wanted(task->spec))) {
+    if (groups && tenant_of(task->app).set && !(task->spec && microvm_wanted(task->spec))) {
         room -= 1 + GROUP_DIGITS;
         container_id_of(tenant_beside(task->app, "", tenant), hash);
         snprintf(buf, CGROUP_NAME_MAX, "%s-%.*s@%.*s", sandbox, room > 0 ? room : 0, id,
@@ -50,7 +50,7 @@ const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orl
         return buf;
     }
     cgroup_name_new(sandbox, task, false, buf);
-    if (tenant_len(task->app) && !cgroup_exists(p->cgroup, buf))
+    if (tenant_of(task->app).set && !cgroup_exists(p->cgroup, buf))
         cgroup_name_new(sandbox, task, true, buf);
     return buf;
 }

@@ -27,7 +27,7 @@ int confine_filter(const char *app, const Orlop__Service *s, uint64_t capabiliti
         fd = prepare_seccomp_in_project(whole, err);
     }
     /* A guest's pipes and queues are those of its own kernel. */
-    if (fd >= 0 && tenant_len(app) && !microvm_wanted(s)) {
+    if (fd >= 0 && tenant_of(app).set && !microvm_wanted(s)) {
         auto_fd int whole = fd;
         fd = prepare_seccomp_of_tenant(whole, err);
     }

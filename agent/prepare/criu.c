@@ -38,7 +38,7 @@ static const char *find_obstacle(const Orlop__TaskSpec *task) {
 
 int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err) {
     const char *obstacle = find_obstacle(task);
-    if (tenant_len(task->app))
+    if (tenant_of(task->app).set)
         return err_say(err, -EPERM,
                        "tenants can save the memory of micro-VMs only, not of containers");
     if (obstacle)

@@ -179,7 +179,7 @@ static int open_tap(const char *name, struct err *err) {
 static int limit_queue(const struct microvm *vm, const char *name, struct err *err) {
     enum { PACKET_BYTES = 64 << 10, USUAL_PACKETS = 1000 };
     uint64_t packets = vm->order.memory_bytes / 4 / PACKET_BYTES / vm->out->spec.n_links;
-    if (!tenant_len(vm->in->task->app) || packets >= USUAL_PACKETS) return 0;
+    if (!vm->in->owner.set || packets >= USUAL_PACKETS) return 0;
     struct ifreq r = {.ifr_qlen = (int) packets};
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", name);
     auto_fd int any = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

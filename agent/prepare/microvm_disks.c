@@ -140,7 +140,7 @@ static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct 
 }
 
 static bool has_quota(const struct microvm *vm) {
-    return tenant_len(vm->in->task->app) && vm->in->task->disk_bytes;
+    return vm->in->owner.set && vm->in->task->disk_bytes;
 }
 
 /* 0: DIR has none. */
@@ -175,7 +175,7 @@ static bool root_fits(const Orlop__Service *s, const char *dir) {
 int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const char *dir,
                           struct err *err) {
     const Orlop__Resources *r = task->spec->resources;
-    if (!tenant_len(task->app) || !task->disk_bytes || !r || !r->root_bytes) return 0;
+    if (!tenant_of(task->app).set || !task->disk_bytes || !r || !r->root_bytes) return 0;
     bool fits = str_eq(part, PREPARE_MEMORY)
                     ? memory_fits(dir, r->memory_limit_bytes)
                     : !str_eq(part, PREPARE_ROOT) || root_fits(task->spec, dir);
@@ -202,8 +202,7 @@ static int admit_size(const struct microvm *vm, const char *dir, struct err *err
 static int add_own(struct microvm *vm, const char *path, uint64_t bytes, struct err *err) {
     char name[FD_PATH_MAX];
     struct stat st;
-    if (tenant_len(vm->in->task->app) && bytes > (uint64_t) TENANT_DISK_TIB << 40 &&
-        is_missing(path))
+    if (vm->in->owner.set && bytes > (uint64_t) TENANT_DISK_TIB << 40 && is_missing(path))
         return err_say(err, -EFBIG, "a tenant's micro-VM has disks of at most %d TiB",
                        TENANT_DISK_TIB);
     if (has_quota(vm) && bytes == MICROVM_UNLIMITED_BYTES) bytes -= 4096;
@@ -229,8 +228,8 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
     d->file_system = erofs;
     d->read_only = true;
     const Orlop__TaskSpec *task = vm->in->task;
-    char tenant[TENANT_NAME_MAX + 2];
-    snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(task->app), task->app);
+    char tenant[TENANT_FULL_MAX];
+    tenant_beside(task->app, "", tenant);
     const struct image_quota share = {.tenant = tenant, .bytes = task->image_bytes};
     auto_fd int fd = image_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
     if (fd < 0) return fd;
@@ -281,7 +280,7 @@ int microvm_add_image(struct microvm *vm, const char *digest, int root, const Or
 static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
     const Orlop__TaskSpec *task = vm->in->task;
     const Orlop__Resources *r = task->spec->resources;
-    uint64_t bytes = !*m->source && tenant_len(task->app) && r ? r->root_bytes : 0;
+    uint64_t bytes = !*m->source && vm->in->owner.set && r ? r->root_bytes : 0;
     if (bytes && vm->image_volumes)
         bytes = bytes / vm->image_volumes > LEAST_DISK_BYTES ? bytes / vm->image_volumes
                                                              : LEAST_DISK_BYTES;
@@ -325,7 +324,7 @@ int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *
                             struct err *err) {
     static const Orlop__Mount anonymous = ORLOP__MOUNT__INIT;
     const Orlop__Service *s = vm->in->task->spec;
-    uint64_t root = tenant_len(vm->in->task->app) && s->resources ? s->resources->root_bytes : 0;
+    uint64_t root = vm->in->owner.set && s->resources ? s->resources->root_bytes : 0;
     int r = admit_size(vm, dir, err);
     if (r < 0 || !root) return r;
     uint64_t has = bytes_of(dir, "disk");
@@ -344,7 +343,7 @@ static bool is_of_another_app(const Orlop__TaskSpec *task, const Orlop__Mount *m
     bool external = false;
     for (size_t i = 0; i < task->n_volumes; i++)
         external |= task->volumes[i]->external && str_eq(task->volumes[i]->key, m->source);
-    return external && tenant_len(task->app) && r && r->root_bytes && !volumes_is_made(dir, ".");
+    return external && tenant_of(task->app).set && r && r->root_bytes && !volumes_is_made(dir, ".");
 }
 
 int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,

@@ -116,8 +116,7 @@ static const char *borrowed(const struct mounts *m, const Orlop__Mount *mount) {
 static int share_root(const struct mounts *m, const char *volumes, struct err *err) {
     const Orlop__TaskSpec *task = m->in->task;
     char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
-    if (!tenant_len(task->app) || !task->spec->resources || !task->spec->resources->root_bytes)
-        return 0;
+    if (!m->in->owner.set || !task->spec->resources || !task->spec->resources->root_bytes) return 0;
     snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
              prepare_task_dir(m->in->paths, task->task, dir));
     return quota_join(m->in->paths, volumes, upper, task->spec->resources->root_bytes, err);
@@ -236,7 +235,7 @@ static int admit_foreign(const struct mounts *m, const Orlop__Mount *mount, cons
     const Orlop__Resources *r = task->spec->resources;
     char data[VOLUMES_PATH_MAX + 8];
     snprintf(data, sizeof data, "%s/_data", dir);
-    bool has_quota = tenant_len(task->app) && task->disk_bytes && r && r->root_bytes;
+    bool has_quota = m->in->owner.set && task->disk_bytes && r && r->root_bytes;
     bool is_gift = !borrowed(m, mount) && volumes_is_made(dir, ".");
     if (!has_quota || quota_is_limited(data) || is_gift) return 0;
     return err_say(err, -EAGAIN,
@@ -458,7 +457,7 @@ static int add_content(struct mounts *m, const char *target, const struct file *
                        struct err *err) {
     const char *app = m->in->task->app;
     m->content_bytes += f->len;
-    int r = check_task_contents(tenant_len(app) ? app : "", m->content_bytes, err);
+    int r = check_task_contents(m->in->owner.set ? app : "", m->content_bytes, err);
     return r < 0 ? r : add_file(m, target, f, err);
 }
 
@@ -513,7 +512,7 @@ static int add_contents(struct mounts *m, Orlop__ContentUse *const *uses, size_t
 /* Who may fill the disk by its root may do so by a file of /etc, too. Nobody may fill the tmpfs of all. */
 static bool may_write_etc(const struct mounts *m) {
     const Orlop__Service *s = m->in->task->spec;
-    return !m->vm && !s->read_only && !tenant_len(m->in->task->app) &&
+    return !m->vm && !s->read_only && !m->in->owner.set &&
            !(s->resources && s->resources->root_bytes);
 }
 

@@ -28,7 +28,7 @@ enum { NOTE_MAX = TENANT_FULL_MAX + VOLUMES_PATH_MAX };
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static bool has_quota(const Orlop__TaskSpec *task) {
-    return tenant_len(task->app) && task->disk_bytes;
+    return tenant_of(task->app).set && task->disk_bytes;
 }
 
 /* --- notes --- */
@@ -50,10 +50,10 @@ static int write_note(const struct paths *p, uint32_t project, const char *text)
 
 int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
                  struct err *err) {
-    char text[NOTE_MAX];
+    char text[NOTE_MAX], prefix[TENANT_FULL_MAX];
     uint32_t project = 0;
     int r = has_quota(task) ? quota_project_at(dir, &project) : 0;
-    snprintf(text, sizeof text, "%.*s%s", (int) tenant_len(task->app), task->app,
+    snprintf(text, sizeof text, "%s%s", tenant_beside(task->app, "", prefix),
              dir + strlen(p->state) + 1);
     if (r == 0 && project) {
         pthread_mutex_lock(&mutex);
@@ -65,11 +65,12 @@ int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
 
 int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     const Orlop__Service *s = task->spec;
-    char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ROOM], text[NOTE_MAX];
+    char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ROOM], text[NOTE_MAX],
+        prefix[TENANT_FULL_MAX];
     uint64_t root = s->resources ? s->resources->root_bytes : 0;
     if (!has_quota(task) || !root || !prepare_has_anonymous(p, task->task)) return 0;
     snprintf(path, sizeof path, "%s/" ROOM, prepare_task_dir(p, task->task, dir));
-    snprintf(text, sizeof text, "%.*s%ju", (int) tenant_len(task->app), task->app,
+    snprintf(text, sizeof text, "%s%ju", tenant_beside(task->app, "", prefix),
              (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
     if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
     return err_set(err, -errno, "create %s", path);

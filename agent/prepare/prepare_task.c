@@ -50,14 +50,14 @@ struct prepare {
 };
 
 static bool has_share(const struct prepare *p) {
-    return tenant_len(p->in->task->app) && p->in->task->image_bytes;
+    return p->in->owner.set && p->in->task->image_bytes;
 }
 
 /* All at once: they are weighed together. */
 static int take_for_tenant(const struct prepare *p, bool has_run, struct err *err) {
     const Orlop__TaskSpec *task = p->in->task;
-    char tenant[TENANT_NAME_MAX + 2];
-    snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(task->app), task->app);
+    char tenant[TENANT_FULL_MAX];
+    tenant_beside(task->app, "", tenant);
     const struct image_quota share = {.tenant = tenant, .bytes = task->image_bytes};
     int r = image_quota_charge(p->in->images, &share, &p->out->images, has_run, err);
     return r < 0 ? err_wrap(err, r, "image %s", task->spec->image) : 0;
@@ -155,7 +155,7 @@ static int mount_root(struct prepare *p, const struct writable *w, struct err *e
 static int mount_limited(struct prepare *p, const struct writable *w, uint64_t bytes,
                          struct err *err) {
     enum { MORE_BYTES = 4 << 20, MORE_FILES = 256 };
-    uint64_t files = tenant_len(p->in->task->app) ? quota_files(bytes) : 0;
+    uint64_t files = p->in->owner.set ? quota_files(bytes) : 0;
     int r = files ? quota_limit(p->in->paths, w->upper, w->work, bytes + MORE_BYTES,
                                 files + MORE_FILES, err)
                   : quota_limit(p->in->paths, w->upper, w->work, 0, 0, err);
@@ -241,7 +241,7 @@ static int confine(struct prepare *p, struct err *err) {
     spec->no_new_privs = confine_no_new_privs(s);
     settings_copy(s, spec);
     spec->apparmor = s->apparmor;
-    spec->relayed = tenant_len(p->in->task->app) > 0;
+    spec->relayed = p->in->owner.set;
     spec->guard_proc = spec->relayed && !p->vm;
     spec->host_pid = str_eq(s->pid_mode, "host");
     spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
@@ -278,7 +278,7 @@ static const struct {
 
 static int add_tenant_limits(struct prepare *p, struct err *err) {
     Orlop__SandboxSpec *spec = &p->out->spec;
-    for (size_t i = 0; tenant_len(p->in->task->app) && i < array_len(by_user); i++) {
+    for (size_t i = 0; p->in->owner.set && i < array_len(by_user); i++) {
         struct rlimit has;
         if (prlimit(0, by_user[i].resource, NULL, &has) < 0 || has.rlim_max == RLIM_INFINITY)
             continue;
@@ -303,7 +303,7 @@ static int add_limits(struct prepare *p, struct err *err) {
         if (!l) return err_set(err, -ENOMEM, "ulimits");
         int resource = os_rlimit(s->ulimits[i]->name, err);
         if (resource < 0) return resource;
-        if (resource == RLIMIT_NPROC && tenant_len(p->in->task->app) && !p->vm)
+        if (resource == RLIMIT_NPROC && p->in->owner.set && !p->vm)
             continue; /* its cgroup counts them: resources.c */
         orlop__sandbox_limit__init(l);
         l->resource = (uint32_t) resource;

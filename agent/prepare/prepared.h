@@ -10,6 +10,7 @@
 #include "keeper.pb-c.h"
 #include "proto/base/paths.h"
 #include "proto/model/limits.h"
+#include "proto/model/tenant.h"
 #include "runtime/image/image.h"
 #include "runtime/mount/mount.h"
 
@@ -29,6 +30,7 @@ struct prepare_input {
     struct image_store *images;
     struct microvm_node *microvm;
     const Orlop__TaskSpec *task; /* stays valid: task deletion waits for the job */
+    struct tenant_id owner;
     uint64_t boot;
     uint32_t attempt;
     bool keeper_knows_groups;

@@ -59,7 +59,7 @@ static int add_rates(const Orlop__Resources *r, struct arena *a, struct cgroup_l
 static uint64_t pids_of(const Orlop__TaskSpec *task) {
     const Orlop__Service *s = task->spec;
     uint64_t pids = s->resources ? s->resources->pids_limit : 0;
-    if (!tenant_len(task->app)) return pids;
+    if (!tenant_of(task->app).set) return pids;
     if (!pids) pids = DEFAULT_TENANT_PIDS;
     for (size_t i = 0; i < s->n_ulimits; i++)
         if (str_eq(s->ulimits[i]->name, "nproc") && s->ulimits[i]->hard < pids)
@@ -145,7 +145,7 @@ int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a
     int r = resources_limits(task, a, ret, err);
     if (r == 0) r = resources_share(task->device_bytes, state, a, ret, err);
     if (r == 0) r = keep_to(task->cpuset, ret, err);
-    if (r == 0 && tenant_len(task->app)) resources_weigh(ret);
-    ret->counts_sockets = tenant_len(task->app) > 0;
+    if (r == 0 && tenant_of(task->app).set) resources_weigh(ret);
+    ret->counts_sockets = tenant_of(task->app).set;
     return r;
 }

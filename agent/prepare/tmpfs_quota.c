@@ -57,7 +57,7 @@ static int count_tenant(struct room *room, const char *dir) {
 
 int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct err *err) {
     *room = (struct room){0};
-    if (!tenant_len(app)) return 0;
+    if (!tenant_of(app).set) return 0;
     char path[PREPARE_PATH_MAX + sizeof "/" OWNER], owner[TENANT_FULL_MAX];
     struct statfs fs;
     snprintf(path, sizeof path, "%s/" OWNER, dir);
@@ -78,9 +78,9 @@ int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err) {
     uint64_t blocks = blocks_of(room, bytes);
     if (room->used + blocks > room->share)
         return err_say(err, -ENOSPC,
-                       "tenant %.*s has used its %llu MiB for the secrets, configs and /etc files "
+                       "tenant %s has used its %llu MiB for the secrets, configs and /etc files "
                        "of containers on this node",
-                       (int) tenant_len(room->app) - 1, room->app,
+                       tenant_of(room->app).name,
                        (unsigned long long) (room->share * room->block >> 20));
     if (blocks > room->spare)
         return err_say(err, -ENOSPC,

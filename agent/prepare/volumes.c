@@ -57,8 +57,8 @@ struct origin {
 
 static int limit(const char *path, const struct origin *o, struct err *err) {
     if (!o->limited) return 0;
-    return tenant_len(o->app) ? quota_limit_tenants_volume(o->limited, path, o->size_bytes, err)
-                              : quota_limit_volume(o->limited, path, o->size_bytes, 0, err);
+    return tenant_of(o->app).set ? quota_limit_tenants_volume(o->limited, path, o->size_bytes, err)
+                                 : quota_limit_volume(o->limited, path, o->size_bytes, 0, err);
 }
 
 static int make_new(const char *tmp, const struct origin *o, struct err *err) {
@@ -230,7 +230,7 @@ void volumes_infos_free(struct volumes_info *v, size_t n) {
 
 /* One without a name is of the tenant of its app. */
 static bool is_of(const char *of, const struct volumes_info *v) {
-    return !*of || tenant_same(of, tenant_len(v->name) ? v->name : v->app);
+    return !*of || tenant_same(of, tenant_of(v->name).set ? v->name : v->app);
 }
 
 static int list_dir(DIR *d, const char *of, struct volumes_info **v, size_t *n) {
@@ -239,7 +239,7 @@ static int list_dir(DIR *d, const char *of, struct volumes_info **v, size_t *n) 
     int r = 0;
     while (r == 0 && (errno = 0, e = readdir(d)) != NULL) {
         if (!volumes_name_ok(e->d_name)) continue;
-        if (*of && tenant_len(e->d_name) && !tenant_same(of, e->d_name)) continue;
+        if (*of && tenant_of(e->d_name).set && !tenant_same(of, e->d_name)) continue;
         if (array_grow(v, &cap, *n + 1) < 0) return -ENOMEM;
         struct volumes_info *info = &(*v)[(*n)++];
         *info = (struct volumes_info){0};

@@ -64,13 +64,13 @@ static int64_t cost_of_look(const struct rec *r, const struct task *t) {
 /* That is asked anew at each event, and a tenant chooses how many wait, and for how much. So beyond its share they
  * stand in line. */
 static bool has_turn(struct rec *r, struct task *t) {
-    const char *app = t->st->spec->app;
-    if (!tenant_len(app)) return true;
+    if (!t->st->owner.set) return true;
     if (!t->run.turn_ms) {
-        int64_t *looked = &r->looked[tenant_index(app)];
-        if (*looked < r->now_ms * REC_CHECKS_PER_MS) *looked = r->now_ms * REC_CHECKS_PER_MS;
-        t->run.turn_ms = *looked / REC_CHECKS_PER_MS - REC_CHECKS_BURST_MS;
-        *looked += cost_of_look(r, t);
+        struct ratelimit *limit = &r->check_limits[tenant_index(t->st->spec->app)];
+        int64_t now = r->now_ms * REC_CHECKS_PER_MS,
+                burst = (int64_t) REC_CHECKS_BURST_MS * REC_CHECKS_PER_MS;
+        t->run.turn_ms = r->now_ms + ratelimit_delay(limit, burst, now) / REC_CHECKS_PER_MS;
+        ratelimit_charge(limit, cost_of_look(r, t), now);
     }
     if (r->now_ms < t->run.turn_ms) return false;
     t->run.turn_ms = 0;
@@ -263,7 +263,7 @@ static void leave(struct rec *r, struct task *t) {
 
 /* A tenant chooses its drain, its grace and who waits for whom, and all others are down until the node has stopped. */
 static bool is_hurried(const struct rec *r, const struct task *t) {
-    return r->halting && r->now_ms >= r->hurry_ms && t->st && tenant_len(t->st->spec->app);
+    return r->halting && r->now_ms >= r->hurry_ms && t->st && t->st->owner.set;
 }
 
 static bool advance_running(struct rec *r, struct task *t) {
@@ -423,7 +423,7 @@ static bool advance_saving(struct rec *r, struct task *t) {
 /* Its connections were forgotten when it ended, but who shared its network has made others since. A tenant could keep
  * them alive from outside, and they would lead to whoever gets the address next. */
 static void forget_again(struct rec *r, struct task *t) {
-    if (has_address(t) && tenant_len(t->st->spec->app) && (t->ran || t->st->last.boot))
+    if (has_address(t) && t->st->owner.set && (t->ran || t->st->last.boot))
         rec__act(r, REC_FORGET, t, 1);
 }
 

@@ -41,14 +41,14 @@ uint32_t rec__links(const struct task *t) {
 
 uint32_t *rec__starting(struct rec *r, const struct task *t) {
     const char *app = t->st->spec->app;
-    uint32_t tenant = tenant_index(app); /* it chooses the names of its apps, and so their hashes */
+    uint32_t tenant =
+        tenant_index(t->st->spec->app); /* it chooses the names of its apps, and so their hashes */
     return tenant ? &r->starting[REC_APP_BUCKETS + tenant]
                   : &r->starting[str_hash(app, strlen(app)) % REC_APP_BUCKETS];
 }
 
 uint8_t *rec__preparing(struct rec *r, const struct task *t) {
-    const char *app = t->st->spec->app;
-    return tenant_len(app) ? &r->preparing[tenant_index(app)] : NULL;
+    return t->st->owner.set ? &r->preparing[tenant_index(t->st->spec->app)] : NULL;
 }
 
 void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why) {

@@ -9,6 +9,7 @@
 
 #include "agent/reconcile/task.h"
 #include "proto/base/map.h"
+#include "proto/base/ratelimit.h"
 #include "proto/model/defaults.h"
 #include "proto/model/tenant_index.h"
 
@@ -165,7 +166,7 @@ struct rec {
     uint32_t
         starting[REC_APP_BUCKETS + TENANT_INDEXES]; /* by a hash of the app, or by its tenant */
     uint8_t preparing[TENANT_INDEXES];
-    int64_t looked[TENANT_INDEXES]; /* per-tenant rate limiter for conflict checks */
+    struct ratelimit check_limits[TENANT_INDEXES]; /* for conflict checks */
     struct rec_actions *out;
     rec_trace_cb trace;
     void *trace_ctx;

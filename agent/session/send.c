@@ -81,8 +81,7 @@ enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* beside 
 
 /* NULL: T is of no tenant. */
 static struct ratelimit *status_limit(struct asession *s, const struct task *t) {
-    const char *app = t->st ? t->st->spec->app : "";
-    return tenant_len(app) ? &s->tenant_limits[tenant_index(app)] : NULL;
+    return t->st && t->st->owner.set ? &s->tenant_limits[tenant_index(t->st->spec->app)] : NULL;
 }
 
 /* Of the tasks that are untold; SHARED: as far as their tenants may. */

@@ -63,6 +63,7 @@ struct capture {
     struct bus_stream *stream; /* NULL: closed */
     struct arena arena;
     const Orlop__CaptureRequest *request;
+    struct tenant_id owner;
     enum capture_step step;
     bool working, may_go_on;
     struct quiesce **stills; /* one for each task of the request; NULL: not begun, or ended */
@@ -90,7 +91,7 @@ static int begin_taking(struct capture *c, struct capture_sources *s) {
         snapdir_store(&c->part->core->paths, c->request->app, &c->cancel, path);
     /* Twice: what is written meanwhile is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
-    if (tenant_len(c->request->app)) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
+    if (c->owner.set) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
     if (r == 0) c->room_bytes += snapstore_estimate(s->taking);
@@ -462,10 +463,10 @@ static int open_places(struct capture *c, struct err *err) {
     return r;
 }
 
-static struct capture_spent *spent_of(const struct asnapshots *p, const char *app) {
+static struct capture_spent *spent_of(const struct asnapshots *p, const struct tenant_id *owner) {
     list_each (it, &p->captures) {
         const struct capture *other = list_entry(it, struct capture, link);
-        if (tenant_len(app) && tenant_same(other->request->app, app)) return other->spent;
+        if (owner->set && tenant_eq(&other->owner, owner)) return other->spent;
     }
     return core_must(mem_zalloc(sizeof(struct capture_spent)));
 }
@@ -484,7 +485,8 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     }
     c->part = p;
     c->stream = s;
-    c->spent = spent_of(p, c->request->app);
+    c->owner = tenant_of(c->request->app);
+    c->spent = spent_of(p, &c->owner);
     c->spent->users++;
     list_add_tail(&p->captures, &c->link);
     bus_stream_accept(s, &ops, c);

@@ -16,13 +16,13 @@
 
 struct snapstore snapdir_store(const struct paths *p, const char *of, const atomic_bool *cancel,
                                char buf[static SNAPDIR_PATH_MAX]) {
-    int len = (int) tenant_len(of) - 1;
-    snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_STORES "/%.*s", p->state, len > 0 ? len : 1,
-             len > 0 ? of : SNAPDIR_NO_TENANT);
+    const struct tenant_id owner = tenant_of(of);
+    snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_STORES "/%s", p->state,
+             *owner.name ? owner.name : SNAPDIR_NO_TENANT);
     return (struct snapstore){.path = buf,
                               .keep_free_bytes = SNAPDIR_KEEP_FREE_BYTES,
                               .cancel = cancel,
-                              .most_small_chunks = len > 0 ? SNAPDIR_TENANT_SMALL_CHUNKS : 0};
+                              .most_small_chunks = *owner.name ? SNAPDIR_TENANT_SMALL_CHUNKS : 0};
 }
 
 int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {

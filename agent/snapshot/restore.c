@@ -114,7 +114,7 @@ static uint64_t size_of_disk(int dir, const char *folder) {
 }
 
 static bool has_quota(const struct restore_dir *f) {
-    return tenant_len(f->app) && f->what->limit_bytes;
+    return tenant_of(f->app).set && f->what->limit_bytes;
 }
 
 /* Only a container's root has a project, and its /disk is whatever it has written there. */
@@ -221,7 +221,7 @@ static int make_part(const struct restore_dir *f, int dir, struct err *err) {
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
     if (r < 0) return err_set(err, r, "create a directory in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
-    uint64_t files = tenant_len(f->app) ? quota_files(bytes) : 0;
+    uint64_t files = tenant_of(f->app).set ? quota_files(bytes) : 0;
     return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
 }
 

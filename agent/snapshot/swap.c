@@ -94,11 +94,12 @@ static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place
 
 /* As the newest task of APP's tenant says it. */
 static uint64_t find_disk_quota(const struct rec *rec, const char *app) {
+    const struct tenant_id owner = tenant_of(app);
     const Orlop__TaskSpec *newest = NULL;
     void *value;
-    for (size_t i = 0; tenant_len(app) && map_next(&rec->tasks, &i, NULL, &value);) {
+    for (size_t i = 0; owner.set && map_next(&rec->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (t->st && tenant_same(t->st->spec->app, app) &&
+        if (t->st && tenant_eq(&t->st->owner, &owner) &&
             (!newest || t->st->spec->assigned_idx > newest->assigned_idx))
             newest = t->st->spec;
     }

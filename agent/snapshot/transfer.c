@@ -16,6 +16,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/fair_share.h"
 #include "proto/model/tenant.h"
 #include "runtime/snapshot/cipher.h"
 
@@ -23,7 +24,7 @@ enum { PACK_DIAL_MS = 3000 };
 
 struct pack_job {
     struct asnapshots *part;
-    struct list link;
+    struct fair_share slot;
     unsigned users;
     struct arena arena;
     const Orlop__PackOrder *order;
@@ -38,7 +39,7 @@ struct pack_job {
 
 static void release_job(struct pack_job *j) {
     if (--j->users) return;
-    list_del(&j->link);
+    fair_share_release(&j->slot);
     arena_fini(&j->arena);
     mem_free(j);
 }
@@ -203,21 +204,15 @@ static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struc
 }
 
 static int admit_job(const struct asnapshots *p, const char *app, struct err *err) {
-    size_t alike = 0, own = 0;
     if (p->core->stop != CORE_RUNS) return err_say(err, -ESHUTDOWN, "the agent is shutting down");
-    list_each (it, &p->packs) {
-        const char *other = list_entry(it, struct pack_job, link)->order->app;
-        alike += !tenant_len(other) == !tenant_len(app);
-        own += tenant_len(app) && tenant_same(other, app);
-    }
-    if (alike < SNAP_TRANSFER_MAX && own < SNAP_TRANSFER_MAX / 2) return 0;
+    if (fair_share_is_free(&p->packs, app, SNAP_TRANSFER_MAX, SNAP_TRANSFER_MAX / 2)) return 0;
     return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
 }
 
 static int begin_job(struct pack_job *j, struct agent_images *images, struct bus_stream *s,
                      struct err *err) {
     bool offers = j->order->kind == ORLOP__PACK_ORDER__KIND__OFFER;
-    list_add_tail(&j->part->packs, &j->link);
+    fair_share_take(&j->part->packs, &j->slot, j->order->app);
     if (!offers && j->order->kind != ORLOP__PACK_ORDER__KIND__FETCH) {
         begin_conduit(j, s);
         return 0;
@@ -232,7 +227,7 @@ bool snap_transfer_request(struct asnapshots *p, struct agent_images *images, st
     if (method != ORLOP__PACK_METHOD__NODE_PACK) return false;
     struct pack_job *j = core_must(mem_alloc(sizeof *j));
     *j = (struct pack_job){.part = p, .users = 1};
-    list_init(&j->link);
+    list_init(&j->slot.node);
     list_init(&j->guest.link);
     arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
     int r = read_order(j, body, len, &err);
@@ -245,7 +240,7 @@ bool snap_transfer_request(struct asnapshots *p, struct agent_images *images, st
 
 void snap_transfer_cancel(struct asnapshots *p) {
     list_each (it, &p->packs) {
-        struct pack_job *j = list_entry(it, struct pack_job, link);
+        struct pack_job *j = list_entry(it, struct pack_job, slot.node);
         if (j->conduit) stream_pipe_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
         agent_images_cancel_expect(&j->guest);
         if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");

@@ -10,6 +10,7 @@
 #include "proto/base/host.h"
 #include "proto/codec/arena.h"
 #include "proto/model/pools.h"
+#include "proto/model/tenant.h"
 
 enum {
     ASTORE_ID_BYTES = 16,
@@ -34,6 +35,7 @@ struct astore_attempt {
 /* An assigned task, or the tombstone of one that is not deleted yet. */
 struct astore_task {
     const char *id;
+    struct tenant_id owner;
     const Orlop__TaskSpec *spec; /* valid until the task is deleted, even if replaced */
     bool amended;                /* updated in place; limits or networks may differ */
     Orlop__Want want;            /* current; spec has the original want, orders and revision */

@@ -151,15 +151,16 @@ static bool is_gone(const struct astore_task *k) {
     return k->end && k->end->gone;
 }
 
-static bool is_beyond_share(const struct store_tables *t, const Orlop__TaskSpec *spec) {
-    size_t own = spec->n_addresses, all = own;
+static bool is_beyond_share(const struct store_tables *t, const struct tenant_id *owner,
+                            size_t own) {
+    size_t all = own;
     void *value;
-    if (!own || !tenant_len(spec->app)) return false;
+    if (!own || !owner->set) return false;
     for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);) {
         const struct astore_task *k = value;
-        if (is_gone(k) || astore_task_has_no_room(k) || !tenant_len(k->spec->app)) continue;
+        if (is_gone(k) || astore_task_has_no_room(k) || !k->owner.set) continue;
         all += k->spec->n_addresses;
-        if (tenant_same(k->spec->app, spec->app)) own += k->spec->n_addresses;
+        if (tenant_eq(&k->owner, owner)) own += k->spec->n_addresses;
     }
     return own > ASTORE_TENANT_ADDRESSES || all > ASTORE_TENANTS_ADDRESSES;
 }
@@ -179,12 +180,13 @@ static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_
     arena_init(&new->arena, NO_BUDGET);
     arena_init(&new->end_arena, NO_BUDGET);
     new->spec = arena_copy(&new->arena, &spec->base);
+    new->owner = tenant_of(spec->app);
     new->revision = spec->revision;
     new->want = spec->want;
     take_orders(new, spec);
     new->accept_boot = boot;
     new->in_set = in_set;
-    new->beyond_share = is_beyond_share(t, spec);
+    new->beyond_share = is_beyond_share(t, &new->owner, spec->n_addresses);
     int r = new->spec ? map_set(&t->tasks, spec->task, new) : -ENOMEM;
     if (r < 0) {
         task_free(new);

@@ -82,7 +82,7 @@ static int fill_container(struct agent *a, struct prepare_job *j, const struct t
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (!o->st || o->state != TASK_RUNNING || !is_container(o->st->spec, wanted)) continue;
-        if (!tenant_same(t->st->spec->app, o->st->spec->app) || microvm_wanted(o->st->spec->spec))
+        if (!tenant_eq(&t->st->owner, &o->st->owner) || microvm_wanted(o->st->spec->spec))
             return err_say(&j->err, -EPERM, "the namespaces of container %.12s cannot be shared",
                            wanted);
         snprintf(id, TASK_ID_MAX, "%s", o->id);
@@ -114,7 +114,7 @@ static int check_tracers(struct agent *a, struct prepare_job *j, const struct ta
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (o == t || !o->st || !task_holds(o) || o->parts.kept_out ||
-            !tenant_same(t->st->spec->app, o->st->spec->app))
+            !tenant_eq(&t->st->owner, &o->st->owner))
             continue;
         const Orlop__Service *s = o->st->spec->spec;
         bool traces = shared_ns_may_trace(s),
@@ -178,6 +178,7 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
     snprintf(j->id, sizeof j->id, "%s", t->id);
     j->agent = a;
     j->in = (struct prepare_input){.paths = &a->core.paths,
+                                   .owner = t->st->owner,
                                    .images = a->images,
                                    .microvm = &a->microvm,
                                    .task = spec,

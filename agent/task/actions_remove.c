@@ -118,7 +118,7 @@ static void clean_links(void *ctx) {
     struct clean_job *j = ctx;
     /* With the rest of the network. A tenant can put that off until its addresses are another's. */
     bool torn_down_later =
-        j->agent->core.stop == CORE_HALTS && j->spec && !tenant_len(j->spec->app);
+        j->agent->core.stop == CORE_HALTS && j->spec && !tenant_of(j->spec->app).set;
     if (!j->spec || torn_down_later || !aview_links_exist(j->spec, j->sandbox)) {
         clean_end(j);
         return;

@@ -29,7 +29,7 @@ enum { ARENA_MAX = 64 << 20, TEXT_MAX = 1 << 20 };
 struct job {
     struct agent *agent;
     struct arena arena;
-    struct prepare_input in; /* paths, task and networks */
+    struct prepare_input in; /* paths, task, owner and networks */
     char sandbox[TASK_SANDBOX_MAX];
     int32_t pid;
     uint64_t start_ticks;
@@ -176,6 +176,7 @@ void live_update_task(struct agent *a, struct task *t) {
     j->pid = t->run.pid;
     j->start_ticks = t->run.start_ticks;
     j->in.paths = &a->core.paths;
+    j->in.owner = t->st->owner;
     j->in.task = core_must(arena_copy(&j->arena, &bare.base));
     j->in.n_networks = aview_task_networks(a->view, j->in.task, j->in.networks);
     task_sandbox_name(t->id, t->boot, t->attempt, j->sandbox);

@@ -59,12 +59,13 @@ static bool make_room(struct usage_ring *h, const char *app) {
         const char *key;
         int64_t last;
     } any = {NULL, h->step - 1}, own = any;
+    const struct tenant_id owner = tenant_of(app);
     size_t owned = 0;
     const char *key;
     void *value;
     for (size_t i = 0; map_next(&h->rows, &i, &key, &value);) {
         const struct hour_row *row = value;
-        bool is_own = tenant_len(app) && tenant_same(app, row->app);
+        bool is_own = owner.set && tenant_same(app, row->app);
         owned += is_own;
         if (row->last < any.last) any = (__typeof__(any)){key, row->last};
         if (is_own && row->last < own.last) own = (__typeof__(own)){key, row->last};

@@ -212,7 +212,7 @@ static bool add_task(struct job *j, const struct task *t) {
     u->task = arena_strdup(&j->arena, t->id);
     struct sandbox *s = &j->sandboxes[j->answer.n_tasks];
     *s = (struct sandbox){.pid = t->run.pid,
-                          .of_tenant = tenant_len(t->st->spec->app) > 0,
+                          .of_tenant = t->st->owner.set,
                           .own_network = !str_eq(t->st->spec->spec->network_mode, "host")};
     task_sandbox_name(t->id, t->boot, t->attempt, s->name);
     cgroup_name_of_task(&j->core->paths, t, s->cgroup);
@@ -273,7 +273,8 @@ static const char *whose(const struct job *j) {
 
 bool usage_has_room(const struct core *c, const char *app, bool files) {
     size_t waiting = workq_waiting(&c->threads[files ? CORE_WALKS : CORE_QUERIES], app);
-    if (!tenant_len(app)) return waiting < (files ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX);
+    if (!tenant_of(app).set)
+        return waiting < (files ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX);
     return waiting < (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
 }
 

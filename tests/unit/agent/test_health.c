@@ -154,6 +154,7 @@ static void add(const char *app, int n) {
         orlop__task_spec__init(&t.specs[i]);
         t.specs[i].app = (char *) (uintptr_t) app;
         t.stored[i].spec = &t.specs[i];
+        t.stored[i].owner = tenant_of(app);
         t.tasks[i] = (struct task){.st = &t.stored[i], .attempt = 1, .parts.prepared = &p};
         snprintf(t.tasks[i].id, TASK_ID_MAX, "1.1.%zu", i);
         health_watch(t.health, &t.tasks[i]);

@@ -135,7 +135,7 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
     Orlop__Mount volume = ORLOP__MOUNT__INIT, *mounts[] = {&volume};
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    const struct prepare_input in = {.task = &task};
+    const struct prepare_input in = {.task = &task, .owner = tenant_of("acme@shop")};
     struct microvm vm = {.in = &in};
     struct err err = {0};
     int answers[7] = {0};
@@ -172,7 +172,7 @@ static void test_disks_that_an_image_takes_over_count_together(void **state) {
     Orlop__Resources limits = ORLOP__RESOURCES__INIT;
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    const struct prepare_input in = {.task = &task};
+    const struct prepare_input in = {.task = &task, .owner = tenant_of("acme@shop")};
     struct microvm vm = {.in = &in, .image_volumes = 3}, next = {.in = &in, .image_volumes = 1};
     struct err err = {0};
     int answers[4];
@@ -339,7 +339,8 @@ static void test_a_tenant_mounts_no_volume_without_a_limit(void **state) {
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     const char *borrowed[] = {NULL};
-    const struct prepare_input in = {.task = &task, .paths = &paths, .borrowed = borrowed};
+    const struct prepare_input in = {
+        .task = &task, .owner = tenant_of("acme@shop"), .paths = &paths, .borrowed = borrowed};
     static const struct image_config image;
     struct mounts m = {.in = &in, .out = prepared_new(), .image = &image};
     (void) state;
@@ -394,7 +395,8 @@ static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
     Orlop__Resources limits = ORLOP__RESOURCES__INIT;
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    const struct prepare_input in = {.task = &task, .paths = &paths, .boot = 1, .attempt = 1};
+    const struct prepare_input in = {
+        .task = &task, .owner = tenant_of("acme@shop"), .paths = &paths, .boot = 1, .attempt = 1};
     struct prepared *out;
     struct err err = {0};
     bool retry;
@@ -557,7 +559,8 @@ static void stage(const char *part, const char *file, off_t bytes) {
 }
 
 static int take(Orlop__TaskSpec *task) {
-    struct astore_task stored = {.spec = task, .orders = {.swap = 1}};
+    struct astore_task stored = {
+        .spec = task, .owner = tenant_of(task->app), .orders = {.swap = 1}};
     struct task t = {.id = "1.1.1", .st = &stored};
     task->task = (char *) (uintptr_t) "1.1.1";
     task->service = (char *) (uintptr_t) "web";
@@ -642,7 +645,7 @@ static void test_a_tenants_disk_has_a_largest_size(void **state) {
     Orlop__Mount volume = ORLOP__MOUNT__INIT;
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    const struct prepare_input in = {.task = &task};
+    const struct prepare_input in = {.task = &task, .owner = tenant_of("acme@shop")};
     struct microvm vm = {.in = &in};
     char dir[PATHS_FULL_MAX];
     struct err err = {0};

@@ -467,8 +467,9 @@ static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     static char loud[] = "loud@app", quiet[] = "quiet@app", own[] = "app";
     static struct task tasks[LOUD + 2];
     Orlop__TaskSpec specs[3] = {{.app = loud}, {.app = quiet}, {.app = own}};
-    const struct astore_task stored[3] = {
-        {.spec = &specs[0]}, {.spec = &specs[1]}, {.spec = &specs[2]}};
+    const struct astore_task stored[3] = {{.owner = tenant_of(loud), .spec = &specs[0]},
+                                          {.owner = tenant_of(quiet), .spec = &specs[1]},
+                                          {.spec = &specs[2]}};
     (void) state;
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
     welcome(&w.s[1], 1, 10);

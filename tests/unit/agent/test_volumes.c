@@ -219,7 +219,8 @@ static int mount_external(bool machine) {
     task.volumes = volumes;
     s.n_mounts = task.n_volumes = 1;
     assert_int_equal(paths_init(&paths, dir, dir, NULL), 0);
-    const struct prepare_input in = {.task = &task, .microvm = &node, .paths = &paths};
+    const struct prepare_input in = {
+        .task = &task, .owner = tenant_of(task.app), .microvm = &node, .paths = &paths};
     struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
     struct mounts all = {.in = &in, .out = vm.out, .image = &image, .vm = machine ? &vm : NULL};
     int r = microvm_begin(&vm, NULL);
@@ -512,7 +513,8 @@ static int queue_of_tap(char *app) {
     assert_int_equal(paths_init(&paths, dir, dir, NULL), 0);
     auto_fd int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (access("/dev/net/tun", W_OK) < 0 || unshare(CLONE_NEWNET) < 0) return 0;
-    const struct prepare_input in = {.task = &task, .microvm = &node, .paths = &paths};
+    const struct prepare_input in = {
+        .task = &task, .owner = tenant_of(task.app), .microvm = &node, .paths = &paths};
     struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
     vm.out->spec.links = links;
     vm.out->spec.n_links = array_len(links);

@@ -69,7 +69,7 @@ void image_info_fini(struct image_info *i) {
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes) {
     (void) a, (void) bytes;
-    (void) snprintf(s->tenant, sizeof s->tenant, "%.*s", (int) tenant_len(app), app);
+    tenant_beside(app, "", s->tenant);
     s->of.tenant = *s->tenant ? s->tenant : NULL;
 }
 void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
