@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "agent/volumes/mount_server.h"
 #include "proto/base/clock.h"
@@ -18,13 +17,11 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/timer.h"
-#include "proto/platform/program.h"
-#include "proto/platform/sys.h"
-#include "runtime/image/fetch_protocol.h"
+#include "proto/platform/helper.h"
 
 enum { LOOK_MS = 500, STATUS_MAX = 16 << 10 };
 
-static char program_name[] = "orlop-mount";
+static const char program_name[] = "orlop-mount";
 
 struct waiter {
     struct list node;
@@ -34,21 +31,14 @@ struct waiter {
     void *ctx;
 };
 
-/* An orlop-mount. */
-struct mounter {
-    struct place *place; /* NULL: it could not be asked */
-    uv_poll_t ended;
-    pid_t pid;
-    int pidfd, control;
-    uint64_t switches; /* how often it was on a processor */
-    int64_t moved_ms;
-};
-
 struct place {
     struct places *places;
     char *name;
-    struct list waiting;     /* the first one is served */
-    struct mounter *mounter; /* NULL only within go_on */
+    struct list waiting;  /* the first one is served */
+    struct helper helper; /* orlop-mount */
+    struct helper_watch *watch;
+    uint64_t switches; /* its context switches at the last poll */
+    int64_t moved_ms;  /* when that number last changed */
     bool hangs;
     int64_t wanted_ms;
     char text[ERR_TEXT_MAX]; /* what hangs */
@@ -76,74 +66,36 @@ static struct waiter *first(const struct place *p) {
 
 /* ---- one process ---- */
 
-static void on_closed(uv_handle_t *h) {
-    struct mounter *m = container_of((uv_poll_t *) h, struct mounter, ended);
-    fd_close(&m->pidfd);
-    fd_close(&m->control);
-    mem_free(m);
-}
-
-static int spawn(struct mounter *m, struct err *err) {
-    char *const argv[] = {program_name, NULL};
-    char path[PROGRAM_PATH_MAX];
-    int pair[2];
-    int r = program_find(program_name, "../runtime/mount", path, err);
-    if (r < 0) return r;
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "start %s", program_name);
-    m->control = pair[0];
-    const struct program_fd fds[] = {{pair[1], MOUNT_CONTROL}};
-    r = program_spawn(path, argv, fds, array_len(fds), false, &m->pid);
-    fd_close(&pair[1]);
-    return r < 0 ? err_set(err, r, "start %s", path) : 0;
-}
-
-static int ask(const struct mounter *m, const struct waiter *w, struct err *err) {
+static int send_request(const struct place *p, const struct waiter *w, struct err *err) {
     auto_free struct mount_request *q = mem_alloc(sizeof *q);
     if (!q) return err_set(err, -ENOMEM, "send a request to %s", program_name);
     int r = mount_pack(&w->what->how, q, err);
     if (r < 0) return r;
-    r = fetch_send(m->control, q, sizeof *q, w->root);
+    r = helper_send(p->helper.control, q, sizeof *q, w->root);
     return r < 0 ? err_set(err, r, "send a request to %s", program_name) : 0;
 }
 
-static void on_ended(uv_poll_t *h, int status, int events);
+static void on_exited(void *ctx, int wait_status);
 
-/* One that was started and cannot be watched is killed, and waited for: it has not been asked yet. */
-static int watch(struct places *p, struct mounter *m, struct err *err) {
-    m->pidfd = sys_pidfd_open(m->pid, 0);
-    int r = m->pidfd < 0 ? m->pidfd : uv_poll_init(p->core->loop, &m->ended, m->pidfd);
-    if (r == 0) r = uv_poll_start(&m->ended, UV_READABLE, on_ended);
-    if (r == 0) return 0;
-    (void) kill(m->pid, SIGKILL);
-    (void) program_wait(m->pid);
-    return err_set(err, r, "watch %s", program_name);
-}
-
-static int mounter_new(struct place *p, const struct waiter *w, struct err *err) {
-    struct mounter *m = mem_zalloc(sizeof *m);
-    if (!m) return err_set(err, -ENOMEM, "start %s", program_name);
-    *m = (struct mounter){.place = p, .pidfd = -1, .control = -1, .moved_ms = clock_mono_ms()};
-    int r = spawn(m, err);
-    if (r == 0) r = watch(p->places, m, err);
+/* The request is sent last: until then the helper cannot hang, so it is safe to wait for it after a failure. */
+static int start_helper(struct place *p, const struct waiter *w, struct err *err) {
+    int r = helper_start(&p->helper, (const char *[]){program_name, NULL}, -1, err);
+    if (r < 0) return r;
+    r = helper_watch(p->places->core->loop, p->helper.pid, on_exited, p, &p->watch);
     if (r < 0) {
-        fd_close(&m->pidfd);
-        fd_close(&m->control);
-        mem_free(m);
-        return r;
+        fd_close(&p->helper.control);
+        return err_set(err, r, "watch %s", program_name);
     }
-    p->mounter = m;
-    r = ask(m, w, err);
+    p->switches = 0;
+    p->moved_ms = clock_mono_ms();
+    r = send_request(p, w, err);
     if (r == 0) return 0;
-    p->mounter = NULL;
-    m->place = NULL;
-    (void) kill(m->pid, SIGKILL); /* on_ended */
+    helper_unwatch(p->watch);
+    (void) helper_stop(&p->helper, SIGKILL);
     return r;
 }
 
 /* ---- one place ---- */
-
-static void on_look(void *ctx);
 
 static void place_free(struct place *p) {
     (void) map_del(&p->places->all, p->name);
@@ -155,17 +107,16 @@ static void place_free(struct place *p) {
 /* The next one's turn; who cannot be served hears why. */
 static void go_on(struct place *p) {
     struct err err = {0};
-    p->mounter = NULL;
     p->hangs = false;
-    for (struct waiter *w; (w = first(p)) && mounter_new(p, w, &err) < 0;)
+    for (struct waiter *w; (w = first(p)) && start_helper(p, w, &err) < 0;)
         waiter_end(w, err.code, false, &err);
-    if (!p->mounter) place_free(p);
+    if (!first(p)) place_free(p);
 }
 
-static int read_answer(const struct mounter *m, bool *ret_file, struct err *err) {
+static int read_response(const struct place *p, bool *ret_file, struct err *err) {
     struct mount_response a;
     int fd;
-    int r = fetch_receive(m->control, &a, sizeof a, &fd);
+    int r = helper_recv(p->helper.control, &a, sizeof a, &fd);
     if (r <= 0) return err_say(err, -EAGAIN, "%s exited unexpectedly", program_name);
     a.err.text[sizeof a.err.text - 1] = 0;
     *ret_file = a.file;
@@ -174,17 +125,13 @@ static int read_answer(const struct mounter *m, bool *ret_file, struct err *err)
     return err_say(err, a.err.code < 0 ? a.err.code : -EPROTO, "%s", a.err.text);
 }
 
-static void on_ended(uv_poll_t *h, int status, int events) {
-    struct mounter *m = container_of(h, struct mounter, ended);
-    struct place *p = m->place;
+static void on_exited(void *ctx, int wait_status) {
+    struct place *p = ctx;
     struct err err = {0};
     bool file = false;
-    (void) status;
-    (void) events;
-    (void) program_wait(m->pid); /* it has ended */
-    int fd = p ? read_answer(m, &file, &err) : -1;
-    uv_close((uv_handle_t *) h, on_closed);
-    if (!p) return;
+    (void) wait_status;
+    int fd = read_response(p, &file, &err);
+    fd_close(&p->helper.control);
     struct waiter *w = p->hangs ? NULL : first(p);
     if (!w) {
         if (fd >= 0) log_info("place.answers", "place=%s", p->name);
@@ -223,12 +170,12 @@ static void refuse_all(struct place *p) {
 }
 
 static void look(struct place *p, int64_t now_ms) {
-    struct mounter *m = p->mounter;
-    uint64_t switches = switches_of(m->pid);
-    if (switches != m->switches) m->moved_ms = now_ms;
-    m->switches = switches;
-    if (!p->hangs && now_ms - m->moved_ms >= MOUNT_HELPER_STALL_MS) refuse_all(p);
-    if (p->hangs && now_ms - p->wanted_ms >= MOUNT_HELPER_WANTED_MS) (void) kill(m->pid, SIGKILL);
+    uint64_t switches = switches_of(p->helper.pid);
+    if (switches != p->switches) p->moved_ms = now_ms;
+    p->switches = switches;
+    if (!p->hangs && now_ms - p->moved_ms >= MOUNT_HELPER_STALL_MS) refuse_all(p);
+    if (p->hangs && now_ms - p->wanted_ms >= MOUNT_HELPER_WANTED_MS)
+        (void) kill(p->helper.pid, SIGKILL);
 }
 
 /* Nobody who is refused asks again at once, so the table stays as it is. */
@@ -303,8 +250,9 @@ void mount_helper_close(struct places *p) {
     for (size_t i = 0; map_next(&p->all, &i, NULL, &value);) {
         struct place *x = value;
         ensure(list_empty(&x->waiting));
-        (void) kill(x->mounter->pid, SIGKILL); /* our heir waits for it */
-        uv_close((uv_handle_t *) &x->mounter->ended, on_closed);
+        (void) kill(x->helper.pid, SIGKILL); /* our heir waits for it */
+        helper_unwatch(x->watch);
+        fd_close(&x->helper.control);
         mem_free(x->name);
         mem_free(x);
     }

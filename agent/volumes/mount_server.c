@@ -8,6 +8,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/mountinfo.h"
 
 enum { MOUNTINFO_MAX = 16 << 20 };
 
@@ -23,26 +24,19 @@ static bool take_server(const char *source, char ret[static MOUNT_SERVER_MAX]) {
 }
 
 /* Of the mount that PATH is on, the last one of those with the longest name. */
-static bool server_of_mount(const char *path, const char *mounts,
-                            char ret[static MOUNT_SERVER_MAX]) {
-    char at[MOUNT_WORD_MAX], source[MOUNT_WORD_MAX];
+static bool server_of_mount(const char *path, char *mounts, char ret[static MOUNT_SERVER_MAX]) {
     size_t longest = 0;
     bool found = false;
-    for (const char *line = mounts; *line; line += strcspn(line, "\n"), line += *line == '\n') {
-        const char *dash = strstr(line, " - ");
-        if (sscanf(line, "%*s %*s %*s %*s %4095s", at) != 1 || !dash ||
-            sscanf(dash, " - %*s %4095s", source) != 1)
-            continue;
-        size_t n = str_eq(at, "/") ? 0 : strlen(at);
-        if (n < longest || strncmp(path, at, n) != 0 || (path[n] && path[n] != '/')) continue;
+    for (struct mountinfo m; mountinfo_next(&mounts, &m);) {
+        size_t n = str_eq(m.point, "/") ? 0 : strlen(m.point);
+        if (n < longest || strncmp(path, m.point, n) != 0 || (path[n] && path[n] != '/')) continue;
         longest = n;
-        found = take_server(source, ret);
+        found = take_server(m.source, ret);
     }
     return found;
 }
 
-bool mount_server(const struct mount_how *how, const char *mounts,
-                  char ret[static MOUNT_SERVER_MAX]) {
+bool mount_server(const struct mount_how *how, char *mounts, char ret[static MOUNT_SERVER_MAX]) {
     if (!*how->type) return server_of_mount(how->source, mounts, ret);
     for (const char *o = how->options; *o; o += strcspn(o, ","), o += *o == ',') {
         if (!str_starts(o, "addr=")) continue;
@@ -58,7 +52,7 @@ void mount_server_error(const struct mount_how *how, const char *volume,
     auto_free char *mounts = NULL;
     const char *source = how->source;
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mounts, NULL);
-    bool known = mount_server(how, r < 0 ? "" : mounts, server);
+    bool known = mount_server(how, r < 0 ? (char[]){""} : mounts, server);
     if (known && volume)
         snprintf(ret, ERR_TEXT_MAX, "the server %s of volume %.60s is not responding", server,
                  volume);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "agent/volumes/mount_server.h"
+#include "proto/base/mem.h"
 
 static const char mounts[] =
     "21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw\n"
@@ -41,7 +42,8 @@ static void test_server(void **state) {
         char server[MOUNT_SERVER_MAX] = "";
         const struct mount_how how = {
             .type = rows[i].type, .source = rows[i].source, .options = rows[i].options};
-        bool known = mount_server(&how, mounts, server);
+        auto_free char *text = mem_strdup(mounts);
+        bool known = mount_server(&how, text, server);
         if (known != (rows[i].server != NULL)) fail_msg("row %zu: '%s'", i, server);
         if (known) assert_string_equal(server, rows[i].server);
     }
