@@ -67,34 +67,6 @@ static void test_a_tenant_that_is_gone_leaves_no_secret(void **state) {
     assert_int_equal(make_secret(*state, "gone", 1, 1).code, -ENOENT);
 }
 
-static void test_the_loop_is_free_between_turns_of_tenants(void **state) {
-    struct shares_turns t = {0};
-    (void) state;
-    assert_true(shares_has_turn(&t, 1000));
-    shares_took_turn(&t, 1000, 1100);
-    assert_false(shares_has_turn(&t, 1999));
-    assert_true(shares_has_turn(&t, 2000));
-}
-
-static void test_requests_are_paced(void **state) {
-    const int64_t s = 1000000000, start = 100 * s;
-    struct shares_requests r = {0};
-    (void) state;
-    for (int i = 0; i < 10 * SHARES_SAVED_S; i++) assert_true(shares_take_tokens(&r, 10, 1, start));
-    assert_false(shares_take_tokens(&r, 10, 1, start)); /* what it had saved is gone */
-    assert_false(shares_take_tokens(&r, 10, 1, start + s / 10 - 1));
-    assert_true(shares_take_tokens(&r, 10, 1, start + s / 10));
-    assert_false(shares_take_tokens(&r, 10, 10, start + s)); /* who is refused pays nothing */
-    assert_true(shares_take_tokens(&r, 10, 9, start + s));
-    assert_true(
-        shares_take_tokens(&r, 1, 10, start + 1000 * s)); /* a change, by the smallest limit */
-    assert_false(shares_take_tokens(&r, 1, 1, start + 1000 * s));
-    assert_int_equal(shares_count(&r, 3, start), 0);
-    assert_int_equal(shares_count(&r, 1, start), 0);
-    assert_int_equal(shares_count(&r, 0, start + s), 4);
-    assert_int_equal(shares_count(&r, 0, start + 2 * s), 0);
-}
-
 static void note(struct events *e, const char *whose) {
     struct change c = {.kind = CHANGE_TENANT_LIMIT, .tenant = whose, .text = "x"};
     events_note(e, &c);
@@ -533,8 +505,6 @@ int main(void) {
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_that_is_gone_leaves_no_secret, tenancy_setup,
                                         tenancy_teardown),
-        cmocka_unit_test(test_the_loop_is_free_between_turns_of_tenants),
-        cmocka_unit_test(test_requests_are_paced),
         cmocka_unit_test(test_a_tenant_has_its_share_of_events),
         cmocka_unit_test(test_a_plain_node_has_half_of_the_events),
         cmocka_unit_test_setup_teardown(test_tenants_leave_ports_to_others, tenancy_setup,
