@@ -14,8 +14,8 @@
 #include "scheduler/api/handlers.h"
 #include "scheduler/core/fairness.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/features/tenants/state/shares.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
 
 struct bus_stream {

@@ -14,11 +14,11 @@
 #include "scheduler/core/fairness.h"
 #include "scheduler/features/jobs/jobs.h"
 #include "scheduler/features/tenants/request_limit.h"
-#include "scheduler/features/tenants/state/quota_bytes.h"
 #include "scheduler/features/tenants/state/quota_counts.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/quota_bytes.h"
 #include "turns_rig.h"
 
 static const int64_t HOUR_NS = INT64_C(3600) * 1000000000, HOUR_MS = 3600000;
