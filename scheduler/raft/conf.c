@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 
 enum { FORMAT = 1 };
 
@@ -82,13 +83,10 @@ static void drop_changes_from(struct conf_history *h, uint64_t index) {
 
 /* TAKES conf, also on failure. */
 static int add_change(struct conf_history *h, uint64_t index, struct raft_configuration *conf) {
-    struct conf_change *v = mem_resize(h->v, h->n + 1, sizeof *v);
-    if (!v) {
+    if (vec_push(h, (struct conf_change){index, *conf}) < 0) {
         raft_configuration_close(conf);
         return -ENOMEM;
     }
-    h->v = v;
-    h->v[h->n++] = (struct conf_change){index, *conf};
     h->changed = true;
     return 0;
 }

@@ -26,7 +26,7 @@ struct conf_change {
 };
 struct conf_history {
     struct conf_change *v; /* by ascending index, from the latest snapshot's on */
-    size_t n;
+    size_t n, cap;
     bool changed; /* the latest configuration changed; the owner resets this */
 };
 

@@ -12,6 +12,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "raftlog_records.h"
 
 enum {
@@ -74,13 +75,7 @@ void raftlog_close(struct raftlog *l) {
 
 int raftlog_mark(struct raftlog *l, uint64_t first, uint64_t at) {
     while (l->n_marks && l->marks[l->n_marks - 1].first >= first) l->n_marks--;
-    if (l->n_marks == l->marks_cap) {
-        size_t cap = l->marks_cap ? l->marks_cap * 2 : 64;
-        struct raftlog_mark *v = mem_resize(l->marks, cap, sizeof *v);
-        if (!v) return -ENOMEM;
-        l->marks = v;
-        l->marks_cap = cap;
-    }
+    if (array_grow(&l->marks, &l->marks_cap, l->n_marks + 1) < 0) return -ENOMEM;
     l->marks[l->n_marks++] = (struct raftlog_mark){first, at};
     return 0;
 }

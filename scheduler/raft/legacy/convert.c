@@ -14,6 +14,7 @@
 #include "convert_term.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "scheduler/raft/raftlog.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "segment.h"
@@ -27,7 +28,7 @@ struct piece {
 
 struct pieces {
     struct piece *v;
-    size_t n;
+    size_t n, cap;
 };
 
 struct verify {
@@ -71,21 +72,13 @@ static bool parse(const char *name, const char *prefix, size_t n, uint64_t *ret)
     return true;
 }
 
-static int add(struct pieces *list, const struct piece *p) {
-    struct piece *v = mem_resize(list->v, list->n + 1, sizeof *v);
-    if (!v) return -ENOMEM;
-    list->v = v;
-    list->v[list->n++] = *p;
-    return 0;
-}
-
 static int collect_one(struct verify *v, const char *name) {
     struct piece p = {0};
     if (strlen(name) >= sizeof p.name) return 0;
     memcpy(p.name, name, strlen(name) + 1);
-    if (parse(name, "", 2, p.v)) return add(&v->closed, &p);
-    if (parse(name, "open-", 1, p.v)) return add(&v->open, &p);
-    if (parse(name, "snapshot-", 3, p.v)) return add(&v->snapshots, &p);
+    if (parse(name, "", 2, p.v)) return vec_push(&v->closed, p);
+    if (parse(name, "open-", 1, p.v)) return vec_push(&v->open, p);
+    if (parse(name, "snapshot-", 3, p.v)) return vec_push(&v->snapshots, p);
     return 0;
 }
 
