@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node_call.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -110,15 +111,9 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
 /* STREAM and one to NODE (choose) are joined: the latter. NULL: STREAM was told why not. */
 static struct bus_stream *join(struct sched *s, struct bus_stream *stream, const char *node,
                                uint32_t method, const ProtobufCMessage *req) {
-    struct bus_stream *out;
-    if (!node) return NULL;
-    int r = bus_request_pb(agents_conn(s->agents, node), method, req, &nobody, NULL, &out);
-    if (r < 0) {
-        bus_fail(stream, r, "too many open requests to the node; retry");
-        return NULL;
-    }
-    bus_stream_accept(stream, &nobody, NULL);
-    bus_relay(stream, out);
+    struct bus_stream *out = NULL;
+    int r = node ? node_call_splice(s, node, method, req, stream, &out) : 0;
+    if (r < 0) bus_fail(stream, r, "too many open requests to the node; retry");
     return out;
 }
 
@@ -165,15 +160,6 @@ void forward_observed(struct sched *s, struct bus_stream *stream, const char *no
 
 /* --- all ------------------------------------------------------------------------------------- */
 
-struct ask {
-    struct round *round;
-    struct bus_stream *stream; /* NULL: free */
-    const char *node;
-    int64_t since_ms;
-    bool plain;    /* one among all that may have been taken over */
-    bool answered; /* it has one answer */
-};
-
 /* What a plain node adds to a list. */
 struct part {
     ProtobufCMessage *one;
@@ -201,12 +187,12 @@ struct round {
     struct arena arena; /* the request, names of nodes, answers */
     ProtobufCMessage *req, *sum;
     const char **nodes;
-    size_t n, next, open, answers;
+    size_t n, next, answers;
     struct map seen;
     struct err err; /* the worst */
-    struct ask asks[FANOUT_CONCURRENCY];
-    const char *silent;  /* a node that is not waited for any more */
-    uv_timer_t look;     /* for such ones */
+    struct node_call *calls[FANOUT_CONCURRENCY];
+    bool has_timeouts;
+    char silent[CHECK_NAME_MAX + 1]; /* a node that timed out */
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
     struct part *parts;  /* they come last, when it is known what fits */
     size_t n_parts;
@@ -222,15 +208,6 @@ static char **text_of(const ProtobufCMessage *m, const char *name) {
     return is ? (char **) ((uintptr_t) m + f->offset) : NULL;
 }
 
-static void go_on(struct round *r);
-
-static void on_look_closed(uv_handle_t *h) {
-    struct round *r = h->data;
-    map_fini(&r->seen);
-    arena_fini(&r->arena);
-    mem_free(r);
-}
-
 static void forget_kept(struct round *r) {
     struct map *all = &r->sched->rounds_bytes;
     for (const struct kept *k = r->kept; k; k = k->next) {
@@ -243,12 +220,18 @@ static void forget_kept(struct round *r) {
     if (!map_len(all)) map_fini(all);
 }
 
-static void free_if_over(struct round *r) {
-    uv_handle_t *look = (uv_handle_t *) &r->look;
-    if (r->client || r->open || uv_is_closing(look)) return;
+static void round_free(struct round *r) {
+    node_calls_cancel(r->calls, FANOUT_CONCURRENCY);
     fair_share_release(&r->share);
     forget_kept(r);
-    uv_close(look, on_look_closed);
+    map_fini(&r->seen);
+    arena_fini(&r->arena);
+    mem_free(r);
+}
+
+/* Whether NODE is a worker node that the client did not select. It may be compromised. */
+static bool is_untrusted(const struct round *r, const char *node) {
+    return r->all && !forward_is_trusted(r->sched, node);
 }
 
 /* It has not what is asked for, or is gone itself. */
@@ -263,19 +246,18 @@ static void note_error(struct round *r, const struct err *err) {
 }
 
 /* What changes something has not been done everywhere then. Who only reads gets what the others have. */
-static void note_error_of(const struct ask *a, const struct err *err) {
-    struct round *r = a->round;
+static void note_error_of(struct round *r, const char *node, const struct err *err) {
     struct err named = {0};
-    if (!a->plain || !err->code || is_absent(err->code)) {
+    if (!err->code || is_absent(err->code) || !is_untrusted(r, node)) {
         note_error(r, err);
         return;
     }
-    (void) err_say(&named, err->code, "node %s: %s", a->node, err->text);
+    (void) err_say(&named, err->code, "node %s: %s", node, err->text);
     if (row_of(r->sched, r->method)->effect == METHOD_WRITES) {
         note_error(r, &named);
         return;
     }
-    log_warn("route.left_out", "node=\"%s\" method=%u error=%d", a->node, r->method, err->code);
+    log_warn("route.left_out", "node=\"%s\" method=%u error=%d", node, r->method, err->code);
     r->left_out = named;
 }
 
@@ -307,9 +289,9 @@ static void tell_silent(struct round *r) {
     }
     if (r->left_out.code && others.code == -ENOENT)
         (void) err_say(&r->err, others.code, "%s; %s", others.text, r->left_out.text);
-    if (r->silent && !others.code && !r->answers)
+    if (*r->silent && !others.code && !r->answers)
         (void) err_say(&r->err, -ENOTCONN, "node %s is not responding", r->silent);
-    if (r->silent && others.code == -ENOENT)
+    if (*r->silent && others.code == -ENOENT)
         (void) err_say(&r->err, others.code, "%s; node %s is not responding", others.text,
                        r->silent);
 }
@@ -341,7 +323,7 @@ static int merge_parts(struct round *r) {
             e = r->kind->merge(&r->arena, &r->seen, r->sum, p->one, p->node);
         else
             note_error_of(
-                &(struct ask){.round = r, .node = p->node, .plain = true},
+                r, p->node,
                 &(struct err){.code = -EFBIG, .text = "its response is too large to list"});
     }
     return e;
@@ -374,8 +356,6 @@ static void serve(struct round *r) {
         r->then(r->ctx, client, &(struct fanout_result){r->by, r->sum, r->err});
     else
         answer(r, client);
-    for (size_t i = 0; i < FANOUT_CONCURRENCY; i++)
-        if (r->asks[i].stream) bus_cancel(r->asks[i].stream);
 }
 
 /* Tried apart: what it took of the round's memory would be missing for the others. 0: it cannot be read. */
@@ -389,13 +369,13 @@ static size_t bytes_when_read(const struct round *r, const uint8_t *body, size_t
 
 /* Such a node keeps a round open for as long as it may, and by a container's docker.sock it begins rounds itself. So its answers
  * are counted over all rounds; those of each asker apart, lest one has a node left out for the others. */
-static int admit_answer(const struct ask *a, const uint8_t *body, size_t len, struct err *why) {
-    struct round *r = a->round;
+static int admit_answer(struct round *r, const char *node, const uint8_t *body, size_t len,
+                        struct err *why) {
     struct map *all = &r->sched->rounds_bytes;
     struct kept *k = arena_alloc(&r->arena, sizeof *k);
     if (!k) return err_say(why, -ENOMEM, "out of memory");
     snprintf(k->key, sizeof k->key, "%.*s/%.*s", TENANT_NAME_MAX, r->share.app, CHECK_NAME_MAX,
-             a->node);
+             node);
     uintptr_t before = (uintptr_t) map_get(all, k->key);
     if (before >= PLAIN_BUDGET_BYTES)
         return err_say(why, -EAGAIN, "too many of its responses are buffered; retry");
@@ -408,33 +388,34 @@ static int admit_answer(const struct ask *a, const uint8_t *body, size_t len, st
     return 0;
 }
 
-static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
-    struct round *r = a->round;
+static void take_answer(struct round *r, const char *node, const uint8_t *body, size_t len) {
+    bool untrusted = is_untrusted(r, node);
     struct err why = {0};
-    if (len && !forward_is_trusted(r->sched, a->node) && admit_answer(a, body, len, &why) < 0) {
-        note_error_of(a, &why);
+    if (len && !forward_is_trusted(r->sched, node) && admit_answer(r, node, body, len, &why) < 0) {
+        note_error_of(r, node, &why);
         return;
     }
-    ProtobufCMessage *one = arena_unpack(&r->arena, r->kind->answer, body, len);
+    node = arena_strdup(&r->arena, node); /* the merged response refers to it */
+    ProtobufCMessage *one = node ? arena_unpack(&r->arena, r->kind->answer, body, len) : NULL;
     int e = one ? 0 : -ENOMEM;
-    if (one && r->kind->counts && !r->kind->counts(r->sched, r->req, one, a->node)) {
+    if (one && r->kind->counts && !r->kind->counts(r->sched, r->req, one, node)) {
         struct err none = {0};
-        (void) err_say(&none, -ENOENT, "the response of %s contradicts the cluster state", a->node);
+        (void) err_say(&none, -ENOENT, "the response of %s contradicts the cluster state", node);
         note_error(r, &none);
         return;
     }
-    if (one && a->plain && r->kind->sift) r->kind->sift(r->sched, r->req, one, a->node);
+    if (one && untrusted && r->kind->sift) r->kind->sift(r->sched, r->req, one, node);
     if (one && r->kind->narrow) r->kind->narrow(r->req, one);
     if (one && r->kind->first)
         r->sum = one;
-    else if (one && r->kind->merge && a->plain &&
+    else if (one && r->kind->merge && untrusted &&
              row_of(r->sched, r->method)->effect != METHOD_WRITES)
-        r->parts[r->n_parts++] = (struct part){one, a->node, bytes_of(one, a->node)};
+        r->parts[r->n_parts++] = (struct part){one, node, bytes_of(one, node)};
     else if (one && r->kind->merge)
-        e = r->kind->merge(&r->arena, &r->seen, r->sum, one, a->node);
+        e = r->kind->merge(&r->arena, &r->seen, r->sum, one, node);
     r->answers++;
-    if (!r->by || (!a->plain && !forward_is_trusted(r->sched, r->by))) r->by = a->node;
-    if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, a->node);
+    if (!r->by || (!untrusted && !forward_is_trusted(r->sched, r->by))) r->by = node;
+    if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, node);
     if (e) (void) err_say(&r->err, e, "out of memory");
     if (r->kind->first || e) {
         r->err = e ? r->err : (struct err){0};
@@ -442,91 +423,76 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     }
 }
 
-static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
-    struct ask *a = ctx;
-    struct round *r = a->round;
+static void on_response(void *ctx, struct node_call *call, const uint8_t *body, size_t len) {
+    struct round *r = ctx;
     struct cpu_budget_work work;
-    (void) stream;
-    if (!r->client || a->answered) return;
-    a->answered = true;
+    if (!r->client) return;
     cpu_budget_begin(&work, r->share.app);
-    take_answer(a, body, len);
+    take_answer(r, call->node, body, len);
     cpu_budget_end(r->sched, &work, CPU_BUDGET_REQUESTS);
+    if (!r->client) round_free(r);
 }
 
-/* A node that is connected may never answer: it hangs, or somebody else has it. Its word is taken for that of one
- * whose connection has ended; but who has asked for work is told that it may not be done. */
-static void look_for_silent(uv_timer_t *t) {
-    struct round *r = t->data;
-    int64_t now = clock_mono_ms();
-    bool quick = row_of(r->sched, r->method)->node == NODE_QUICK;
-    for (size_t i = 0; i < FANOUT_CONCURRENCY; i++) {
-        struct ask *a = &r->asks[i];
-        if (!a->stream || !(quick || a->plain)) continue;
-        if (now - a->since_ms < (quick ? FANOUT_QUICK_MS : FANOUT_SLOW_MS)) continue;
-        if (quick)
-            r->silent = a->node;
-        else if (!a->answered)
-            note_error_of(a, &(struct err){.code = -ETIMEDOUT, .text = "not responding"});
-        bus_cancel(a->stream);
-    }
+static bool is_quick(const struct round *r) {
+    return row_of(r->sched, r->method)->node == NODE_QUICK;
 }
 
-static void take_error(struct ask *a, const struct err *err) {
-    struct round *r = a->round;
-    if (err->code == -ENOENT && r->kind->lacks && r->kind->lacks(r->sched, r->req, a->node)) {
+/* A timeout of a quick method counts as a disconnection. For a slow one, the client must learn that
+ * the work may not be done. */
+static void take_error(struct round *r, const struct node_call *call, const struct err *err) {
+    if (call->timed_out && is_quick(r)) {
+        snprintf(r->silent, sizeof r->silent, "%s", call->node);
+    } else if (err->code == -ENOENT && r->kind->lacks &&
+               r->kind->lacks(r->sched, r->req, call->node)) {
         r->answers++;
-        r->kind->done(r->sched, r->req, NULL, a->node);
-    } else {
-        note_error_of(a, err);
+        r->kind->done(r->sched, r->req, NULL, call->node);
+    } else if (!call->timed_out || !call->responses) {
+        note_error_of(r, call->node, err);
     }
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct ask *a = ctx;
-    struct round *r = a->round;
+static node_calls_next call_next_node;
+
+/* May free R. If one response suffices, the first node is queried alone. */
+static void advance_round(struct round *r) {
+    if (r->kind->first && !r->next && call_next_node(r, &r->calls[0]) && r->calls[0]) return;
+    if (node_calls_fill(r->calls, FANOUT_CONCURRENCY, call_next_node, r)) return;
+    if (r->client) serve(r);
+    round_free(r);
+}
+
+static void on_node_done(void *ctx, const struct node_call *call, const struct err *err) {
+    struct round *r = ctx;
+    struct sched *s = r->sched;
     struct cpu_budget_work work;
-    (void) stream;
-    a->stream = NULL;
-    r->open--;
-    if (r->client && err->code != -ECANCELED) take_error(a, err); /* that was us */
+    if (r->client && err->code != -ECANCELED) take_error(r, call, err);
     cpu_budget_begin(&work, r->share.app);
-    if (r->client) go_on(r);
-    cpu_budget_end(r->sched, &work, CPU_BUDGET_REQUESTS);
-    free_if_over(r);
+    advance_round(r);
+    cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
 }
 
-static void ask(struct round *r, struct ask *a) {
-    static const struct bus_stream_ops ops = {.data = on_answer, .closed = on_closed};
+static bool call_next_node(void *ctx, struct node_call **handle) {
+    static const struct node_call_ops ops = {.encoded = on_response, .done = on_node_done};
+    struct round *r = ctx;
+    if (!r->client || r->next == r->n) return false;
     const char *node = r->nodes[r->next++];
-    struct bus_conn *c = agents_conn(r->sched->agents, node);
-    *a = (struct ask){.round = r, .node = node, .since_ms = clock_mono_ms()};
-    a->plain = r->all && !forward_is_trusted(r->sched, node);
-    int e = c ? bus_request_pb(c, r->method, r->req, &ops, a, &a->stream) : -ENOTCONN;
-    if (e == 0)
-        r->open++;
-    else if (e != -ENOTCONN)
-        note_error_of(a, &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
-                                       .text = "the request cannot be sent to the node"});
+    int e = node_call_start(r->sched, node, r->method, r->req, &ops, r, handle);
+    if (e == 0 && r->has_timeouts && (is_quick(r) || is_untrusted(r, node)))
+        node_call_set_timeout(r->sched, *handle, is_quick(r) ? FANOUT_QUICK_MS : FANOUT_SLOW_MS);
+    if (e < 0 && e != -ENOTCONN)
+        note_error_of(r, node,
+                      &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
+                                    .text = "the request cannot be sent to the node"});
+    return true;
 }
 
-/* Where one answer is enough, the first node is asked alone. */
-static void go_on(struct round *r) {
-    bool alone = r->kind->first && r->next <= 1 && r->open;
-    for (size_t i = 0; i < FANOUT_CONCURRENCY && !alone; i++) {
-        while (!r->asks[i].stream && r->next < r->n) ask(r, &r->asks[i]);
-        alone = r->kind->first && r->next == 1 && r->open;
-    }
-    if (!r->open && r->client) serve(r);
-}
-
+/* The pending calls continue, so that they still count against the client's limits. */
 static void client_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct round *r = ctx;
     (void) stream;
     (void) err;
     r->client = NULL;
     if (r->then) r->then(r->ctx, NULL, &(struct fanout_result){0});
-    free_if_over(r);
 }
 
 /* ONLY, or all; the client's own first. */
@@ -575,7 +541,7 @@ static bool admits(const struct sched *s, struct bus_stream *stream, const Proto
 /* RET: under which name its place is counted. False: STREAM was told that there is none. */
 static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
                             char ret[static TENANT_NAME_MAX]) {
-    bool quick = row_of(how->sched, how->method)->node == NODE_QUICK;
+    bool quick = is_quick(how);
     size_t most = quick ? FANOUT_VIEWER_QUICK : FANOUT_VIEWER_SLOW;
     snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
     if (fair_share_count(&how->sched->rounds, ret).app < most) return true;
@@ -613,13 +579,9 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     fair_share_take(&r->sched->rounds, &r->share, of);
     if (!is_list && !onlooker) fair_share_release(&r->share);
     r->client = stream;
-    r->look.data = r;
-    (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */
-    if (onlooker || r->kind != &r->as_it_is)        /* the only node holds up no others' answers */
-        (void) uv_timer_start(&r->look, look_for_silent, FANOUT_QUICK_MS, FANOUT_QUICK_MS / 10);
+    r->has_timeouts = onlooker || r->kind != &r->as_it_is; /* a single node delays no others */
     bus_stream_accept(stream, &ops, r);
-    go_on(r);
-    free_if_over(r);
+    advance_round(r);
 }
 
 void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,

@@ -23,7 +23,7 @@ struct gather;
 
 struct gather_ops {
     size_t size; /* of `ctx` */
-    /* Once for each node. M is borrowed; NULL: it is missing. */
+    /* Once for each node. NODE and M are borrowed; M is NULL if the node did not respond. */
     void (*heard)(struct gather *g, const char *node, const void *m);
     /* Called after the last node, and whenever the client's stream becomes writable. */
     void (*answer)(struct gather *g);

@@ -1,60 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "usage_poll.h"
 
-#include "agents.h"
 #include "bus.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/scale.h"
 
-enum { PATIENCE_S = 15 };
+enum { USAGE_POLL_TIMEOUT_MS = 15000 };
 
-struct question {
+struct usage_query {
     struct measure *m;
-    struct bus_stream *stream; /* NULL: not sent yet */
-    uint64_t second;
+    struct node_call *call; /* NULL: not sent yet */
     struct strv tasks;
-    bool accepted, heard;
+    bool accepted;
     char node[];
 };
 
-static void forget(struct question *q) {
+static void query_free(struct usage_query *q) {
     map_del(&q->m->asked, q->node);
     strv_fini(&q->tasks);
     mem_free(q);
 }
 
-static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
-    struct question *q = ctx;
+static void on_usage(void *ctx, struct node_call *call, const void *message) {
+    const Orlop__TaskUsageAnswer *m = message;
+    struct usage_query *q = ctx;
     struct sched *s = q->m->sched;
-    struct arena a;
-    if (q->heard) { /* an answer is one message */
-        bus_cancel(stream);
+    if (call->responses > 1) { /* a protocol violation */
+        bus_cancel(call->stream);
         return;
     }
-    q->heard = true;
-    arena_init(&a, USAGE_POLL_BYTES);
-    const Orlop__TaskUsageAnswer *m =
-        arena_unpack(&a, &orlop__task_usage_answer__descriptor, body, len);
     int64_t now_ms = sched_now_ms(s);
     for (size_t i = 0; m && s->ready && i < m->n_tasks && i < q->tasks.n; i++)
         if (samples_record(&q->m->figures, &s->state, q->node, m->tasks[i], now_ms) < 0) break;
-    arena_fini(&a);
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream;
+static void on_closed(void *ctx, const struct node_call *call, const struct err *err) {
+    (void) call;
     (void) err;
-    forget(ctx);
+    query_free(ctx);
 }
 
-static struct question *question_to(struct measure *m, const char *node) {
+static struct usage_query *query_for(struct measure *m, const char *node) {
     size_t len = strlen(node) + 1;
-    struct question *q = map_get(&m->asked, node);
+    struct usage_query *q = map_get(&m->asked, node);
     if (q || !(q = mem_zalloc(sizeof *q + len))) return q;
     q->m = m;
-    q->second = m->seconds;
     memcpy(q->node, node, len);
     if (map_set(&m->asked, node, q) == 0) return q;
     mem_free(q);
@@ -66,22 +59,27 @@ static void add_service(struct measure *m, const struct service *svc) {
     if (!def || m->seconds % (uint64_t) (samples_period_ms(def->autoscale) / 1000)) return;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        struct question *q = rule_serving(t) ? question_to(m, t->node->name) : NULL;
-        if (q && !q->stream && strv_add(&q->tasks, t->id) == 0)
+        struct usage_query *q = rule_serving(t) ? query_for(m, t->node->name) : NULL;
+        if (q && !q->call && strv_add(&q->tasks, t->id) == 0)
             q->accepted |= def->autoscale->requests != 0;
     }
 }
 
-static void ask(struct question *q) {
-    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
-    struct bus_conn *c = agents_conn(q->m->sched->agents, q->node);
+static void send_query(struct usage_query *q) {
+    static const struct node_call_ops ops = {.type = &orlop__task_usage_answer__descriptor,
+                                             .decode_bytes = USAGE_POLL_BYTES,
+                                             .streaming = true,
+                                             .response = on_usage,
+                                             .done = on_closed};
     Orlop__TaskUsageRequest r = ORLOP__TASK_USAGE_REQUEST__INIT;
     r.tasks = q->tasks.v;
     r.n_tasks = q->tasks.n;
     r.accepted = q->accepted;
-    if (!c || !r.n_tasks ||
-        bus_request_pb(c, ORLOP__METHOD__TASK_USAGE, &r.base, &ops, q, &q->stream) < 0)
-        forget(q);
+    if (r.n_tasks && node_call_start(q->m->sched, q->node, ORLOP__METHOD__TASK_USAGE, &r.base, &ops,
+                                     q, &q->call) == 0)
+        node_call_set_timeout(q->m->sched, q->call, USAGE_POLL_TIMEOUT_MS);
+    else
+        query_free(q);
 }
 
 void usage_poll_tick(struct measure *m) {
@@ -93,11 +91,8 @@ void usage_poll_tick(struct measure *m) {
             add_service(m, svc);
     }
     for (size_t i = 0; map_next(&m->asked, &i, NULL, &value);) {
-        struct question *q = value;
-        if (!q->stream)
-            ask(q);
-        else if (m->seconds - q->second == PATIENCE_S)
-            bus_cancel(q->stream);
+        struct usage_query *q = value;
+        if (!q->call) send_query(q);
     }
     samples_expire(&m->figures, sched_now_ms(m->sched));
 }

@@ -21,6 +21,7 @@
 #include "proto/codec/arena.h"
 #include "scheduler/cluster/internal.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 
@@ -41,8 +42,7 @@ struct taker {
     struct bus_stream *stream;
     char node[IMAGE_SOURCES_NODE_MAX], not_from[IMAGE_SOURCES_NODE_MAX];
     struct holder *from, *self; /* NULL: nobody was chosen yet */
-    struct bus_stream *offer;   /* to FROM; NULL: it is over, or there was none */
-    uv_timer_t silence;         /* of the offer */
+    struct node_call *offer;    /* to FROM; NULL: it is over, or there was none */
     uint8_t ticket[TICKET_LEN];
     bool told, whole;
 };
@@ -120,46 +120,20 @@ static void release(struct taker *t) {
     t->from = t->self = NULL;
 }
 
-static void close_offer(struct taker *t) {
-    if (!t->offer) return;
-    bus_stream_accept(t->offer, &nobody, NULL);
-    bus_cancel(t->offer);
-    t->offer = NULL;
-}
-
-static void on_taker_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
-
 static void taker_free(struct taker *t) {
-    close_offer(t);
+    node_call_cancel(t->offer);
     release(t);
     list_del(&t->link);
     t->image->used_ms = clock_mono_ms();
-    uv_close((uv_handle_t *) &t->silence, on_taker_closed);
+    mem_free(t);
 }
 
 /* ---- to the node that asks ---- */
 
-/* "": by the scheduler. */
-static void address_of(const struct taker *t, uint32_t port, char ret[static HOST_MAX]) {
-    const struct node *n = state_node(&t->image->sched->state, t->from->node);
-    struct host_ip ip = {0};
-    char text[HOST_IP_MAX];
-    *ret = 0;
-    if (!n || !port) return;
-    ip.v4 = n->inventory->address;
-    if (n->inventory->address6.len == sizeof ip.v6)
-        memcpy(ip.v6, n->inventory->address6.data, sizeof ip.v6);
-    if (!host_is_known(&ip)) return;
-    snprintf(ret, HOST_MAX, host_is_v6(&ip) ? "[%s]:%u" : "%s:%u", host_from_ip(&ip, text),
-             (unsigned) port);
-}
-
 static void tell(struct taker *t, uint32_t port) {
     Orlop__ImageSource m = ORLOP__IMAGE_SOURCE__INIT;
     char address[HOST_MAX];
-    address_of(t, port, address);
+    node_call_address(t->image->sched, t->from->node, port, address); /* "": use the relay */
     m.node = t->from->node;
     m.address = address;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
@@ -172,22 +146,19 @@ static void tell(struct taker *t, uint32_t port) {
 static void serve(struct taker *t);
 static void look_for_others(struct spread_image *i);
 
-static void on_ready(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_ready(void *ctx, struct node_call *call, const void *message) {
+    const Orlop__ImageOffered *m = message;
     struct taker *t = ctx;
-    struct arena a;
-    arena_init(&a, ANSWER_BUDGET);
-    const Orlop__ImageOffered *m = arena_unpack(&a, &orlop__image_offered__descriptor, body, len);
+    timer_stop(&call->timeout);
     if (m && m->port <= UINT16_MAX && !t->told)
         tell(t, m->port);
     else
-        bus_fail(stream, -EBADMSG, "malformed response");
-    arena_fini(&a);
+        bus_fail(call->stream, -EBADMSG, "malformed response");
 }
 
-static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_offer_closed(void *ctx, const struct node_call *call, const struct err *err) {
     struct taker *t = ctx;
-    (void) stream;
-    t->offer = NULL;
+    (void) call;
     if (t->told) return;
     struct holder *from = t->from;
     holder_ref(from);
@@ -204,21 +175,22 @@ static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct e
     serve(t);
 }
 
-static void on_offer_silent(uv_timer_t *timer) {
-    struct taker *t = timer->data;
-    if (t->offer && !t->told) bus_fail(t->offer, -ETIMEDOUT, "no response");
-}
-
-static int offer(struct taker *t, struct bus_conn *node) {
-    static const struct bus_stream_ops ops = {.data = on_ready, .closed = on_offer_closed};
+static int offer(struct taker *t) {
+    static const struct node_call_ops ops = {.type = &orlop__image_offered__descriptor,
+                                             .decode_bytes = ANSWER_BUDGET,
+                                             .streaming = true,
+                                             .response = on_ready,
+                                             .done = on_offer_closed};
+    struct sched *s = t->image->sched;
     Orlop__ImageOffer m = ORLOP__IMAGE_OFFER__INIT;
     if (getrandom(t->ticket, TICKET_LEN, 0) != TICKET_LEN) return -EIO;
     m.digest = t->image->digest;
     m.node = t->node;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
-    (void) uv_timer_start(&t->silence, on_offer_silent, IMAGE_SEARCH_TIMEOUT_MS,
-                          0); /* has a callback */
-    return bus_request_pb(node, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &m.base, &ops, t, &t->offer);
+    int r = node_call_start(s, t->from->node, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &m.base, &ops, t,
+                            &t->offer);
+    if (r == 0) node_call_set_timeout(s, t->offer, IMAGE_SEARCH_TIMEOUT_MS);
+    return r;
 }
 
 /* ---- nobody is known to have it ---- */
@@ -272,11 +244,10 @@ static void look_for_others(struct spread_image *i) {
 static void serve(struct taker *t) {
     struct spread_image *i = t->image;
     struct holder *from, *self;
-    struct bus_conn *conn = NULL;
     bool busy;
     while (
         (from = image_sources_choose(&i->holders, t->node, t->not_from, clock_mono_ms(), &busy)) &&
-        !(conn = agents_conn(i->sched->agents, from->node)))
+        !agents_conn(i->sched->agents, from->node))
         image_sources_drop(from);
     if (busy) {
         refuse(t, -EAGAIN, "no source node is free to send image");
@@ -289,7 +260,7 @@ static void serve(struct taker *t) {
         assign(t, from, self);
         if (from->by_scheduler)
             tell(t, 0);
-        else if (offer(t, conn) < 0)
+        else if (offer(t) < 0)
             refuse(t, -EAGAIN, "too many open requests to the node that has image");
     }
 }
@@ -347,8 +318,6 @@ void distribute_request(struct sched *s, struct bus_stream *stream, const Protob
     }
     t->image = i;
     t->stream = stream;
-    t->silence.data = t;
-    (void) uv_timer_init(s->loop, &t->silence); /* cannot fail */
     snprintf(t->node, sizeof t->node, "%s", m->node);
     snprintf(t->not_from, sizeof t->not_from, "%s", m->not_from);
     list_add_tail(&i->takers, &t->link);

@@ -14,6 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
@@ -31,8 +32,8 @@ struct copy {
     int64_t ran_ms;               /* when it was last seen to run */
     enum copy_state state;
     char to[CHECK_NAME_MAX + 1]; /* the node that was asked last; "": there is none */
-    struct bus_stream *stream;   /* while ASKED */
-    int64_t asked_ms;            /* of STREAM */
+    struct node_call *call;      /* while ASKED */
+    int64_t asked_ms;            /* of CALL */
     int64_t since_ms;            /* of STATE; WANTED: not before */
     unsigned refused;
     char why[ERR_TEXT_MAX]; /* it was refused */
@@ -79,20 +80,17 @@ static void become(struct copy *c, enum copy_state state, int64_t since_ms) {
     c->since_ms = since_ms;
 }
 
-static void on_kept(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_kept(void *ctx, struct node_call *call, const void *message) {
     struct copy *c = ctx;
-    (void) stream;
-    (void) body;
-    (void) len;
+    (void) call, (void) message;
     become(c, KEPT, clock_mono_ms());
     c->refused = 0;
     *c->why = 0;
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, const struct node_call *call, const struct err *err) {
     struct copy *c = ctx;
-    (void) stream;
-    c->stream = NULL;
+    (void) call;
     c->owner->open--;
     if (c->state == KEPT) {
         log_info("image.copied", "image=%s from=%s to=%s", c->digest, c->holder, c->to);
@@ -123,7 +121,7 @@ static bool has_place(const struct image_copies *c, const char *node) {
     if (c->open != IMAGE_COPIES_AT_ONCE) return c->open < IMAGE_COPIES_AT_ONCE;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
         const struct copy *row = value;
-        if (!row->stream) continue;
+        if (!row->call) continue;
         if (str_eq(row->to, node) || (all_to && !str_eq(row->to, all_to))) return false;
         all_to = row->to;
     }
@@ -131,17 +129,17 @@ static bool has_place(const struct image_copies *c, const char *node) {
 }
 
 static void ask(struct copy *c, struct sched *s) {
-    static const struct bus_stream_ops ops = {.data = on_kept, .closed = on_closed};
+    static const struct node_call_ops ops = {.response = on_kept, .done = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     const struct node *n = who_had_it(c, s);
     if (!n) n = image_copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
     if (!n || !has_place(c->owner, n->name)) return;
     ref.name = c->digest;
-    struct bus_conn *conn = agents_conn(s->agents, n->name);
-    if (bus_request_pb(conn, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, c, &c->stream) < 0)
+    if (node_call_start(s, n->name, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, c,
+                        &c->call) < 0)
         return;
-    bus_end(c->stream);
+    bus_end(c->call->stream);
     c->owner->open++;
     c->asked_ms = clock_mono_ms();
     become(c, ASKED, c->asked_ms);
@@ -150,12 +148,8 @@ static void ask(struct copy *c, struct sched *s) {
 /* ---- a look at all ---- */
 
 static void drop(struct copy *c) {
-    if (c->stream) {
-        static const struct bus_stream_ops nobody = {0};
-        bus_stream_accept(c->stream, &nobody, NULL);
-        bus_cancel(c->stream);
-        c->owner->open--;
-    }
+    if (c->call) c->owner->open--;
+    node_call_cancel(c->call);
     (void) map_del(&c->owner->rows, c->digest);
     mem_free(c);
 }
@@ -223,8 +217,8 @@ static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
         drop(c);
         return;
     }
-    if (c->stream && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* others wait for its place */
-        bus_fail(c->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
+    if (c->call && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* others wait for its place */
+        bus_fail(c->call->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
     if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
     if (!c->on) return;                                        /* it may be on its way to another */
     if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);
@@ -233,7 +227,7 @@ static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
     bool lost = !to || !to->up || to == c->on;
     if (c->state == KEPT && (lost || now_ms - c->since_ms > IMAGE_COPIES_VERIFY_MS))
         become(c, WANTED, now_ms);
-    if (c->state == WANTED && !c->stream && now_ms >= c->since_ms) ask(c, s);
+    if (c->state == WANTED && !c->call && now_ms >= c->since_ms) ask(c, s);
 }
 
 static void look(struct image_copies *c, int64_t now_ms) {
@@ -250,7 +244,9 @@ static void look(struct image_copies *c, int64_t now_ms) {
     map_fini(&files);
 }
 
-static void on_time(uv_timer_t *t);
+static void on_scan_timer(void *ctx) {
+    image_copies_scan(ctx);
+}
 
 static void look_after(struct image_copies *c, int64_t pause_ms) {
     int64_t now_ms = clock_mono_ms();
@@ -258,17 +254,13 @@ static void look_after(struct image_copies *c, int64_t pause_ms) {
     if (c->closing) return;
     if (!leads) {
         drop_all(c);
-        (void) uv_timer_stop(&c->timer);
+        timer_stop(&c->timer);
     } else if (now_ms - c->looked_ms >= pause_ms) {
         look(c, now_ms);
     }
-    if (leads && !uv_is_active((uv_handle_t *) &c->timer))
-        (void) uv_timer_start(&c->timer, on_time, IMAGE_COPIES_SCAN_MS,
-                              IMAGE_COPIES_SCAN_MS); /* has a callback */
-}
-
-static void on_time(uv_timer_t *t) {
-    image_copies_scan(container_of(t, struct image_copies, timer));
+    if (leads && !timer_active(&c->timer))
+        timer_repeat(&c->timer, c->sched->loop, IMAGE_COPIES_SCAN_MS, IMAGE_COPIES_SCAN_MS,
+                     on_scan_timer, c);
 }
 
 void image_copies_scan(struct image_copies *c) {
@@ -314,13 +306,12 @@ bool image_copies_pending(const struct image_copies *c, const char *digest, cons
 
 void image_copies_init(struct image_copies *c, struct sched *s) {
     *c = (struct image_copies){.sched = s};
-    uv_timer_init(s->loop, &c->timer);
 }
 
 void image_copies_close(struct image_copies *c) {
     c->closing = true;
     drop_all(c);
-    uv_close((uv_handle_t *) &c->timer, NULL);
+    timer_stop(&c->timer);
 }
 
 void image_copies_fini(struct image_copies *c) {

@@ -7,6 +7,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_COPIES_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_COPIES_H
 
+#include "proto/base/timer.h"
 #include "scheduler/core/sched.h"
 
 enum {
@@ -23,7 +24,7 @@ struct image_copies {
     struct map rows; /* digest -> struct copy */
     unsigned open;   /* requests */
     int64_t looked_ms;
-    uv_timer_t timer; /* runs on the leader of a multi-node cluster */
+    struct timer timer; /* runs on the leader of a multi-node cluster */
     bool closing;
 };
 

@@ -12,6 +12,7 @@
 #include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/internal.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 
@@ -26,36 +27,25 @@ struct search {
 
 static const struct bus_stream_ops nobody = {0};
 
-/* Whoever heard of FROM's end until now does not any more: the search may be gone by then. */
-static void pass_on(struct bus_stream *from, struct bus_conn *node, const char *digest) {
-    struct bus_stream *out;
+/* Removes CLIENT's callbacks also on failure, because the search is freed before CLIENT closes. */
+static void relay_from(struct sched *s, const char *node, struct bus_stream *client, char *digest) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    ref.name = (char *) (uintptr_t) digest;
-    bus_stream_accept(from, &nobody, NULL);
-    int r = bus_request_pb(node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, &nobody, NULL, &out);
-    if (r < 0) {
-        bus_fail(from, -EAGAIN, "too many open requests to the node that has the image; retry");
-        return;
-    }
-    bus_relay(from, out);
+    ref.name = digest;
+    bus_stream_accept(client, &nobody, NULL);
+    if (node_call_splice(s, node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, client, NULL) < 0)
+        bus_fail(client, -EAGAIN, "too many open requests to the node that has the image; retry");
 }
 
-static struct bus_conn *other_node(const struct sched *s, const char *name,
-                                   struct bus_stream *who) {
-    struct bus_conn *c = agents_conn(s->agents, name);
-    return c == bus_stream_conn(who) ? NULL : c;
-}
-
-static struct bus_conn *runs_somewhere(const struct sched *s, const char *digest,
-                                       struct bus_stream *who) {
+static const char *other_node_running(const struct sched *s, const char *digest,
+                                      struct bus_stream *client) {
     void *value;
     for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING ||
             !image_authz_task_uses(t, digest))
             continue;
-        struct bus_conn *c = other_node(s, t->node->name, who);
-        if (c) return c;
+        struct bus_conn *c = agents_conn(s->agents, t->node->name);
+        if (c && c != bus_stream_conn(client)) return t->node->name;
     }
     return NULL;
 }
@@ -76,7 +66,7 @@ static size_t count_searches(const struct sched *s, const char *node) {
 
 static bool on_found(void *ctx, const char *node) {
     struct search *q = ctx;
-    pass_on(q->stream, agents_conn(q->sched->agents, node), q->digest);
+    relay_from(q->sched, node, q->stream, q->digest);
     search_free(q);
     return true;
 }
@@ -108,9 +98,9 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
         return;
     }
-    struct bus_conn *node = runs_somewhere(s, ref->name, stream);
+    const char *node = other_node_running(s, ref->name, stream);
     if (node) {
-        pass_on(stream, node, ref->name);
+        relay_from(s, node, stream, ref->name);
         return;
     }
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));

@@ -7,26 +7,19 @@
 
 #include "bus.pb-c.h"
 #include "proto/base/mem.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
 
 enum { NODE_MAX = 65 };
 
-struct ask {
-    struct image_search *find;
-    struct bus_stream *stream; /* NULL: it has answered */
-    char node[NODE_MAX];
-};
-
 struct image_search {
     struct sched *sched;
     const struct bus_conn *except;
-    const struct image_search_ops *ops; /* NULL: nobody wants to know any more */
+    const struct image_search_ops *ops;
     void *ctx;
     char digest[IMAGE_SEARCH_DIGEST_MAX];
     char last[NODE_MAX];
-    struct ask asks[IMAGE_SEARCH_AT_ONCE];
-    unsigned open;
-    uv_timer_t silence; /* of those who are asked now */
+    struct node_call *calls[IMAGE_SEARCH_AT_ONCE];
 };
 
 static struct bus_conn *conn_of(const struct image_search *f, const char *node) {
@@ -34,55 +27,20 @@ static struct bus_conn *conn_of(const struct image_search *f, const char *node) 
     return c == f->except ? NULL : c;
 }
 
-static void on_has_it(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
-    struct ask *a = ctx;
-    struct image_search *f = a->find;
-    (void) stream;
-    (void) body;
-    (void) len;
-    if (f->ops && conn_of(f, a->node) && f->ops->found(f->ctx, a->node)) image_search_stop(f);
+static void on_image_found(void *ctx, struct node_call *call, const void *message) {
+    struct image_search *f = ctx;
+    (void) message;
+    if (conn_of(f, call->node) && f->ops->found(f->ctx, call->node)) image_search_stop(f);
 }
 
-static void ask_more(struct image_search *f);
+static node_calls_next search_next;
 
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(h->data);
-}
-
-static void find_free(struct image_search *f) {
-    uv_close((uv_handle_t *) &f->silence, on_timer_closed);
-}
-
-static void cancel_all(struct image_search *f) {
-    for (size_t i = 0; i < IMAGE_SEARCH_AT_ONCE; i++)
-        if (f->asks[i].stream) bus_cancel(f->asks[i].stream);
-}
-
-static void on_silence(uv_timer_t *t) {
-    cancel_all(t->data);
-}
-
-static void on_answered(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct ask *a = ctx;
-    struct image_search *f = a->find;
-    (void) stream;
-    (void) err;
-    a->stream = NULL;
-    if (--f->open) return;
-    if (f->ops) ask_more(f);
-    if (f->open) return;
-    if (f->ops) f->ops->over(f->ctx);
-    find_free(f);
-}
-
-static bool ask(struct image_search *f, struct ask *a, const char *name) {
-    static const struct bus_stream_ops ops = {.data = on_has_it, .closed = on_answered};
-    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    ref.name = f->digest;
-    a->find = f;
-    snprintf(a->node, sizeof a->node, "%s", name);
-    return bus_request_pb(conn_of(f, name), ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &ops, a,
-                          &a->stream) == 0;
+static void on_node_searched(void *ctx, const struct node_call *call, const struct err *err) {
+    struct image_search *f = ctx;
+    (void) call, (void) err;
+    if (node_calls_fill(f->calls, IMAGE_SEARCH_AT_ONCE, search_next, f)) return;
+    f->ops->over(f->ctx);
+    mem_free(f);
 }
 
 /* The next one that is connected; NULL: that was all. */
@@ -98,13 +56,18 @@ static const struct node *next_node(const struct image_search *f) {
     return next;
 }
 
-static void ask_more(struct image_search *f) {
-    const struct node *n;
-    while (f->open < IMAGE_SEARCH_AT_ONCE && (n = next_node(f))) {
-        snprintf(f->last, sizeof f->last, "%s", n->name);
-        if (ask(f, &f->asks[f->open], n->name)) f->open++;
-    }
-    (void) uv_timer_start(&f->silence, on_silence, IMAGE_SEARCH_TIMEOUT_MS, 0);
+static bool search_next(void *ctx, struct node_call **handle) {
+    static const struct node_call_ops ops = {.response = on_image_found, .done = on_node_searched};
+    struct image_search *f = ctx;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const struct node *n = next_node(f);
+    if (!n) return false;
+    snprintf(f->last, sizeof f->last, "%s", n->name);
+    ref.name = f->digest;
+    if (node_call_start(f->sched, n->name, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &ops, f,
+                        handle) == 0)
+        node_call_set_timeout(f->sched, *handle, IMAGE_SEARCH_TIMEOUT_MS);
+    return true;
 }
 
 int image_search_begin(struct sched *s, const char *digest, const struct bus_conn *except,
@@ -114,19 +77,15 @@ int image_search_begin(struct sched *s, const char *digest, const struct bus_con
     if (!f) return -ENOMEM;
     *f = (struct image_search){.sched = s, .except = except, .ops = ops, .ctx = ctx};
     snprintf(f->digest, sizeof f->digest, "%s", digest);
-    f->silence.data = f;
-    (void) uv_timer_init(s->loop, &f->silence); /* cannot fail, nor can its start */
-    ask_more(f);
-    if (f->open) {
+    if (node_calls_fill(f->calls, IMAGE_SEARCH_AT_ONCE, search_next, f)) {
         *ret = f;
         return 0;
     }
-    find_free(f);
+    mem_free(f);
     return -ENOENT;
 }
 
 void image_search_stop(struct image_search *f) {
-    if (!f) return;
-    f->ops = NULL;
-    cancel_all(f);
+    if (f) node_calls_cancel(f->calls, IMAGE_SEARCH_AT_ONCE);
+    mem_free(f);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Locates nodes that have an image. Queries connected nodes in name order, IMAGE_SEARCH_AT_ONCE at a time, with a timeout of
  * IMAGE_SEARCH_TIMEOUT_MS. Callbacks are asynchronous, on the loop thread. A search frees itself after `over`, after `found`
- * returns true, or some time after image_search_stop. */
+ * returns true, or in image_search_stop. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_SEARCH_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_SEARCH_H
 

@@ -42,9 +42,10 @@ static void begin_sums(struct gather *g) {
 /* A tenant hears of no node that has nothing of its own. */
 static bool concerns(const struct state *s, const char *node, const char *app) {
     const struct node *n = state_node(s, node);
-    if (!tenant_len(app) || !n) return n != NULL;
+    const struct tenant_id tenant = tenant_of(app);
+    if (!tenant.set || !n) return n != NULL;
     list_each (it, &n->tasks)
-        if (tenant_same(app, list_entry(it, struct task, node_link)->service->app->name))
+        if (tenant_eq(&tenant, &list_entry(it, struct task, node_link)->service->app->owner))
             return true;
     return false;
 }
@@ -85,7 +86,7 @@ static int check_history(const struct state *s, const Orlop__UsageHistoryRequest
     bool machines = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES;
     if ((unsigned) q->by > ORLOP__USAGE_HISTORY_REQUEST__BY__NODES)
         return err_say(why, -EINVAL, "unsupported value of `by`");
-    if (tenant_len(q->app) && (machines || *q->node))
+    if (tenant_of(q->app).set && (machines || *q->node))
         return err_say(why, -EPERM, "node metrics are not available to tenants");
     if (machines && (*q->app || *q->service || q->slot))
         return err_say(why, -EINVAL, "node metrics cannot be filtered by app, service or replica");

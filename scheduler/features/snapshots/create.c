@@ -34,15 +34,14 @@ struct creation {
 
 static void tell_failure(struct sched *s, struct bus_stream *stream, const char *app,
                          bool scheduled, const struct err *why) {
-    char tenant[TENANT_NAME_MAX];
+    const struct tenant_id tenant = tenant_of(app);
     if (stream) bus_fail(stream, why->code, "%s", why->text);
     if (!scheduled) return;
-    snprintf(tenant, sizeof tenant, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
     log_warn("snapshot.failed", "app=%s error=\"%s\"", app, why->text);
     events_note(s->events, &(struct change){.kind = CHANGE_SNAP_FAILED,
                                             .time_ms = sched_now_ms(s),
                                             .app = state_app(&s->state, app),
-                                            .tenant = tenant,
+                                            .tenant = tenant.name,
                                             .text = why->text});
 }
 
@@ -165,7 +164,7 @@ struct under_way {
 
 /* Of those that are under way, the one of OTHER as APP sees it. */
 static struct under_way count_one(const char *app, const char *other) {
-    bool tenants = tenant_len(app) && tenant_len(other);
+    bool tenants = tenant_of(app).set && tenant_of(other).set;
     return (struct under_way){1, tenants, tenants && tenant_same(app, other)};
 }
 

@@ -3,19 +3,19 @@
 #include <errno.h>
 
 #include "scheduler/api/handlers.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/file.h"
 #include "scheduler/features/snapshots/import.h"
 #include "scheduler/features/snapshots/replication.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/session/agents.h"
 
 /* NULL and a failed stream: there is none. */
 static const Orlop__Snap *snapshot_named(const struct sched *s, struct bus_stream *stream,
                                          const char *tenant, const char *name) {
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m =
-        strchr(name, '@') ? NULL : snaps_find(&s->state, tenant_full(tenant, name, key));
+        tenant_of(name).set ? NULL : snaps_find(&s->state, tenant_full(tenant, name, key));
     if (!m) bus_fail(stream, -ENOENT, "no such snapshot: %.160s", name);
     return m;
 }
@@ -37,21 +37,16 @@ void api__snapshot_head(struct sched *s, struct bus_stream *stream, const Protob
 
 static void relay_part(struct sched *s, struct bus_stream *stream, const Orlop__Snap *m,
                        Orlop__SnapPart *p) {
-    static const struct bus_stream_ops nobody = {0};
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
     const struct node *n = snap_holder(&s->state, p, NULL);
-    struct bus_conn *conn = n ? agents_conn(s->agents, n->name) : NULL;
-    struct bus_stream *pack;
     char name[TENANT_FULL_MAX];
     o.kind = ORLOP__PACK_ORDER__KIND__SEND;
     o.app = m->app;
     o.trees = &p->tree;
     o.n_trees = 1;
-    if (conn &&
-        bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &nobody, NULL, &pack) == 0) {
-        bus_relay(stream, pack);
+    if (n &&
+        node_call_splice(s, n->name, ORLOP__PACK_METHOD__NODE_PACK, &o.base, stream, NULL) == 0)
         return;
-    }
     struct err why = {0};
     snap_refuse_unreachable(&s->state, snap_place_name(m->app, p->place, name), p->nodes,
                             p->n_nodes, &why);

@@ -33,7 +33,8 @@ static uint64_t new_swap_id(void) {
 static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, const char *name,
                                         struct err *why) {
     char key[TENANT_FULL_MAX];
-    const Orlop__Snap *m = strchr(name, '@') ? NULL : snaps_find(s, tenant_beside(app, name, key));
+    const Orlop__Snap *m =
+        tenant_of(name).set ? NULL : snaps_find(s, tenant_beside(app, name, key));
     if (m && names_app(app, m->app)) return m;
     if (m)
         err_say(why, -ENOENT, "snapshot %s belongs to app %s, not to %s", name, tenant_bare(m->app),

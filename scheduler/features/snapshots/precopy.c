@@ -7,11 +7,11 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
 #include "snap_capture.h"
@@ -23,11 +23,11 @@ enum {
 };
 
 struct precopy {
-    struct snapshots *x; /* NULL: it has ended, and goes with its stream */
+    struct snapshots *x;
     struct arena arena;
-    Orlop__Swap *swap;        /* a copy of the row */
-    struct map held;          /* nodes */
-    struct bus_stream *image; /* NULL: none is on its way to the new node */
+    Orlop__Swap *swap;       /* a copy of the row */
+    struct map held;         /* nodes */
+    struct node_call *image; /* NULL: none is on its way to the new node */
     size_t images_sent;
     struct choice choice;
     struct snap_capture *taking; /* NULL: none is under way */
@@ -37,16 +37,8 @@ struct precopy {
     struct err said;
 };
 
-static void free_mover(struct precopy *m) {
-    if (m->x || m->image) return;
-    selection_fini(&m->choice);
-    map_fini(&m->held);
-    arena_fini(&m->arena);
-    mem_free(m);
-}
-
 static void wake_swapper(const struct precopy *m) {
-    if (m->x && m->x->sched->ready) sched__soon(m->x->sched);
+    if (m->x->sched->ready) sched__soon(m->x->sched);
 }
 
 /* --- images ---------------------------------------------------------------------------------- */
@@ -54,21 +46,18 @@ static void wake_swapper(const struct precopy *m) {
 static void send_next_image(struct precopy *m);
 
 /* Whatever it says: a node that lacks one tries again, and in more ways, when the container starts. */
-static void on_image_kept(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_image_kept(void *ctx, const struct node_call *call, const struct err *err) {
     struct precopy *m = ctx;
-    (void) stream;
-    m->image = NULL;
-    if (m->x && err->code) log_warn("move.image", "app=%s err=\"%s\"", m->swap->app, err->text);
-    if (m->x && m->x->sched->ready) send_next_image(m);
+    (void) call;
+    if (err->code) log_warn("move.image", "app=%s err=\"%s\"", m->swap->app, err->text);
+    if (m->x->sched->ready) send_next_image(m);
     wake_swapper(m);
-    free_mover(m);
 }
 
 /* They go ahead as the files do. A node takes one at a time. */
 static void send_next_image(struct precopy *m) {
-    static const struct bus_stream_ops ops = {.closed = on_image_kept};
-    const struct sched *s = m->x->sched;
-    struct bus_conn *conn = agents_conn(s->agents, m->swap->fills[1]->node);
+    static const struct node_call_ops ops = {.done = on_image_kept};
+    struct sched *s = m->x->sched;
     const struct spec_service *def = NULL;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     while (!def && m->images_sent < m->swap->n_only) {
@@ -76,16 +65,15 @@ static void send_next_image(struct precopy *m) {
             state_service(&s->state, m->swap->app, m->swap->only[m->images_sent++]);
         def = svc ? rule_wanted(svc) : NULL;
     }
-    if (!def || !conn) return;
+    if (!def) return;
     const Orlop__Tenant *tenant =
         tenants_find(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
     ref.name = def->def->image_digest;
     ref.image_bytes = images_share_bytes(&s->state, tenant, def->def);
     if (tenant) ref.tenant = tenant->name;
-    if (bus_request_pb(conn, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, m, &m->image) < 0)
-        m->image = NULL;
-    else
-        bus_end(m->image);
+    if (node_call_start(s, m->swap->fills[1]->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base,
+                        &ops, m, &m->image) == 0)
+        bus_end(m->image->stream);
 }
 
 /* --- one capture ----------------------------------------------------------------------------- */
@@ -248,7 +236,9 @@ void precopy_end(struct precopy *m) {
     if (m->taking) snap_capture_cancel(steal_ptr(&m->taking));
     for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
         snap_gc_release(m->x, node, m->swap->app, false);
-    if (m->image) bus_cancel(m->image);
-    m->x = NULL;
-    free_mover(m);
+    node_call_cancel(m->image);
+    selection_fini(&m->choice);
+    map_fini(&m->held);
+    arena_fini(&m->arena);
+    mem_free(m);
 }

@@ -8,13 +8,14 @@
 
 #include "file.h"
 #include "import.h"
+#include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "scheduler/core/events.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/session/agents.h"
 #include "scheduler/state/secret_store.h"
 #include "snap_gc.h"
 #include "tree_transfer.h"
@@ -29,7 +30,8 @@ struct snap_copy {
     char node[TENANT_FULL_MAX]; /* whose sweeps wait; "": it is not under way */
     struct strv trees;          /* being copied; a partial snapshot has others, too */
     struct tree_transfer *bringing;
-    struct bus_stream *ship, *client;
+    struct node_call *ship;
+    struct bus_stream *client;
     bool asked; /* by a client, who hears of a failure */
     int64_t began_ms, not_before_ms, pause_ms;
 };
@@ -91,8 +93,7 @@ static void end_copy(struct snap_copy *c, const struct err *why) {
         return;
     }
     tell_copy_failed(c, m, why);
-    c->pause_ms = c->pause_ms ? 2 * c->pause_ms : COPY_AGAIN_MS;
-    if (c->pause_ms > COPY_AGAIN_MAX_MS) c->pause_ms = COPY_AGAIN_MAX_MS;
+    c->pause_ms = backoff_next(c->pause_ms, COPY_AGAIN_MS, COPY_AGAIN_MAX_MS);
     c->not_before_ms = clock_mono_ms() + c->pause_ms;
 }
 
@@ -120,11 +121,10 @@ static int note_copy(struct snap_copy *c, struct err *why) {
 
 /* ---- to a store ---- */
 
-static void on_shipped(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_shipped(void *ctx, const struct node_call *call, const struct err *err) {
     struct snap_copy *c = ctx;
     struct err why = *err;
-    (void) stream;
-    c->ship = NULL;
+    (void) call;
     if (why.code || note_copy(c, &why) < 0) end_copy(c, &why);
 }
 
@@ -138,15 +138,15 @@ static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct a
                        name);
     int r = snap_bucket_parse(a, secret->m->data.data, secret->m->data.len, ret, why);
     if (r < 0) return err_wrap(why, r, "secret %s", name);
-    snprintf(url, sizeof url, "%s/%.*s%s%s.%016llx.snapshot", ret->url,
-             tenant_len(m->app) ? (int) tenant_len(m->app) - 1 : 0, m->app,
-             tenant_len(m->app) ? "/" : "", m->name, (unsigned long long) m->id);
+    const struct tenant_id tenant = tenant_of(m->app);
+    snprintf(url, sizeof url, "%s/%s%s%s.%016llx.snapshot", ret->url, tenant.name,
+             tenant.set ? "/" : "", m->name, (unsigned long long) m->id);
     ret->url = arena_strdup(a, url);
     return ret->url ? 0 : err_set(why, -ENOMEM, "snapshot");
 }
 
 static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a, struct err *why) {
-    static const struct bus_stream_ops ops = {.closed = on_shipped};
+    static const struct node_call_ops ops = {.done = on_shipped};
     struct sched *s = c->x->sched;
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
     Orlop__SnapFileHead head;
@@ -166,11 +166,9 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
         if (!snap_is_memory(m->parts[i]->place) &&
             !(usable && snap_part_is_omitted(&s->state, m->parts[i])))
             PB_LIST_ADD(a, &o, trees, m->parts[i]->tree);
-    struct bus_conn *conn = agents_conn(s->agents, c->node);
-    if (conn && o.head.data && !a->exhausted &&
-        bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
+    if (o.head.data && !a->exhausted &&
+        node_call_start(s, c->node, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
         return 0;
-    c->ship = NULL;
     return err_say(why, -EAGAIN, "cannot send a request to node %s now", c->node);
 }
 
@@ -228,10 +226,7 @@ static void call_off_copy(struct snap_copy *c, int code, const char *text) {
     struct err why = {0};
     if (!c->bringing && !c->ship) return;
     tree_transfer_cancel(steal_ptr(&c->bringing));
-    if (c->ship) {
-        bus_stream_accept(c->ship, &nobody_listens, NULL);
-        bus_cancel(steal_ptr(&c->ship));
-    }
+    node_call_cancel(c->ship);
     err_say(&why, code, "%s", text);
     end_copy(c, &why);
 }

@@ -5,16 +5,16 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/session/agents.h"
 
-enum { TAKING_NEWS_BYTES = 4 << 20 };
+enum { CAPTURE_RESPONSE_BYTES = 4 << 20 };
 
-struct taking_leg {
-    struct snap_capture *taking;
-    struct bus_stream *stream; /* NULL: closed */
+struct capture_leg {
+    struct snap_capture *capture;
+    struct node_call *call; /* NULL: closed */
     const char *node;
     const Orlop__CaptureRequest *request;
     Orlop__CaptureNews__Step step; /* that it has told of */
@@ -22,20 +22,21 @@ struct taking_leg {
 
 struct snap_capture {
     struct sched *sched;
-    struct choice *choice; /* NULL: it is over, and its streams close */
+    struct choice *choice;
     snap_capture_done done;
     void *ctx;
     Orlop__CaptureNews__Step awaited;
-    size_t n_legs, n_open, n_heard;
-    struct taking_leg legs[];
+    size_t n_legs, n_heard;
+    struct capture_leg legs[];
 };
 
 void snap_capture_cancel(struct snap_capture *t) {
-    t->choice = NULL;
     for (size_t i = 0; i < t->n_legs; i++)
-        if (t->legs[i].stream && t->legs[i].step != ORLOP__CAPTURE_NEWS__STEP__SEALED)
-            bus_cancel(t->legs[i].stream);
-    if (!t->n_open) mem_free(t);
+        if (t->legs[i].step == ORLOP__CAPTURE_NEWS__STEP__SEALED)
+            node_call_detach(t->legs[i].call);
+        else
+            node_call_cancel(t->legs[i].call);
+    mem_free(t);
 }
 
 const char *snap_capture_awaits(const struct snap_capture *t) {
@@ -44,10 +45,12 @@ const char *snap_capture_awaits(const struct snap_capture *t) {
     return "";
 }
 
-/* From a callback of one of its streams, so T outlives this. */
-static void end_taking(struct snap_capture *t, const struct err *err) {
+/* Frees T. */
+static void finish_capture(struct snap_capture *t, const struct err *err) {
+    snap_capture_done done = t->done;
+    void *ctx = t->ctx;
     snap_capture_cancel(t);
-    t->done(t->ctx, err);
+    done(ctx, err);
 }
 
 static int order_all(struct snap_capture *t, struct err *why) {
@@ -59,16 +62,16 @@ static int order_all(struct snap_capture *t, struct err *why) {
     if (m.step == ORLOP__CAPTURE_ORDER__STEP__GO_ON)
         t->choice->snap.moment_unix_ms = sched_now_ms(t->sched);
     for (size_t i = 0; !r && i < t->n_legs; i++)
-        if ((r = bus_send_pb(t->legs[i].stream, &m.base)) < 0)
+        if ((r = bus_send_pb(t->legs[i].call->stream, &m.base)) < 0)
             err_set(why, r, "node %s", t->legs[i].node);
     t->awaited++;
     t->n_heard = 0;
     return r;
 }
 
-static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
+static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
                      const Orlop__CapturedTree *tree) {
-    struct choice *c = leg->taking->choice;
+    struct choice *c = leg->capture->choice;
     char name[TENANT_FULL_MAX];
     if (tree->elsewhere)
         selection_note(c, "volume %s, which driver options store elsewhere",
@@ -93,9 +96,9 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     return c->arena.exhausted ? -ENOMEM : 0;
 }
 
-static int take_news(struct taking_leg *leg, const Orlop__CaptureNews *m) {
-    struct choice *c = leg->taking->choice;
-    if (!m || m->step != leg->taking->awaited || m->step == leg->step) return -EBADMSG;
+static int take_news(struct capture_leg *leg, const Orlop__CaptureNews *m) {
+    struct choice *c = leg->capture->choice;
+    if (!m || m->step != leg->capture->awaited || m->step == leg->step) return -EBADMSG;
     if (m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && m->n_trees != leg->request->n_places)
         return -EBADMSG;
     int r = 0;
@@ -108,37 +111,28 @@ static int take_news(struct taking_leg *leg, const Orlop__CaptureNews *m) {
     return r;
 }
 
-static void on_leg_news(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
-    struct taking_leg *leg = ctx;
-    struct snap_capture *t = leg->taking;
+static void on_leg_response(void *ctx, struct node_call *call, const void *message) {
+    struct capture_leg *leg = ctx;
+    struct snap_capture *t = leg->capture;
     struct err err = {0};
-    struct arena a;
-    (void) stream;
-    if (!t->choice) return;
-    arena_init(&a, TAKING_NEWS_BYTES);
-    int r = take_news(leg, arena_unpack(&a, &orlop__capture_news__descriptor, body, len));
-    arena_fini(&a);
-    if (r < 0) err_set(&err, r, "invalid response from node %s", leg->node);
+    int r = take_news(leg, message);
+    if (r < 0) err_set(&err, r, "invalid response from node %s", call->node);
     if (!r && ++t->n_heard < t->n_legs) return;
     if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || order_all(t, &err) < 0)
-        end_taking(t, &err);
+        finish_capture(t, &err);
 }
 
-static void on_leg_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct taking_leg *leg = ctx;
-    struct snap_capture *t = leg->taking;
+static void on_leg_closed(void *ctx, const struct node_call *call, const struct err *err) {
+    struct capture_leg *leg = ctx;
+    struct snap_capture *t = leg->capture;
     struct err why = *err;
-    (void) stream;
-    leg->stream = NULL;
-    if (t->choice && leg->step != ORLOP__CAPTURE_NEWS__STEP__SEALED) {
-        if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "its release does not support snapshots");
-        if (!why.code || why.code == -ECONNRESET)
-            err_say(&why, -EHOSTDOWN, "connection lost; nothing was saved");
-        if (map_len(&t->sched->state.nodes) > 1 || why.code == -EHOSTDOWN)
-            err_wrap(&why, why.code, "node %s", leg->node);
-        end_taking(t, &why);
-    }
-    if (--t->n_open == 0 && !t->choice) mem_free(t);
+    if (leg->step == ORLOP__CAPTURE_NEWS__STEP__SEALED) return;
+    if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "its release does not support snapshots");
+    if (!why.code || why.code == -ECONNRESET)
+        err_say(&why, -EHOSTDOWN, "connection lost; nothing was saved");
+    if (map_len(&t->sched->state.nodes) > 1 || why.code == -EHOSTDOWN)
+        err_wrap(&why, why.code, "node %s", call->node);
+    finish_capture(t, &why);
 }
 
 /* Another node checks and limits a container's files by their kind: so that is ours to say. A volume has the kind that it
@@ -152,16 +146,18 @@ static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q)
 
 static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
                     struct err *why) {
-    static const struct bus_stream_ops ops = {.data = on_leg_news, .closed = on_leg_closed};
-    struct bus_conn *conn = agents_conn(t->sched->agents, node);
-    struct taking_leg *leg = &t->legs[t->n_legs++];
-    *leg = (struct taking_leg){.taking = t, .node = node, .request = q};
-    if (!conn) return err_say(why, -EAGAIN, "node %s is not connected", node);
-    int r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops, leg,
-                           &leg->stream);
+    static const struct node_call_ops ops = {.type = &orlop__capture_news__descriptor,
+                                             .decode_bytes = CAPTURE_RESPONSE_BYTES,
+                                             .streaming = true,
+                                             .response = on_leg_response,
+                                             .done = on_leg_closed};
+    struct capture_leg *leg = &t->legs[t->n_legs++];
+    *leg = (struct capture_leg){.capture = t, .node = node, .request = q};
+    int r = node_call_start(t->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops,
+                            leg, &leg->call);
+    if (r == -ENOTCONN) return err_say(why, -EAGAIN, "node %s is not connected", node);
     if (r < 0) return err_set(why, r, "send a request to node %s", node);
-    bus_stream_urgent(leg->stream);
-    t->n_open++;
+    bus_stream_urgent(leg->call->stream);
     return 0;
 }
 

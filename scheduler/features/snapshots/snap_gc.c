@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -29,7 +30,8 @@ struct store_sweep {
 
 struct node_sweep {
     size_t holds; /* of all stores */
-    bool due, asked;
+    struct node_call *call;
+    bool due;
     bool goes_on; /* the sweep needs another request */
     int64_t not_before_ms;
     struct map stores; /* tenant -> struct store_sweep */
@@ -46,11 +48,6 @@ static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
     return w;
 }
 
-static const char *tenant_of_app(const char *app, char buf[static TENANT_FULL_MAX]) {
-    snprintf(buf, TENANT_FULL_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
-    return buf;
-}
-
 static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *tenant) {
     struct store_sweep *t = map_get(&w->stores, tenant);
     if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
@@ -59,8 +56,8 @@ static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *t
 }
 
 static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
-    char tenant[TENANT_FULL_MAX];
-    return store_sweep_named(w, tenant_of_app(app, tenant));
+    const struct tenant_id tenant = tenant_of(app);
+    return store_sweep_named(w, tenant.name);
 }
 
 static void free_node_sweep(struct node_sweep *w) {
@@ -71,12 +68,12 @@ static void free_node_sweep(struct node_sweep *w) {
 }
 
 int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
-    char tenant[TENANT_FULL_MAX];
+    const struct tenant_id tenant = tenant_of(app);
     struct node_sweep *w = map_get(&x->sweeps, node);
-    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant_of_app(app, tenant));
+    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant.name);
     if (!w || !owner || !owner->disk_bytes) return 0;
     struct store_sweep *t = store_sweep_of(w, app);
-    if (!w->due && !w->asked && !w->goes_on && !t->left_out) return 0;
+    if (!w->due && !w->call && !w->goes_on && !t->left_out) return 0;
     if (t->begun == SNAP_GC_BEGUN_MAX)
         return err_say(why, -EBUSY, "a node is still cleaning up after earlier snapshots; retry");
     t->begun++;
@@ -110,12 +107,12 @@ static int add_root(struct roots *o, const char *app, char *tree) {
     char key[TENANT_FULL_MAX];
     if (map_get(&o->seen, tenant_beside(app, tree, key))) return 0;
     if (map_set(&o->seen, key, o) < 0) return -ENOMEM;
-    key[tenant_len(app) ? tenant_len(app) - 1 : 0] = 0;
-    Orlop__NodeSweepRequest__Of *of = map_get(&o->tenants, key);
+    const struct tenant_id tenant = tenant_of(app);
+    Orlop__NodeSweepRequest__Of *of = map_get(&o->tenants, tenant.name);
     if (!of) {
         of = pb_list_new(&o->arena, &orlop__node_sweep_request__of__descriptor);
-        if (!of || map_set(&o->tenants, key, of) < 0) return -ENOMEM;
-        of->tenant = arena_strdup(&o->arena, key);
+        if (!of || map_set(&o->tenants, tenant.name, of) < 0) return -ENOMEM;
+        of->tenant = arena_strdup(&o->arena, tenant.name);
         PB_LIST_ADD(&o->arena, &o->request, stores, of);
     }
     PB_LIST_ADD(&o->arena, of, trees, tree);
@@ -164,27 +161,21 @@ static void sweep_again(struct node_sweep *w, int code) {
     w->not_before_ms = clock_mono_ms() + (passes ? SWEEP_BUSY_MS : SWEEP_FAILED_MS);
 }
 
-static void on_sweep_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_sweep_answer(void *ctx, struct node_call *call, const void *message) {
+    const Orlop__NodeSweepAnswer *m = message;
     struct node_sweep *w = ctx;
-    struct arena a;
     const char *tenant;
     void *value;
-    (void) stream;
-    arena_init(&a, SWEEP_ANSWER_BYTES);
-    const Orlop__NodeSweepAnswer *m =
-        arena_unpack(&a, &orlop__node_sweep_answer__descriptor, body, len);
+    (void) call;
     for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
         struct store_sweep *t = value;
         if (t->asked && !pb_list_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
     }
-    arena_fini(&a);
 }
 
-static void on_swept(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct node_sweep *w = ctx;
-    (void) stream;
-    w->asked = false;
-    if (err->code && err->code != -ENOSYS) sweep_again(w, err->code);
+static void on_swept(void *ctx, const struct node_call *call, const struct err *err) {
+    (void) call;
+    if (err->code && err->code != -ENOSYS) sweep_again(ctx, err->code);
 }
 
 static void leave_out_held(struct roots *o, struct node_sweep *w) {
@@ -222,19 +213,20 @@ static int choose_stores(struct roots *o, struct node_sweep *w) {
     return o->arena.exhausted ? -ENOMEM : 0;
 }
 
-static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.data = on_sweep_answer, .closed = on_swept};
+static void ask_to_sweep(struct snapshots *x, struct node_sweep *w) {
+    static const struct node_call_ops ops = {.type = &orlop__node_sweep_answer__descriptor,
+                                             .decode_bytes = SWEEP_ANSWER_BYTES,
+                                             .response = on_sweep_answer,
+                                             .done = on_swept};
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
-    struct bus_stream *stream;
     arena_init(&o.arena, PB_LIST_BUDGET_BYTES);
     if (!w->goes_on) w->due = false;
     leave_out_held(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
     if (!r) r = choose_stores(&o, w);
     if (!r)
-        r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base, &ops, w,
-                           &stream);
-    w->asked = r == 0;
+        r = node_call_start(x->sched, w->node, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base,
+                            &ops, w, &w->call);
     if (r < 0) sweep_again(w, r);
     map_fini(&o.tenants);
     map_fini(&o.seen);
@@ -260,11 +252,11 @@ void snap_gc_tick(struct snapshots *x) {
         struct node_sweep *w = value;
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
         bool is_due = (w->due || w->goes_on) && state_node(&x->sched->state, w->node);
-        if (w->asked || (w->holds && !is_due)) continue;
+        if (w->call || (w->holds && !is_due)) continue;
         if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));
         else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SNAP_GC_A_SECOND)
-            ask_to_sweep(x, w, conn);
+            ask_to_sweep(x, w);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "scheduler/core/cpu_budget.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/session/agents.h"
@@ -21,10 +22,9 @@ struct swap_phase {
     uint64_t id;
     Orlop__Swap__Phase phase;
     bool back;
-    bool left; /* the swap has gone on, and this goes with its last user */
+    bool left; /* the phase is over; it is freed once no proposal is pending */
     bool proposing;
     bool put_off;          /* its tenant has had its share of time */
-    size_t users;          /* streams and proposals */
     int64_t not_before_ms; /* of the next proposal */
     struct map nodes;      /* struct swap_node */
     struct precopy *mover; /* NULL: the row has the trees */
@@ -33,7 +33,7 @@ struct swap_phase {
 
 struct swap_node {
     struct swap_phase *phase;
-    struct bus_stream *stream;      /* NULL: it is not being asked */
+    struct node_call *call;
     struct tree_transfer *bringing; /* NULL: no trees are on their way to it */
     bool has_trees, done;
     int64_t not_before_ms;
@@ -42,7 +42,7 @@ struct swap_node {
 
 static void free_phase(struct swap_phase *p) {
     void *n;
-    if (!p->left || p->users) return;
+    if (!p->left || p->proposing) return;
     for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);) mem_free(n);
     map_fini(&p->nodes);
     mem_free(p);
@@ -53,7 +53,7 @@ static void leave_phase(struct swap_phase *p) {
     for (size_t i = 0; map_next(&p->nodes, &i, NULL, &value);) {
         struct swap_node *n = value;
         tree_transfer_cancel(steal_ptr(&n->bringing));
-        if (n->stream) bus_cancel(n->stream);
+        node_call_cancel(n->call);
     }
     precopy_end(steal_ptr(&p->mover));
     p->left = true;
@@ -82,22 +82,18 @@ static bool passes_by_itself(int code) {
            code == -ECANCELED || code == -ENOTCONN || code == -ENOBUFS;
 }
 
-static void on_node_swapped(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_node_swapped(void *ctx, const struct node_call *call, const struct err *err) {
     struct swap_node *n = ctx;
     struct swap_phase *p = n->phase;
-    (void) stream;
-    n->stream = NULL;
+    (void) call;
     n->done = !err->code;
     n->said = *err;
     n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
-    p->users--;
-    if (!p->left && p->x->sched->ready) sched__soon(p->x->sched);
-    free_phase(p);
+    if (p->x->sched->ready) sched__soon(p->x->sched);
 }
 
-static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
-                    struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.closed = on_node_swapped};
+static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+    static const struct node_call_ops ops = {.done = on_node_swapped};
     Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
     auto_free Orlop__SwapFill **fills = mem_array(w->n_fills + 1, sizeof *fills);
     if (!fills) return -EAGAIN;
@@ -111,9 +107,8 @@ static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
     q.fills = fills;
     for (size_t i = 0; i < w->n_fills; i++)
         if (str_eq(w->fills[i]->node, node)) fills[q.n_fills++] = w->fills[i];
-    int r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &ops, n, &n->stream);
-    n->phase->users += r == 0;
-    return r;
+    return node_call_start(n->phase->x->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base,
+                           &ops, n, &n->call);
 }
 
 static void on_trees_brought(void *ctx, const struct err *err) {
@@ -152,9 +147,9 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
     else if (may_fail && n->said.code && !passes_by_itself(n->said.code))
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
-    if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms &&
+    if (conn && !n->call && clock_mono_ms() >= n->not_before_ms &&
         (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
-        int r = ask_node(n, w, name, conn);
+        int r = ask_node(n, w, name);
         if (r < 0) err_set(&n->said, r, "send the request");
     }
     err_say(&p->waiting, -EAGAIN, "waiting for node %s%s%s", name,
@@ -171,7 +166,6 @@ static void on_step_applied(void *ctx, int status, uint64_t idx) {
     (void) status; /* what is still due is found again */
     (void) idx;
     p->proposing = false;
-    p->users--;
     free_phase(p);
 }
 
@@ -188,7 +182,6 @@ static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
     p->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
     p->proposing =
         sched_propose_one(p->x->sched, ORLOP__ENTRY__WHAT_SWAP_STEP, &e, on_step_applied, p) == 0;
-    p->users += p->proposing;
 }
 
 static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {

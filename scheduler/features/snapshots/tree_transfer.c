@@ -11,105 +11,71 @@
 #include "images.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/session/agents.h"
 #include "snapshot_pack.pb-c.h"
 
-enum { BRING_TICKET_BYTES = 16, BRING_ANSWER_BYTES = 4096 };
+enum { TRANSFER_TICKET_BYTES = 16, OFFER_RESPONSE_BYTES = 4096 };
 
 struct tree_transfer {
     struct sched *sched;
     struct arena arena;
-    struct tree_transfer_request o;   /* `done` NULL: it is over */
+    struct tree_transfer_request o;
     struct tree_transfer_item *trees; /* those that it has are "" */
     struct map tried;                 /* sources */
     struct err failure;               /* the last one */
-    size_t streams;
 
     /* Of this turn: */
     char *source;
     Orlop__PackOrder order;
-    uint8_t ticket[BRING_TICKET_BYTES];
-    struct bus_stream *giving, *taking;
+    uint8_t ticket[TRANSFER_TICKET_BYTES];
+    struct node_call *sender, *receiver;
     bool relayed;
 };
 
-static void free_bringing(struct tree_transfer *b) {
-    if (b->o.done || b->streams) return;
-    map_fini(&b->tried);
-    arena_fini(&b->arena);
-    mem_free(b);
+static void cancel_calls(struct tree_transfer *b) {
+    node_call_cancel(b->sender);
+    node_call_cancel(b->receiver);
 }
 
-static void drop_streams(struct tree_transfer *b) {
-    if (b->giving) bus_cancel(steal_ptr(&b->giving));
-    if (b->taking) bus_cancel(steal_ptr(&b->taking));
-}
+static const struct node_call_ops sender_ops, receiver_ops;
 
 static int order_node(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
-                      const struct bus_stream_ops *ops, struct bus_stream **ret) {
-    struct bus_conn *c = agents_conn(b->sched->agents, node);
-    if (!c || bus_request_pb(c, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b, ret) < 0) {
-        *ret = NULL;
-        return err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node);
-    }
-    b->streams++;
-    return 0;
+                      const struct node_call_ops *ops, struct node_call **handle) {
+    int r = node_call_start(b->sched, node, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b,
+                            handle);
+    return r < 0 ? err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node) : 0;
 }
-
-static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err);
-static const struct bus_stream_ops bring_ops = {.closed = on_bring_closed};
 
 static int begin_relay(struct tree_transfer *b, const char *why) {
     Orlop__PackOrder send = b->order, receive = b->order;
     log_info("snapshot.bring", "node=%s from=%s err=\"%s\" next=\"relay through the scheduler\"",
              b->o.node, b->source, why);
-    drop_streams(b);
+    cancel_calls(b);
     b->relayed = true;
     send.kind = ORLOP__PACK_ORDER__KIND__SEND;
     receive.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
-    int r = order_node(b, b->source, &send, &bring_ops, &b->giving);
-    if (r == 0) r = order_node(b, b->o.node, &receive, &bring_ops, &b->taking);
-    if (r < 0) return r;
-    bus_relay(b->giving, b->taking);
-    bus_observe(b->giving, &bring_ops, b);
-    bus_observe(b->taking, &bring_ops, b);
-    return 0;
+    int r = order_node(b, b->source, &send, &sender_ops, &b->sender);
+    if (r == 0) r = order_node(b, b->o.node, &receive, &receiver_ops, &b->receiver);
+    if (r == 0) node_call_relay(b->sender, b->receiver);
+    return r;
 }
 
-static bool source_address(const struct tree_transfer *b, uint32_t port,
-                           char ret[static HOST_MAX]) {
-    const struct node *n = state_node(&b->sched->state, b->source);
-    struct host_ip ip = {0};
-    char text[HOST_IP_MAX];
-    if (!n || !port || port > UINT16_MAX) return false;
-    ip.v4 = n->inventory->address;
-    if (n->inventory->address6.len == sizeof ip.v6)
-        memcpy(ip.v6, n->inventory->address6.data, sizeof ip.v6);
-    snprintf(ret, HOST_MAX, host_is_v6(&ip) ? "[%s]:%u" : "%s:%u", host_from_ip(&ip, text),
-             (unsigned) port);
-    return host_is_known(&ip);
-}
+static void advance_transfer(struct tree_transfer *b);
 
-static void go_on_bringing(struct tree_transfer *b);
-
-static void on_offered(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_offered(void *ctx, struct node_call *call, const void *message) {
+    const Orlop__ImageOffered *m = message;
     struct tree_transfer *b = ctx;
     Orlop__PackOrder fetch = b->order;
     char address[HOST_MAX];
-    struct arena a;
-    if (s != b->giving || b->taking) return;
-    arena_init(&a, BRING_ANSWER_BYTES);
-    const Orlop__ImageOffered *m = arena_unpack(&a, &orlop__image_offered__descriptor, body, len);
     fetch.kind = ORLOP__PACK_ORDER__KIND__FETCH;
     fetch.node = b->source;
     fetch.address = address;
-    int r = m && source_address(b, m->port, address)
-                ? order_node(b, b->o.node, &fetch, &bring_ops, &b->taking)
+    int r = m && node_call_address(b->sched, call->node, m->port, address)
+                ? order_node(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
                 : begin_relay(b, "it has no address");
-    arena_fini(&a);
-    if (r < 0) go_on_bringing(b);
+    if (r < 0) advance_transfer(b);
 }
 
 static bool is_of_turn(const struct tree_transfer *b, const struct tree_transfer_item *t) {
@@ -117,7 +83,6 @@ static bool is_of_turn(const struct tree_transfer *b, const struct tree_transfer
 }
 
 static int begin_turn(struct tree_transfer *b) {
-    static const struct bus_stream_ops ops = {.data = on_offered, .closed = on_bring_closed};
     b->relayed = false;
     b->order.n_trees = 0;
     for (size_t i = 0; i < b->o.n_trees; i++) {
@@ -134,7 +99,7 @@ static int begin_turn(struct tree_transfer *b) {
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "generate a transfer ticket");
-    return order_node(b, b->source, &b->order, &ops, &b->giving);
+    return order_node(b, b->source, &b->order, &sender_ops, &b->sender);
 }
 
 /* 1: nothing is left. */
@@ -154,13 +119,13 @@ static int next_turn(struct tree_transfer *b) {
                                                      &b->failure);
 }
 
-static void go_on_bringing(struct tree_transfer *b) {
-    drop_streams(b);
+/* Tries the next source, or reports the result and frees B. */
+static void advance_transfer(struct tree_transfer *b) {
+    cancel_calls(b);
     int r = next_turn(b);
     if (r == 0) return;
-    void (*done)(void *, const struct err *) = b->o.done;
-    b->o.done = NULL;
-    done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
+    b->o.done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
+    tree_transfer_cancel(b);
 }
 
 static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err *err) {
@@ -173,21 +138,25 @@ static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err
         for (size_t i = 0; i < b->o.n_trees; i++)
             if (is_of_turn(b, &b->trees[i])) b->trees[i].tree = "";
     }
-    go_on_bringing(b);
+    advance_transfer(b);
 }
 
-static void on_bring_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_sender_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct tree_transfer *b = ctx;
-    if (s == b->taking) {
-        b->taking = NULL;
-        end_turn(b, true, err);
-    } else if (s == b->giving) {
-        b->giving = NULL;
-        if (!b->taking) end_turn(b, false, err);
-    }
-    b->streams--;
-    free_bringing(b);
+    (void) call;
+    if (!b->receiver) end_turn(b, false, err);
 }
+
+static void on_receiver_done(void *ctx, const struct node_call *call, const struct err *err) {
+    (void) call;
+    end_turn(ctx, true, err);
+}
+
+static const struct node_call_ops sender_ops = {.type = &orlop__image_offered__descriptor,
+                                                .decode_bytes = OFFER_RESPONSE_BYTES,
+                                                .response = on_offered,
+                                                .done = on_sender_done};
+static const struct node_call_ops receiver_ops = {.done = on_receiver_done};
 
 static int copy_order(struct tree_transfer *b, const struct tree_transfer_request *o) {
     struct arena *a = &b->arena;
@@ -228,7 +197,8 @@ int tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
 
 void tree_transfer_cancel(struct tree_transfer *b) {
     if (!b) return;
-    drop_streams(b);
-    b->o.done = NULL;
-    free_bringing(b);
+    cancel_calls(b);
+    map_fini(&b->tried);
+    arena_fini(&b->arena);
+    mem_free(b);
 }

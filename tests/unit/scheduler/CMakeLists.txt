@@ -56,11 +56,10 @@ target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=imag
 orlop_unit_test(test_needs SOURCES test_needs.c LIBS orlop_scheduler)
 orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_base)
 # The bus is played by the test.
-orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_relay.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c LIBS orlop_proto PkgConfig::libuv)
-target_include_directories(test_fetch_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
+orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_relay.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c LIBS orlop_proto PkgConfig::libuv)
 orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/distribute.c
-  ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_proto PkgConfig::libuv)
-target_include_directories(test_spread_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
+  ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_proto PkgConfig::libuv)
+orlop_unit_test(test_node_call SOURCES test_node_call.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c LIBS orlop_scheduler_core PkgConfig::libuv)
 orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/watch_limit.c
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c ${PROJECT_SOURCE_DIR}/scheduler/api/long_poll.c LIBS orlop_scheduler_core PkgConfig::libuv)
 add_library(orlop_test_sessions OBJECT session_rig.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/heartbeat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c

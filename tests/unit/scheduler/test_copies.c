@@ -98,7 +98,7 @@ int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMe
     f.ops = ops;
     f.ctx = ctx;
     f.asked++;
-    *ret = (void *) &f;
+    *ret = ctx;
     return 0;
 }
 typeof(bus_end) __wrap_bus_end;
@@ -111,7 +111,7 @@ void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops 
 }
 typeof(bus_cancel) __wrap_bus_cancel;
 void __wrap_bus_cancel(struct bus_stream *s) {
-    (void) s;
+    f.ops->closed(s, s, &(struct err){.code = -ECANCELED});
 }
 typeof(bus_fail) __wrap_bus_fail;
 void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {

@@ -80,6 +80,13 @@ void bus_cancel(struct bus_stream *s) {
 void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     a->relayed = b;
 }
+void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+    bus_stream_accept(s, ops, ctx);
+}
+
+struct node *state_node(const struct state *s, const char *name) {
+    return map_get(&s->nodes, name);
+}
 
 bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {
     (void) s;

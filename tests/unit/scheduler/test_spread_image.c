@@ -88,6 +88,12 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
 void bus_cancel(struct bus_stream *s) {
     bus_fail(s, -ECANCELED, "cancelled");
 }
+void bus_relay(struct bus_stream *a, struct bus_stream *b) {
+    (void) a, (void) b;
+}
+void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+    bus_stream_accept(s, ops, ctx);
+}
 void bus_end(struct bus_stream *s) {
     (void) s;
 }
