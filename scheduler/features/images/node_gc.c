@@ -2,7 +2,7 @@
 #include "node_gc.h"
 
 #include "image_names.h"
-#include "node_resources.h"
+#include "handlers.h"
 #include "scheduler/fanout/node_call.h"
 
 enum {

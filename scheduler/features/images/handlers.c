@@ -6,7 +6,7 @@
 #include "image_access.h"
 #include "image_names.h"
 #include "image_save.h"
-#include "node_resources.h"
+#include "handlers.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
