@@ -37,7 +37,7 @@ char *describe_printf(struct describe *d, const char *fmt, ...) {
 
 void describe_init(struct describe *d, struct sched *s) {
     *d = (struct describe){.s = &s->state,
-                           .cluster = s->cluster,
+                           .sched = s->cluster ? s : NULL, /* the simulator has no cluster */
                            .agents = s->agents,
                            .acked_idx = agents_acked_idx(s->agents),
                            .now_ms = sched_now_ms(s)};

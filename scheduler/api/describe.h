@@ -14,7 +14,7 @@
 
 struct describe {
     const struct state *s;
-    struct cluster *cluster;     /* NULL: omit notes on image copies */
+    const struct sched *sched;   /* NULL: omit notes from features' in-memory data */
     const struct agents *agents; /* NULL: omit notes on firewalls */
     uint64_t acked_idx;
     int64_t now_ms;      /* cluster time */

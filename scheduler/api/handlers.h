@@ -5,9 +5,6 @@
 
 #include "api.h"
 #include "scheduler/core/method.h"
-#include "scheduler/features/images/feature.h"
-#include "scheduler/features/metrics/feature.h"
-#include "scheduler/features/snapshots/feature.h"
 
 method_handler api__app_apply;
 method_handler api__app_run;
@@ -36,6 +33,10 @@ const struct task *api__container(const struct state *s, const char *app, const 
 const struct task *api__status_task(const struct state *s, const char *app, const char *name);
 method_handler api__content_create;
 method_handler api__content_list;
+method_handler api__task_usage;
+method_handler api__volume_create;
+method_handler api__volume_list;
+method_handler api__volume_remove;
 method_handler api__pools;
 method_handler api__network_list;
 method_handler api__token_list;

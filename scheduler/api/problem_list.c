@@ -31,7 +31,7 @@ struct app_facts problem_list_facts(struct describe *d) {
 
 static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
     const struct app_facts facts = problem_list_facts(d);
-    d->cluster = NULL;
+    d->sched = NULL;
     d->without_values = true;
     d->search_steps = 0; /* the result must not depend on the apps before this one */
     problems_refresh_app(s, a, &facts);

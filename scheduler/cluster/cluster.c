@@ -15,13 +15,11 @@
 #include "proto/base/str.h"
 #include "proto/identity/seal.h"
 #include "rpc.pb-c.h"
-#include "scheduler/features/images/distribute.h"
 #include "scheduler/session/agents.h"
 #include "worker_stub.h"
 
 static void on_turn(struct sched_waiter *w) {
     struct cluster *c = container_of(w, struct cluster, waiter);
-    image_copies_scan(&c->copies);
     if (!c->identity || c->closing) return;
     cluster__follow_table(c);
     peers_follow(c);
@@ -57,11 +55,6 @@ static bool joined_later(const struct sched *s, const char *name) {
     return m && m->id >= s->state.next_member;
 }
 
-bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
-                        char text[static ERR_TEXT_MAX]) {
-    return image_copies_lack(&c->copies, svc, digest, text);
-}
-
 /* --- life ------------------------------------------------------------------------------------ */
 
 /* A member of several reads its log only once another one leads: who has lost the key is to know before. */
@@ -80,8 +73,6 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     c->port_ops = port_ops;
     agents_know_members(s->agents, members_for_agents, c);
     paths_state(&s->paths, "cluster", c->dir);
-    image_copies_init(&c->copies, s);
-    list_init(&c->searches);
     c->waiter.turn = on_turn;
     sched_add_waiter(s, &c->waiter);
     *ret = c;
@@ -94,8 +85,6 @@ void cluster_close(struct cluster *c) {
     if (c->closing) return;
     c->closing = true;
     sched_drop_waiter(&c->waiter);
-    image_copies_close(&c->copies);
-    distribute_close(c);
     peers_close(c);
     timer_stop(&c->beat);
     timer_stop(&c->minute);
@@ -103,7 +92,6 @@ void cluster_close(struct cluster *c) {
 
 void cluster_free(struct cluster *c) {
     if (!c) return;
-    image_copies_fini(&c->copies);
     identity_free(c->identity);
     map_fini(&c->notes);
     cert_limit_fini(&c->renewals);

@@ -44,13 +44,6 @@ bool cluster_lacks_quorum(const struct store_view *v);
 /* Writes a warning about quorum or fault tolerance to BUF; "" if there is none. */
 const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 
-/* IMAGE_FETCH: from a node that has the image. */
-void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-
-/* Whether SVC's image DIGEST exists on only one node and in no registry. TEXT gets the warning. */
-bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
-                        char text[static ERR_TEXT_MAX]);
-
 /* Transfers leadership before shutdown. Calls DONE immediately if there is no candidate. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);
 

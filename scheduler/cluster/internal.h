@@ -7,7 +7,7 @@
 #include "cert_limit.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
-#include "scheduler/features/images/image_copies.h"
+#include "scheduler/core/sched.h"
 #include "scheduler/state/members.h"
 
 enum {
@@ -52,10 +52,7 @@ struct cluster {
     struct timer beat;   /* runs while there are peers */
     struct timer minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
-    struct image_copies copies;
-    struct list searches; /* image_relay.c */
-    struct map spreading; /* digest -> struct spread_image */
-    uint64_t leader;      /* at the last check */
+    uint64_t leader; /* at the last check */
     bool closing, proposing, dropping;
     bool renewed; /* our certificate, and the CAs that we trust, since the last minute */
     bool removed; /* this scheduler was removed from the cluster */

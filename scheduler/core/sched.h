@@ -53,11 +53,9 @@ struct sched {
     /* Whether a scheduler has joined under NAME in an entry that is not applied yet. May be NULL. */
     bool (*joined_later)(const struct sched *s, const char *name);
     struct events *events;
-    struct problems *problems; /* problems/problems.h */
-    struct notifier *couriers;
+    struct problems *problems;     /* problems/problems.h */
     struct http_port *http;        /* listeners/http_port.h; NULL: none */
     const struct samples *figures; /* owned by periodic.c; may be NULL */
-    struct snapshots *snapshots;   /* owned by periodic.c */
     struct seal *seal;             /* NULL: the log is not encrypted */
 
     uint64_t term;
@@ -98,7 +96,6 @@ struct sched {
     int64_t
         applying_ns; /* cpu_budget_now_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */
-    struct map tenants_images; /* tenant -> allowed images: images/image_access.h */
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct fair_share: fanout/gather.h */
     struct list rounds;        /* struct fair_share: fan-outs of tenants and viewers */

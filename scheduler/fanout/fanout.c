@@ -12,9 +12,9 @@
 #include "proto/base/str.h"
 #include "proto/model/fair_share.h"
 #include "proto/validate/check.h"
-#include "scheduler/api/method.h"
 #include "scheduler/api/task_report.h"
 #include "scheduler/core/cpu_budget.h"
+#include "scheduler/core/method.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/members.h"
 
@@ -22,7 +22,7 @@ enum {
     ANSWERS_BUDGET_BYTES = 128 << 20,
     PLAIN_BUDGET_BYTES = 32 << 20, /* of that, for one plain node */
     PART_SMALL_BYTES = 1 << 20,    /* of a list: such a one is not left out for its size */
-    LIST_BYTES = BUS_FRAME_MAX - (256 << 10), /* route_kind.finish adds to it */
+    LIST_BYTES = BUS_FRAME_MAX - (256 << 10), /* fanout_ops.finish adds to it */
 };
 
 static const struct bus_stream_ops nobody = {0};
@@ -36,23 +36,23 @@ const char *forward_local_node(const struct sched *s, struct bus_stream *stream)
     return p.role == ROLE_NONE ? agents_own_node(s->agents) : NULL;
 }
 
-static const struct method *row_of(const struct sched *s, uint32_t method) {
-    const struct method *m = method_find(s->methods, method);
+static const struct method *node_method(uint32_t method) {
+    const struct method *m = method_lookup(method);
     ensure(m && m->node != NODE_NONE);
     return m;
 }
 
 /* A node that is not there yet: we may have just started, or its agent has. Who asks tries again, but
  * for those whose input may be a pipe. */
-static int unheard(const struct sched *s, const struct node *n, uint32_t method) {
-    return n->up && row_of(s, method)->node != NODE_ONCE ? -EAGAIN : -ENOTCONN;
+static int unheard(const struct node *n, uint32_t method) {
+    return n->up && node_method(method)->node != NODE_ONCE ? -EAGAIN : -ENOTCONN;
 }
 
 static void fail_unheard(const struct sched *s, struct bus_stream *stream, uint32_t method) {
     int code = -ENOTCONN;
     void *value;
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);)
-        if (unheard(s, value, method) == -EAGAIN) code = -EAGAIN;
+        if (unheard(value, method) == -EAGAIN) code = -EAGAIN;
     bus_fail(stream, code, "no node is connected: is an agent running?");
 }
 
@@ -91,19 +91,19 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
         const struct node *n = state_node(&s->state, node);
         char down[TASK_REPORT_TEXT_MAX];
         if (n && task_report_down(n, clock_unix_ms(), down))
-            bus_fail(stream, unheard(s, n, method),
+            bus_fail(stream, unheard(n, method),
                      "node %s, so its containers and files are unreachable. Start the node; `orlop "
                      "status` shows what to do if it is lost",
                      down);
         else
-            bus_fail(stream, n ? unheard(s, n, method) : -ENOENT,
+            bus_fail(stream, n ? unheard(n, method) : -ENOENT,
                      n ? "node %s is not connected: is its agent running?" : "no such node: %s",
                      node);
         return NULL;
     }
     const char *own = forward_local_node(s, stream);
     if (!own || !agents_conn(s->agents, own))
-        own = any_node(s, row_of(s, method)->by == BY_TRUSTED_NODE);
+        own = any_node(s, node_method(method)->by == BY_TRUSTED_NODE);
     if (!own) fail_unheard(s, stream, method);
     return own;
 }
@@ -253,7 +253,7 @@ static void note_error_of(struct round *r, const char *node, const struct err *e
         return;
     }
     (void) err_say(&named, err->code, "node %s: %s", node, err->text);
-    if (row_of(r->sched, r->method)->effect == METHOD_WRITES) {
+    if (node_method(r->method)->effect == METHOD_WRITES) {
         note_error(r, &named);
         return;
     }
@@ -294,6 +294,12 @@ static void tell_silent(struct round *r) {
     if (*r->silent && others.code == -ENOENT)
         (void) err_say(&r->err, others.code, "%s; node %s is not responding", others.text,
                        r->silent);
+}
+
+void *fanout_grow(struct arena *a, const void *list, size_t n, size_t n_more) {
+    void **v = arena_alloc(a, (n + n_more + 1) * sizeof *v);
+    if (v && n) memcpy(v, list, n * sizeof *v);
+    return v;
 }
 
 /* Each row may get the name of its node. */
@@ -360,10 +366,8 @@ static void serve(struct round *r) {
 
 /* Tried apart: what it took of the round's memory would be missing for the others. 0: it cannot be read. */
 static size_t bytes_when_read(const struct round *r, const uint8_t *body, size_t len) {
-    struct arena trial;
-    arena_init(&trial, PLAIN_BUDGET_BYTES);
+    SCOPED_ARENA(trial, PLAIN_BUDGET_BYTES);
     size_t bytes = arena_unpack(&trial, r->kind->answer, body, len) ? trial.used : 0;
-    arena_fini(&trial);
     return bytes;
 }
 
@@ -408,8 +412,7 @@ static void take_answer(struct round *r, const char *node, const uint8_t *body, 
     if (one && r->kind->narrow) r->kind->narrow(r->req, one);
     if (one && r->kind->first)
         r->sum = one;
-    else if (one && r->kind->merge && untrusted &&
-             row_of(r->sched, r->method)->effect != METHOD_WRITES)
+    else if (one && r->kind->merge && untrusted && node_method(r->method)->effect != METHOD_WRITES)
         r->parts[r->n_parts++] = (struct part){one, node, bytes_of(one, node)};
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, node);
@@ -434,7 +437,7 @@ static void on_response(void *ctx, struct node_call *call, const uint8_t *body, 
 }
 
 static bool is_quick(const struct round *r) {
-    return row_of(r->sched, r->method)->node == NODE_QUICK;
+    return node_method(r->method)->node == NODE_QUICK;
 }
 
 /* A timeout of a quick method counts as a disconnection. For a slow one, the client must learn that

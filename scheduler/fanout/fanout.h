@@ -69,6 +69,9 @@ struct fanout_ops {
                   const ProtobufCMessage *req);
 };
 
+/* For `merge`: copies LIST, an array of N pointers, with room for N_MORE. NULL: out of memory. */
+void *fanout_grow(struct arena *a, const void *list, size_t n, size_t n_more);
+
 /* Like forward_to_node, with KIND's callbacks. */
 void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                 const ProtobufCMessage *req, const struct fanout_ops *kind);
@@ -84,7 +87,7 @@ void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *nod
 /* fanout_then does not respond, but passes STREAM to THEN once; NULL if the client has left. */
 struct fanout_result {
     const char *node;               /* the first to succeed, preferably trusted; NULL: none */
-    const ProtobufCMessage *answer; /* its response, with route_kind.first */
+    const ProtobufCMessage *answer; /* its response, with fanout_ops.first */
     struct err err;                 /* why all failed */
 };
 typedef void (*fanout_cb)(void *ctx, struct bus_stream *stream, const struct fanout_result *r);

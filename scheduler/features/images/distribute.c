@@ -15,11 +15,11 @@
 #include "image_search.h"
 #include "image_sources.h"
 #include "images.pb-c.h"
+#include "leader.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
-#include "scheduler/cluster/internal.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
@@ -52,17 +52,17 @@ static const struct bus_stream_ops nobody = {0};
 /* ---- images ---- */
 
 static void image_free(struct spread_image *i) {
-    (void) map_del(&i->sched->cluster->spreading, i->digest);
+    (void) map_del(&images_leader(i->sched)->transfers, i->digest);
     image_search_stop(i->find);
     image_sources_fini(&i->holders);
     mem_free(i);
 }
 
 /* What is known of it is worth nothing, or old. */
-static void forget_old(struct cluster *c) {
+static void forget_old(struct sched *s) {
     int64_t now = clock_mono_ms();
     void *value;
-    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
+    for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
         struct spread_image *i = value;
         if (list_empty(&i->takers) && now - i->used_ms > DISTRIBUTE_KEEP_MS) image_free(i);
     }
@@ -81,7 +81,7 @@ static void add_runs(struct spread_image *i) {
 }
 
 static struct spread_image *image_of(struct sched *s, const char *digest) {
-    struct map *all = &s->cluster->spreading;
+    struct map *all = &images_leader(s)->transfers;
     struct spread_image *i = map_get(all, digest);
     if (i) return i;
     i = strlen(digest) < IMAGE_SEARCH_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
@@ -297,7 +297,7 @@ void distribute_request(struct sched *s, struct bus_stream *stream, const Protob
     static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
     const Orlop__ImageWanted *m = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
-    forget_old(s->cluster);
+    forget_old(s);
     if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= IMAGE_SOURCES_NODE_MAX) {
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
@@ -325,9 +325,9 @@ void distribute_request(struct sched *s, struct bus_stream *stream, const Protob
     serve(t);
 }
 
-void distribute_close(struct cluster *c) {
+void distribute_close(struct sched *s) {
     void *value;
-    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
+    for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
         struct spread_image *i = value;
         list_each_safe (it, &i->takers) {
             struct taker *t = list_entry(it, struct taker, link);
@@ -336,5 +336,5 @@ void distribute_close(struct cluster *c) {
         }
         image_free(i);
     }
-    map_fini(&c->spreading);
+    map_fini(&images_leader(s)->transfers);
 }

@@ -5,13 +5,13 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_DISTRIBUTE_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_DISTRIBUTE_H
 
-#include "scheduler/core/sched.h"
+#include "scheduler/core/feature.h"
 
 enum { DISTRIBUTE_KEEP_MS = 60000 };
 
-void distribute_close(struct cluster *c); /* before the bus */
+void distribute_close(struct sched *s); /* before the bus */
 
-/* IMAGE_SOURCE, of api/methods.c. */
-void distribute_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+method_handler distribute_request;  /* IMAGE_SOURCE */
+method_handler image_relay_request; /* IMAGE_FETCH, the fallback: image_relay.c */
 
 #endif

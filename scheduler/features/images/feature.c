@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The images feature: image and volume methods, image distribution and garbage collection. */
+/* The images feature: image methods, distribution and garbage collection. */
 
-#include "feature.h"
 #include "distribute.h"
+#include "handlers.h"
 #include "image_access.h"
+#include "leader.h"
 #include "node_gc.h"
 #include "scheduler/api/describe.h"
-#include "scheduler/cluster/cluster.h"
-#include "scheduler/features/descriptors.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "state/images.h"
@@ -40,8 +39,9 @@ static bool is_image_away(const struct describe *d, const Orlop__Service *def,
 static int note_image(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
     char text[ERR_TEXT_MAX];
     const struct spec_service *wanted = rule_wanted(svc);
-    if (!d->cluster || !wanted) return 0;
-    if (!cluster_lacks_copy(d->cluster, svc, wanted->def->image_digest, text) &&
+    if (!d->sched || !wanted) return 0;
+    if (!image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
+                           text) &&
         !(lacks_image(svc) && is_image_away(d, wanted->def, text)))
         return 0;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);
@@ -53,30 +53,27 @@ static void view_task(const struct task *t, Orlop__TaskSpec *out) {
     out->image_bytes = images_share_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
 }
 
-static const struct method_binding methods[] = {
-    {ORLOP__METHOD__TASK_USAGE, .handler = api__task_usage},
-    {ORLOP__METHOD__IMAGE_IMPORT, .handler = api__image_import},
-    {ORLOP__METHOD__IMAGE_LIST, .handler = api__image_list},
-    {ORLOP__METHOD__IMAGE_INSPECT, .handler = api__image_inspect},
-    {ORLOP__METHOD__IMAGE_REMOVE, .handler = api__image_remove},
-    {ORLOP__METHOD__IMAGE_RESOLVE, .handler = api__image_resolve},
-    {ORLOP__METHOD__IMAGE_PULL, .handler = api__image_pull},
-    {ORLOP__METHOD__IMAGE_PUSH, .handler = api__image_push},
-    {ORLOP__METHOD__REGISTRY_LOGIN, .handler = api__registry_login},
-    {ORLOP__METHOD__IMAGE_TAG, .handler = api__image_tag},
-    {ORLOP__METHOD__IMAGE_SAVE, .handler = api__image_save},
-    {ORLOP__METHOD__IMAGE_PRUNE, .handler = api__image_prune},
-    {ORLOP__METHOD__IMAGE_USAGE, .handler = api__image_usage},
-    {ORLOP__METHOD__VOLUME_CREATE, .handler = api__volume_create},
-    {ORLOP__METHOD__VOLUME_LIST, .handler = api__volume_list},
-    {ORLOP__METHOD__VOLUME_REMOVE, .handler = api__volume_remove},
-    {ORLOP__METHOD__IMAGE_FETCH, .handler = cluster_fetch_image},
-    {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, .handler = distribute_request},
-    {0},
-};
+static void start(struct sched *s) {
+    images_leader(s)->copies.sched = s;
+    list_init(&images_leader(s)->searches);
+}
+
+static void tick(struct sched *s, bool may_plan) {
+    (void) may_plan;
+    if (s->cluster) image_copies_scan(&images_leader(s)->copies); /* the simulator copies nothing */
+}
+
+static void stop(struct sched *s) {
+    image_copies_clear(&images_leader(s)->copies);
+    distribute_close(s);
+}
 
 const struct feature images_feature = {
-    .methods = methods,
+    .methods = images_methods,
+    .data_size = sizeof(struct images_leader),
+    .start = start,
+    .tick = tick,
+    .stop = stop,
     .fini = image_access_fini,
     .disk_pressure = node_gc_start,
     .admit_images = image_access_check,

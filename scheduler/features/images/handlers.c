@@ -1,54 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Handlers for images, volumes and resource usage. They fan out to the nodes and merge the responses. */
+/* Handlers for image requests. They fan out to the nodes and merge the responses. */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "distribute.h"
+#include "handlers.h"
 #include "image_access.h"
 #include "image_names.h"
 #include "image_save.h"
-#include "handlers.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/tenant.h"
-#include "proto/model/write_outcome.h"
-#include "scheduler/api/handlers.h"
-#include "scheduler/api/redact.h"
-#include "scheduler/core/events.h"
+#include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/images/state/images.h"
-#include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/state/locality.h"
-#include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
-
-/* A list of N with one more at the end. */
-static void *append(struct arena *a, void *list, size_t n, void *item) {
-    void **v = arena_alloc(a, (n + 1) * sizeof *v);
-    if (!v) return NULL;
-    if (n) memcpy(v, list, n * sizeof *v);
-    v[n] = item;
-    return v;
-}
-
-/* Room for N_MORE more. */
-static void *longer(struct arena *a, void *list, size_t n, size_t n_more) {
-    void **v = arena_alloc(a, (n + n_more + 1) * sizeof *v);
-    if (v && n) memcpy(v, list, n * sizeof *v);
-    return v;
-}
 
 static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
     for (size_t i = 0; i < *n; i++)
         if (str_eq((*list)[i], text)) return 0;
-    char **v = append(a, *list, *n, text);
+    char **v = fanout_grow(a, *list, *n, 1);
     if (!v) return -ENOMEM;
     *list = v;
-    ++*n;
+    v[(*n)++] = text;
     return 0;
 }
-
-/* --- images ---------------------------------------------------------------------------------- */
 
 /* In what filters go by. */
 static bool images_differ(const Orlop__ImageInfo *a, const Orlop__ImageInfo *b) {
@@ -68,7 +43,7 @@ static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__Imag
     for (size_t i = 0; !r && i < n; i++) r = map_set(&had, into->names[i], into);
     for (size_t i = 0; !r && i < one->n_names; i++) {
         if (map_get(&had, one->names[i])) continue;
-        if (into->n_names == n) into->names = longer(a, into->names, n, one->n_names);
+        if (into->n_names == n) into->names = fanout_grow(a, into->names, n, one->n_names);
         if (into->names)
             into->names[into->n_names++] = one->names[i];
         else
@@ -107,7 +82,7 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
                         ProtobufCMessage *one, const char *node) {
     Orlop__ImageListAnswer *all = (void *) into, *m = (void *) one;
     int r = 0;
-    all->images = longer(a, all->images, all->n_images, m->n_images);
+    all->images = fanout_grow(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = map_get(seen, m->images[i]->digest);
@@ -188,8 +163,8 @@ static int merge_removed(struct arena *a, struct map *seen, ProtobufCMessage *in
     int r = 0;
     (void) node;
     all->freed_bytes += m->freed_bytes;
-    all->untagged = longer(a, all->untagged, all->n_untagged, m->n_untagged);
-    all->deleted = longer(a, all->deleted, all->n_deleted, m->n_deleted);
+    all->untagged = fanout_grow(a, all->untagged, all->n_untagged, m->n_untagged);
+    all->deleted = fanout_grow(a, all->deleted, all->n_deleted, m->n_deleted);
     if (!all->untagged || !all->deleted) return -ENOMEM;
     for (size_t i = 0; i < m->n_untagged && !r; i++)
         r = add_new(seen, UNTAGGED, all->untagged, &all->n_untagged, m->untagged[i]);
@@ -198,11 +173,13 @@ static int merge_removed(struct arena *a, struct map *seen, ProtobufCMessage *in
     return r;
 }
 
-void api__image_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_import(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
     image_names_import(s, stream, (const void *) req);
 }
 
-void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_list(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
                                            .sift = sift_images,
@@ -216,7 +193,8 @@ static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
     ((Orlop__ImageInfo *) (void *) one)->manifest.len = 0;
 }
 
-void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_inspect(struct sched *s, struct bus_stream *stream,
+                                 const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
                                            .counts = image_names_inspection_counts,
@@ -226,11 +204,13 @@ void api__image_inspect(struct sched *s, struct bus_stream *stream, const Protob
     image_names_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base, &kind);
 }
 
-void api__image_pull(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_pull(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     image_names_pull(s, stream, (const void *) req);
 }
 
-void api__image_resolve(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
+                                 const ProtobufCMessage *req) {
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
     const char *at = strchr(r.name, '@');
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
@@ -244,7 +224,8 @@ void api__image_resolve(struct sched *s, struct bus_stream *stream, const Protob
     image_names_resolve(s, stream, &r);
 }
 
-void api__image_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_remove(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_removed,
                                            .done = image_names_removed};
@@ -252,7 +233,8 @@ void api__image_remove(struct sched *s, struct bus_stream *stream, const Protobu
     image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
 }
 
-void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_tag(struct sched *s, struct bus_stream *stream,
+                             const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_tag_answer__descriptor,
                                            .counts = image_names_tag_counts,
                                            .done = image_names_tagged};
@@ -260,19 +242,22 @@ void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCM
     image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);
 }
 
-void api__image_save(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_save(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.plain = image_save_checked};
     const Orlop__ImageSaveRequest *r = (const void *) req;
     image_names_request(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req,
                         &kind);
 }
 
-void api__image_push(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_push(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     const Orlop__ImagePushRequest *r = (const void *) req;
     image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_PUSH, req, NULL);
 }
 
-void api__registry_login(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_registry_login(struct sched *s, struct bus_stream *stream,
+                                  const ProtobufCMessage *req) {
     forward_to_node(s, stream, "", ORLOP__METHOD__REGISTRY_LOGIN, req);
 }
 
@@ -280,12 +265,12 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
                        ProtobufCMessage *one, const char *node) {
     Orlop__ImageUsageAnswer *all = (void *) into, *m = (void *) one;
     (void) seen;
-    all->images = longer(a, all->images, all->n_images, m->n_images);
+    all->images = fanout_grow(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
     if (m->n_nodes) { /* a node reports only on itself */
         /* The list doubles, so its length is a power of two whenever it is full. */
         if (!(all->n_nodes & (all->n_nodes - 1)))
-            all->nodes = longer(a, all->nodes, all->n_nodes, all->n_nodes);
+            all->nodes = fanout_grow(a, all->nodes, all->n_nodes, all->n_nodes);
         if (!all->nodes) return -ENOMEM;
         m->nodes[0]->node = (char *) (uintptr_t) node;
         all->nodes[all->n_nodes++] = m->nodes[0];
@@ -309,7 +294,8 @@ static int mark_usage(const struct sched *s, ProtobufCMessage *sum) {
     return r;
 }
 
-void api__image_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_usage(struct sched *s, struct bus_stream *stream,
+                               const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {
         .answer = &orlop__image_usage_answer__descriptor, .merge = merge_usage, .mark = mark_usage};
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
@@ -324,12 +310,12 @@ static int keep_orphans(struct map *keep, const struct sched *s) {
     return r;
 }
 
-int api__images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
+int images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
     void *digest;
     int r = keep_revisions(&keep, &s->state);
     if (!r && !q->all) r = keep_orphans(&keep, s);
-    if (!r) q->keep = longer(a, q->keep, q->n_keep, map_len(&keep));
+    if (!r) q->keep = fanout_grow(a, q->keep, q->n_keep, map_len(&keep));
     if (!q->keep) r = -ENOMEM;
     for (size_t i = 0; !r && map_next(&keep, &i, NULL, &digest);)
         if (*(char *) digest) q->keep[q->n_keep++] = digest;
@@ -337,306 +323,33 @@ int api__images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePrun
     return r;
 }
 
-void api__image_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_image_prune(struct sched *s, struct bus_stream *stream,
+                               const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_removed,
                                            .done = image_names_removed};
     Orlop__ImagePruneRequest q = *(const Orlop__ImagePruneRequest *) (const void *) req;
-    struct arena a;
-    arena_init(&a, API_BUDGET_BYTES);
-    if (api__images_to_keep(&a, s, &q) < 0)
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
+    if (images_to_keep(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         fanout_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);
-    arena_fini(&a);
 }
 
-/* --- what containers take --------------------------------------------------------------------- */
-
-static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                                ProtobufCMessage *one, const char *node) {
-    Orlop__TaskUsageAnswer *all = (void *) into, *m = (void *) one;
-    (void) seen;
-    (void) node;
-    all->tasks = longer(a, all->tasks, all->n_tasks, m->n_tasks);
-    if (!all->tasks) return -ENOMEM;
-    for (size_t i = 0; i < m->n_tasks; i++) all->tasks[all->n_tasks++] = m->tasks[i];
-    return 0;
-}
-
-static void sift_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                       const char *node) {
-    const Orlop__TaskUsageRequest *r = (const void *) req;
-    Orlop__TaskUsageAnswer *m = (void *) one;
-    struct map asked = {0};
-    for (size_t i = 0; i < r->n_tasks; i++)
-        (void) !map_set(&asked, r->tasks[i], m); /* without memory its row is missing */
-    size_t n = 0;
-    for (size_t i = 0; i < m->n_tasks; i++) {
-        const struct task *t = state_task(&s->state, m->tasks[i]->task);
-        if (t && t->node && str_eq(t->node->name, node) && (!r->n_tasks || map_get(&asked, t->id)))
-            m->tasks[n++] = m->tasks[i];
-    }
-    map_fini(&asked);
-    m->n_tasks = n;
-}
-
-/* Those of the tenant: who names others' is told the same as of ones that are not there. */
-static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
-    char own[TENANT_FULL_MAX];
-    tenant_full(r->tenant, "", own);
-    for (size_t i = 0; i < r->n_tasks; i++) {
-        const struct task *t = state_task(s, r->tasks[i]);
-        if (!t || !tenant_same(own, t->service->app->name)) return false;
-    }
-    return r->n_tasks > 0; /* none: all there are */
-}
-
-void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct fanout_ops kind = {.answer = &orlop__task_usage_answer__descriptor,
-                                           .merge = merge_usage_of_tasks,
-                                           .sift = sift_usage};
-    const Orlop__TaskUsageRequest *r = (const void *) req;
-    if (*r->tenant && !are_own(&s->state, r)) {
-        bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
-        return;
-    }
-    fanout_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
-}
-
-/* --- volumes --------------------------------------------------------------------------------- */
-
-/* Who uses it goes there. Should this be lost, its first container says the same. */
-static void note_home(struct sched *s, const char *volume, const char *node) {
-    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
-    e.volume = (char *) (uintptr_t) volume;
-    e.node = (char *) (uintptr_t) node;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
-}
-
-/* One word and no option, also without its tenant. */
-static bool is_volume_name(const char *name) {
-    static const char allowed[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-@";
-    const char *bare = tenant_bare(name);
-    return !name[strspn(name, allowed)] && *name != '-' && *bare && *bare != '-';
-}
-
-static void sift_volumes(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                         const char *node) {
-    Orlop__VolumeListAnswer *m = (void *) one;
-    size_t n = 0;
-    (void) s, (void) req, (void) node;
-    for (size_t i = 0; i < m->n_volumes; i++)
-        if (is_volume_name(m->volumes[i]->name)) m->volumes[n++] = m->volumes[i];
-    m->n_volumes = n;
-}
-
-static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                         ProtobufCMessage *one, const char *node) {
-    Orlop__VolumeListAnswer *all = (void *) into, *m = (void *) one;
-    (void) seen;
-    all->volumes = longer(a, all->volumes, all->n_volumes, m->n_volumes);
-    if (!all->volumes) return -ENOMEM;
-    for (size_t i = 0; i < m->n_volumes; i++) {
-        m->volumes[i]->node = (char *) (uintptr_t) node;
-        all->volumes[all->n_volumes++] = m->volumes[i];
-    }
-    return 0;
-}
-
-static void tell_volume(struct sched *s, const char *kind, const char *name) {
-    events_emit(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
-    sched__soon(s);
-}
-
-static void created(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                    const char *node) {
-    (void) one;
-    const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
-    if (!locality_node(&s->state, name)) tell_volume(s, "volume.created", name);
-    note_home(s, name, node);
-}
-
-void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct fanout_ops kind = {
-        .answer = &orlop__volume_info__descriptor, .first = true, .done = created};
-    const Orlop__VolumeCreateRequest *r = (const void *) req;
-    const char *home = locality_node(&s->state, r->name);
-    struct err why = {0};
-    if (locality_check_volume(&s->state, r->name, &why) <
-        0) /* Docker's Compose makes what it misses */
-        bus_fail(stream, why.code, "%s", why.text);
-    else
-        fanout_one(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
-                   &kind);
-}
-
-static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
-    size_t n = 0;
-    for (size_t i = 0; i < m->n_volumes; i++)
-        if (str_eq(m->volumes[i]->app, app)) m->volumes[n++] = m->volumes[i];
-    m->n_volumes = n;
-}
-
-/* Those of the tenant, by the names that it knows; and what who asks may see of them. */
-static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
-    const Orlop__VolumeListRequest *r = (const void *) req;
-    Orlop__VolumeListAnswer *m = (void *) one;
-    for (size_t i = 0; r->without_values && i < m->n_volumes; i++)
-        redact_options(m->volumes[i]->options, m->volumes[i]->n_options);
-    if (*r->of_app) keep_volumes_of(r->of_app, m);
-    if (!*r->tenant) return;
-    char own[TENANT_FULL_MAX];
-    size_t n = 0;
-    tenant_full(r->tenant, "", own);
-    for (size_t i = 0; i < m->n_volumes; i++) {
-        Orlop__VolumeInfo *v = m->volumes[i];
-        const char *name = tenant_len(v->name) ? v->name : v->app; /* unnamed: as its app */
-        if (!tenant_same(own, name)) continue;
-        v->name = (char *) (uintptr_t) tenant_bare(v->name);
-        v->app = (char *) (uintptr_t) tenant_bare(v->app);
-        v->path = (char *) (uintptr_t) ""; /* of the node */
-        m->volumes[n++] = v;
-    }
-    m->n_volumes = n;
-}
-
-void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct fanout_ops all = {.answer = &orlop__volume_list_answer__descriptor,
-                                          .merge = merge_volumes,
-                                          .sift = sift_volumes},
-                                   some = {.answer = &orlop__volume_list_answer__descriptor,
-                                           .merge = merge_volumes,
-                                           .sift = sift_volumes,
-                                           .narrow = narrow_volumes};
-    const Orlop__VolumeListRequest *r = (const void *) req;
-    bool narrow = *r->tenant || r->without_values || *r->of_app;
-    fanout_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
-}
-
-static bool names_lost(const struct state *s, const Orlop__VolumeRef *r) {
-    return locality_is_lost(s, r->name) &&
-           (!*r->node || str_eq(r->node, locality_node(s, r->name)));
-}
-
-struct giving_up {
-    struct sched *sched;
-    struct bus_stream *stream; /* NULL: closed */
-    bool proposed;
-    char volume[];
+const struct method_binding images_methods[] = {
+    {ORLOP__METHOD__IMAGE_IMPORT, .handler = handle_image_import},
+    {ORLOP__METHOD__IMAGE_LIST, .handler = handle_image_list},
+    {ORLOP__METHOD__IMAGE_INSPECT, .handler = handle_image_inspect},
+    {ORLOP__METHOD__IMAGE_REMOVE, .handler = handle_image_remove},
+    {ORLOP__METHOD__IMAGE_RESOLVE, .handler = handle_image_resolve},
+    {ORLOP__METHOD__IMAGE_PULL, .handler = handle_image_pull},
+    {ORLOP__METHOD__IMAGE_PUSH, .handler = handle_image_push},
+    {ORLOP__METHOD__REGISTRY_LOGIN, .handler = handle_registry_login},
+    {ORLOP__METHOD__IMAGE_TAG, .handler = handle_image_tag},
+    {ORLOP__METHOD__IMAGE_SAVE, .handler = handle_image_save},
+    {ORLOP__METHOD__IMAGE_PRUNE, .handler = handle_image_prune},
+    {ORLOP__METHOD__IMAGE_USAGE, .handler = handle_image_usage},
+    {ORLOP__METHOD__IMAGE_FETCH, .handler = image_relay_request},
+    {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, .handler = distribute_request},
+    {0},
 };
-
-static void on_giver_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct giving_up *g = ctx;
-    (void) stream;
-    (void) err;
-    g->stream = NULL;
-    if (!g->proposed) mem_free(g);
-}
-
-static void on_given_up(void *ctx, int status, uint64_t idx) {
-    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
-    struct giving_up *g = ctx;
-    (void) idx;
-    g->proposed = false;
-    if (status == 0) tell_volume(g->sched, "volume.removed", g->volume);
-    if (!g->stream)
-        mem_free(g);
-    else if (status < 0)
-        bus_fail(g->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
-    else
-        bus_respond_pb(g->stream, &empty.base);
-}
-
-/* Of a volume that is lost, the log has all that is left. */
-static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
-                    const struct err *why) {
-    static const struct bus_stream_ops ops = {.closed = on_giver_gone};
-    const Orlop__VolumeRef *r = (const void *) req;
-    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
-    if (why->code != -ENOENT || !names_lost(&s->state, r)) return false;
-    struct giving_up *g = mem_alloc(sizeof *g + strlen(r->name) + 1);
-    e.volume = r->name;
-    if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_given_up, g) < 0) {
-        mem_free(g);
-        bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now; nothing was changed");
-        return true;
-    }
-    *g = (struct giving_up){.sched = s, .stream = stream, .proposed = true};
-    memcpy(g->volume, r->name, strlen(r->name) + 1);
-    bus_stream_accept(stream, &ops, g);
-    return true;
-}
-
-static void removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                    const char *node) {
-    (void) one;
-    const Orlop__VolumeRef *r = (const void *) req;
-    const char *home = locality_node(&s->state, r->name);
-    char copy[LOCALITY_COPY_MAX];
-    tell_volume(s, "volume.removed", r->name);
-    if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
-    if (locality_node(&s->state, locality_copy_key(r->name, node, copy))) note_home(s, copy, "");
-}
-
-/* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
- * volume would count for its tenant for ever. */
-static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
-    const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
-    const char *home = locality_node(&s->state, name);
-    char copy[LOCALITY_COPY_MAX];
-    if (locality_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
-    return (home && str_eq(home, node)) ||
-           locality_node(&s->state, locality_copy_key(name, node, copy));
-}
-
-/* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
-static const struct node *node_using(const struct state *s, const char *volume) {
-    void *value;
-    for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (t->node && t->holds && !rule_final(t) && volname_of_task(t, volume)) return t->node;
-    }
-    return NULL;
-}
-
-/* The node that has the volume, if it is down. The others would report that there is no such volume. */
-static const struct node *unreachable_home(const struct state *s, const Orlop__VolumeRef *r) {
-    const char *home = *r->node || locality_is_lost(s, r->name) ? NULL : locality_node(s, r->name);
-    const struct node *n = home ? state_node(s, home) : NULL;
-    return n && !n->up ? n : NULL;
-}
-
-void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
-                                           .done = removed,
-                                           .lacks = was_never_made,
-                                           .nobody = give_up};
-    Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
-    char full[TENANT_FULL_MAX];
-    if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
-    const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
-    const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
-    const struct node *down = unreachable_home(&s->state, &r);
-    struct err why;
-    if (swaps_check_volume(&s->state, r.name, &why) < 0)
-        bus_fail(stream, why.code, "%s", why.text);
-    else if (user)
-        bus_fail(stream, -EBUSY, "cannot remove volume %s: app %s uses it", tenant_bare(r.name),
-                 tenant_bare(user->name));
-    else if (down)
-        bus_fail(stream, -EHOSTDOWN,
-                 "volume %s is on node %s, which is down: start that node, or give up all its data "
-                 "with `orlop node rm --force %s`",
-                 tenant_bare(r.name), down->name, down->name);
-    else if (busy)
-        bus_fail(stream, -EBUSY,
-                 "volume %s is in use by a container on node %s; use --node to remove it from "
-                 "another node",
-                 tenant_bare(r.name), busy->name);
-    else if (*r.node)
-        fanout_one(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
-    else
-        fanout_all(s, stream, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
-}

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What node_resources.c offers besides its request handlers. Loop thread only. */
-#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_NODE_RESOURCES_H
-#define ORLOP_SCHEDULER_FEATURES_IMAGES_NODE_RESOURCES_H
+/* The image methods. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_HANDLERS_H
+#define ORLOP_SCHEDULER_FEATURES_IMAGES_HANDLERS_H
 
-#include "scheduler/api/api.h"
+#include "scheduler/core/feature.h"
+
+extern const struct method_binding images_methods[];
 
 /* Adds to Q->keep, in A, the images that no prune may remove. -ENOMEM. */
-must_use int api__images_to_keep(struct arena *a, const struct sched *s,
-                                 Orlop__ImagePruneRequest *q);
+must_use int images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "leader.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/features/images/state/images.h"
@@ -20,13 +21,13 @@ static void forget(struct given *g) {
 }
 
 static struct given *find(const struct sched *s, const Orlop__Tenant *t) {
-    struct given *g = map_get(&s->tenants_images, t->name);
+    struct given *g = map_get(&images_leader(s)->grants, t->name);
     return g && g->since_ms == t->created_unix_ms ? g : NULL;
 }
 
 /* Rows stay when their tenant has gone, until there are too many. */
 static struct given *make(struct sched *s, const Orlop__Tenant *t) {
-    struct map *all = &s->tenants_images;
+    struct map *all = &images_leader(s)->grants;
     struct given *g = map_get(all, t->name);
     const char *name;
     void *value;
@@ -134,9 +135,9 @@ int image_access_check(const struct sched *s, const Orlop__App *app, char *const
 
 void image_access_fini(struct sched *s) {
     void *value;
-    for (size_t i = 0; map_next(&s->tenants_images, &i, NULL, &value);) {
+    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);) {
         forget(value);
         mem_free(value);
     }
-    map_fini(&s->tenants_images);
+    map_fini(&images_leader(s)->grants);
 }

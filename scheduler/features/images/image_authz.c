@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "image_authz.h"
 
+#include "leader.h"
 #include "proto/base/str.h"
-#include "scheduler/cluster/internal.h"
-#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/spec.h"
+#include "scheduler/state/swap_locks.h"
 
 bool image_authz_task_uses(const struct task *t, const char *digest) {
     const Orlop__Service *def = t->def->def;
@@ -37,7 +37,7 @@ bool image_authz_node(const struct sched *s, const char *node, const char *diges
     const Orlop__Swap *w;
     for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
         if (is_moving_there(&s->state, w, node, digest)) return true;
-    return s->cluster && image_copies_pending(&s->cluster->copies, digest, node);
+    return image_copies_pending(&images_leader(s)->copies, digest, node);
 }
 
 bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {

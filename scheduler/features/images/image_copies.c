@@ -154,9 +154,10 @@ static void drop(struct copy *c) {
     mem_free(c);
 }
 
-static void drop_all(struct image_copies *c) {
+void image_copies_clear(struct image_copies *c) {
     void *row;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) drop(row);
+    map_fini(&c->rows);
 }
 
 static struct copy *row_of(struct image_copies *c, const Orlop__ImageName *file) {
@@ -244,27 +245,16 @@ static void look(struct image_copies *c, int64_t now_ms) {
     map_fini(&files);
 }
 
-static void on_scan_timer(void *ctx) {
-    image_copies_scan(ctx);
-}
-
-static void look_after(struct image_copies *c, int64_t pause_ms) {
+static void scan_if_due(struct image_copies *c, int64_t interval_ms) {
     int64_t now_ms = clock_mono_ms();
-    bool leads = c->sched->ready && map_len(&c->sched->state.nodes) > 1;
-    if (c->closing) return;
-    if (!leads) {
-        drop_all(c);
-        timer_stop(&c->timer);
-    } else if (now_ms - c->looked_ms >= pause_ms) {
+    if (!c->sched->ready || map_len(&c->sched->state.nodes) <= 1)
+        image_copies_clear(c);
+    else if (now_ms - c->looked_ms >= interval_ms)
         look(c, now_ms);
-    }
-    if (leads && !timer_active(&c->timer))
-        timer_repeat(&c->timer, c->sched->loop, IMAGE_COPIES_SCAN_MS, IMAGE_COPIES_SCAN_MS,
-                     on_scan_timer, c);
 }
 
 void image_copies_scan(struct image_copies *c) {
-    look_after(c, IMAGE_COPIES_SCAN_MS);
+    scan_if_due(c, IMAGE_COPIES_SCAN_MS);
 }
 
 /* ---- */
@@ -282,7 +272,7 @@ static bool runs_beside(const struct service *svc, const char *digest, const cha
 
 bool image_copies_lack(struct image_copies *c, const struct service *svc, const char *digest,
                        char text[static ERR_TEXT_MAX]) {
-    look_after(c, IMAGE_COPIES_STATUS_MS);
+    scan_if_due(c, IMAGE_COPIES_STATUS_MS);
     const struct copy *row = map_get(&c->rows, digest);
     if (!row || !row->on || row->state == KEPT || who_had_it(row, c->sched) ||
         runs_beside(svc, digest, row->holder))
@@ -302,18 +292,4 @@ bool image_copies_lack(struct image_copies *c, const struct service *svc, const 
 bool image_copies_pending(const struct image_copies *c, const char *digest, const char *node) {
     const struct copy *row = map_get(&c->rows, digest);
     return row && row->state == ASKED && str_eq(row->to, node);
-}
-
-void image_copies_init(struct image_copies *c, struct sched *s) {
-    *c = (struct image_copies){.sched = s};
-}
-
-void image_copies_close(struct image_copies *c) {
-    c->closing = true;
-    drop_all(c);
-    timer_stop(&c->timer);
-}
-
-void image_copies_fini(struct image_copies *c) {
-    map_fini(&c->rows);
 }

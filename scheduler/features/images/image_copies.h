@@ -7,7 +7,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_COPIES_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_COPIES_H
 
-#include "proto/base/timer.h"
 #include "scheduler/core/sched.h"
 
 enum {
@@ -24,14 +23,10 @@ struct image_copies {
     struct map rows; /* digest -> struct copy */
     unsigned open;   /* requests */
     int64_t looked_ms;
-    struct timer timer; /* runs on the leader of a multi-node cluster */
-    bool closing;
 };
 
-void image_copies_init(struct image_copies *c, struct sched *s);
-void image_copies_scan(struct image_copies *c); /* entries were applied, or time has passed */
-void image_copies_close(struct image_copies *c);
-void image_copies_fini(struct image_copies *c); /* after the loop has exited */
+void image_copies_scan(struct image_copies *c);  /* call once a second */
+void image_copies_clear(struct image_copies *c); /* cancels all copies and frees the rows */
 
 /* Whether SVC's image DIGEST exists on only one node and in no registry. TEXT gets the warning. */
 bool image_copies_lack(struct image_copies *c, const struct service *svc, const char *digest,

@@ -95,14 +95,13 @@ static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, con
 
 static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t len) {
     struct arrival *w = ctx;
-    struct arena a;
     if (!body) {
         mem_free(w->full);
         mem_free(w);
         return;
     }
     if (w->arrived) return;
-    arena_init(&a, HEARD_BYTES);
+    SCOPED_ARENA(a, HEARD_BYTES);
     const Orlop__ImageInfo *m = NULL;
     if (w->method != ORLOP__METHOD__IMAGE_PULL) {
         m = arena_unpack(&a, &orlop__image_info__descriptor, body, len);
@@ -113,7 +112,6 @@ static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t le
     }
     if (m) keep_arrived(w, m, node);
     w->arrived = m != NULL;
-    arena_fini(&a);
 }
 
 static void pass_on(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,

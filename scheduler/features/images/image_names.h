@@ -20,7 +20,7 @@ void image_names_import(struct sched *s, struct bus_stream *stream,
                         const Orlop__ImageImportRequest *r);
 void image_names_pull(struct sched *s, struct bus_stream *stream, const Orlop__ImagePullRequest *r);
 
-/* route_kind.done for IMAGE_TAG, and for methods that return an ImageRemoveAnswer. */
+/* fanout_ops.done for IMAGE_TAG, and for methods that return an ImageRemoveAnswer. */
 void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                         const char *node);
 void image_names_removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
@@ -28,10 +28,10 @@ void image_names_removed(struct sched *s, const ProtobufCMessage *req, const Pro
 
 /* The node that assigned the name M is unavailable; other nodes know the image only by digest. */
 bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m);
-/* For route_kind.finish: an ImageListAnswer gets the names of such images. */
+/* For fanout_ops.finish: an ImageListAnswer gets the names of such images. */
 int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *sum);
 
-/* route_kind.counts for IMAGE_TAG: a worker node's image must match the cluster's record of that name or ID. */
+/* fanout_ops.counts for IMAGE_TAG: a worker node's image must match the cluster's record of that name or ID. */
 bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
                             const ProtobufCMessage *one, const char *node);
 /* The same for reads and exports, but also accepts an image of which the cluster has no record. */

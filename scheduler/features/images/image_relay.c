@@ -6,18 +6,18 @@
 #include <string.h>
 
 #include "bus.pb-c.h"
+#include "distribute.h"
 #include "image_authz.h"
 #include "image_search.h"
+#include "leader.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/cluster/cluster.h"
-#include "scheduler/cluster/internal.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 
 struct search {
-    struct list link; /* cluster->searches */
+    struct list link; /* images_leader.searches */
     struct sched *sched;
     struct bus_stream *stream; /* who asked */
     struct image_search *find;
@@ -59,7 +59,7 @@ static void search_free(struct search *q) {
 
 static size_t count_searches(const struct sched *s, const char *node) {
     size_t n = 0;
-    list_each (it, &s->cluster->searches)
+    list_each (it, &images_leader(s)->searches)
         n += str_eq(list_entry(it, struct search, link)->node, node);
     return n;
 }
@@ -90,7 +90,7 @@ static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err)
     search_free(q);
 }
 
-void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void image_relay_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = on_gone};
     static const struct image_search_ops find_ops = {on_found, on_over};
     const Orlop__ImageRef *ref = (const void *) req;
@@ -117,7 +117,7 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
     q->sched = s;
     q->stream = stream;
     memcpy(q->node, peer.name, sizeof q->node);
-    list_add_tail(&s->cluster->searches, &q->link);
+    list_add_tail(&images_leader(s)->searches, &q->link);
     snprintf(q->digest, sizeof q->digest, "%s", ref->name);
     if (image_search_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
         fail(stream, q->digest);

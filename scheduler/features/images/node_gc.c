@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node_gc.h"
 
-#include "image_names.h"
 #include "handlers.h"
+#include "image_names.h"
+#include "scheduler/api/api.h"
 #include "scheduler/fanout/node_call.h"
 
 enum {
@@ -25,6 +26,6 @@ void node_gc_start(struct sched *s, const char *node) {
     SCOPED_ARENA(a, API_BUDGET_BYTES);
     q.unused_ms = UNUSED_MS;
     q.until_roomy = true;
-    if (api__images_to_keep(&a, s, &q) == 0)
+    if (images_to_keep(&a, s, &q) == 0)
         (void) !node_call_start(s, node, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &ops, s, NULL);
 }

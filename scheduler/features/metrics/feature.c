@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The metrics feature: Prometheus metrics and usage history. */
-#include "feature.h"
+#include "api.h"
 #include "scheduler/features/descriptors.h"
 
 static const struct method_binding methods[] = {

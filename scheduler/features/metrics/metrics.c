@@ -2,6 +2,7 @@
 /* METRICS: the scheduler's metrics, then the nodes'. Container ownership comes from the state, not from the node. */
 #include <errno.h>
 
+#include "api.h"
 #include "metric_names.h"
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
@@ -9,8 +10,8 @@
 #include "proto/base/str.h"
 #include "runtime/linux/self_usage.h"
 #include "scheduler/api/describe.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/fanout/gather.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/features/jobs/state/jobs.h"
@@ -82,7 +83,7 @@ static void add_webhooks(struct gather *g) {
         Orlop__WebhookInfo info = ORLOP__WEBHOOK_INFO__INIT;
         int64_t *v = ADD_ROW(g, METRICS_OF_WEBHOOKS, "webhook", name);
         if (!v) return;
-        notifier_stats(g->sched->couriers, name, &info);
+        notifier_stats(feature_data(g->sched, &webhooks_feature), name, &info);
         v[M_DELIVERED] = (int64_t) info.delivered;
         v[M_DROPPED] = (int64_t) info.dropped;
         v[M_WAITING] = info.waiting;
@@ -159,7 +160,7 @@ static void add_services(struct gather *g) {
     struct describe d;
     void *app, *svc;
     describe_init(&d, g->sched);
-    d.cluster = NULL; /* no sentence is needed */
+    d.sched = NULL; /* no sentence is needed */
     d.agents = NULL;
     for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &app);)
         for (size_t k = 0; is_seen(g, app) && !g->arena.exhausted &&

@@ -2,11 +2,11 @@
 /* USAGE_HISTORY: sums the history of all nodes, since a replica may have run on any of them. */
 #include <errno.h>
 
+#include "api.h"
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/series.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/api/scope.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/fanout/gather.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "import.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -49,18 +50,10 @@ static void tell_failure(struct sched *s, struct bus_stream *stream, const char 
 static bool answer_with_row(struct sched *s, struct bus_stream *stream, const char *app,
                             uint64_t id) {
     const Orlop__Snap *m;
-    struct arena a;
+    char key[TENANT_FULL_MAX];
     for (size_t i = 0; (m = snaps_next(&s->state, &i));)
         if (m->id == id && str_eq(m->app, app)) break;
-    if (!m || !stream) return m != NULL;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
-    const Orlop__SnapInfo *info = snap_info(&a, &s->state, m, true);
-    if (info)
-        bus_respond_pb(stream, &info->base);
-    else
-        bus_fail(stream, -ENOMEM, "out of memory");
-    arena_fini(&a);
-    return true;
+    return m && (!stream || import_answer(s, stream, tenant_beside(app, m->name, key), id));
 }
 
 static void free_creation(struct creation *c) {

@@ -1,25 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The snapshots feature: app snapshots, rollbacks, clones and moves. */
 
-#include "feature.h"
+#include "api.h"
+#include "create.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "replication.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
-#include "scheduler/features/descriptors.h"
-#include "snapshots.h"
+#include "snap_gc.h"
+#include "snap_schedule.h"
 #include "state/move.h"
 #include "state/snaps.h"
 #include "swapper.h"
 
-static void start(struct sched *s) {
-    snapshots_start(feature_data(s, &snapshots_feature), s);
+static void on_snapshots_turn(struct sched_waiter *w) {
+    struct snapshots *x = container_of(w, struct snapshots, waiter);
+    if (!x->sched->ready) creations_end(x);
+    if (!x->sched->ready) replication_end(x);
+    swapper_poll(x);
 }
 
-static void fini(struct sched *s) {
-    snapshots_fini(feature_data(s, &snapshots_feature));
+static void start(struct sched *s) {
+    struct snapshots *x = snapshots_of(s);
+    *x = (struct snapshots){.sched = s, .waiter.turn = on_snapshots_turn};
+    sched_add_waiter(s, &x->waiter);
 }
 
 static void tick(struct sched *s, bool may_plan) {
-    snapshots_tick(feature_data(s, &snapshots_feature), may_plan);
+    struct snapshots *x = snapshots_of(s);
+    on_snapshots_turn(&x->waiter);
+    creations_tick(x, clock_mono_ms());
+    if (x->sched->ready) snap_gc_tick(x);
+    if (may_plan) snap_schedule_tick(x);
+    if (may_plan) replication_tick(x, clock_mono_ms());
+}
+
+static void fini(struct sched *s) {
+    struct snapshots *x = snapshots_of(s);
+    sched_drop_waiter(&x->waiter);
+    swapper_poll(x);
+    map_fini(&x->swaps);
+    map_fini(&x->creations);
+    replication_end(x);
+    map_fini(&x->copies);
+    snap_gc_fini(x);
+    snap_schedule_fini(x);
 }
 
 static char *swap_blocker(struct describe *d, const char *app) {
@@ -41,7 +67,7 @@ static void drain_hint(const struct task *t, struct err *text) {
 static void explain_swap(struct why *w, const struct app *a) {
     const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
     const char *app = tenant_bare(a->name),
-               *waiting = swapper_waiting(feature_data(w->sched, &snapshots_feature), a->name);
+               *waiting = swapper_waiting(snapshots_of(w->sched), a->name);
     if (!swap) return;
     if (swap->phase == ORLOP__SWAP__PHASE__FAILED &&
         w->d.now_ms - swap->since_unix_ms < WHY_RECENT_MS)

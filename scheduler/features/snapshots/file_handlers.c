@@ -2,7 +2,7 @@
 /* `orlop snapshot export`, `import` and `copy`. */
 #include <errno.h>
 
-#include "scheduler/api/handlers.h"
+#include "api.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/file.h"
 #include "scheduler/features/snapshots/import.h"
@@ -25,14 +25,12 @@ void api__snapshot_head(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
     Orlop__SnapFileHead head;
     struct err why = {0};
-    struct arena a;
     if (!m) return;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (snap_file_make(&a, &s->state, s->seal, m, NULL, &head, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else
         bus_respond_pb(stream, &head.base);
-    arena_fini(&a);
 }
 
 static void relay_part(struct sched *s, struct bus_stream *stream, const Orlop__Snap *m,
@@ -65,11 +63,11 @@ void api__snapshot_read(struct sched *s, struct bus_stream *stream, const Protob
 }
 
 void api__snapshot_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    import_snapshot(s->snapshots, stream, (const void *) req, false);
+    import_snapshot(snapshots_of(s), stream, (const void *) req, false);
 }
 
 void api__snapshot_adopt(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    import_snapshot(s->snapshots, stream, (const void *) req, true);
+    import_snapshot(snapshots_of(s), stream, (const void *) req, true);
 }
 
 void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -78,5 +76,5 @@ void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const Protob
     if (m && !snap_copy_is_target(r->to))
         bus_fail(stream, -EINVAL, "the destination must be a node or " SNAP_COPY_STORE "SECRET");
     else if (m)
-        replication_begin(s->snapshots, m, r->to, stream);
+        replication_begin(snapshots_of(s), m, r->to, stream);
 }

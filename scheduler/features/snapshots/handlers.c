@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "api.h"
 #include "scheduler/api/blocker.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/snapshots/create.h"
 #include "scheduler/features/snapshots/snap_gc.h"
@@ -58,16 +58,15 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
     }
     o.n_services = service != NULL;
     o.memory = r->memory;
-    create_snapshot(s->snapshots, &o);
+    create_snapshot(snapshots_of(s), &o);
 }
 
 void api__snapshot_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__SnapListRequest *r = (const void *) req;
     Orlop__SnapListAnswer answer = ORLOP__SNAP_LIST_ANSWER__INIT;
     struct err why = {0};
-    struct arena a;
     const Orlop__Snap *m = *r->name ? find_snapshot(&s->state, r->app, r->name, &why) : NULL;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (m) PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
     for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
         if (names_app(r->app, m->app))
@@ -77,7 +76,6 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
         bus_fail(stream, why.code, "%s", why.text);
     else
         bus_respond_pb(stream, &answer.base);
-    arena_fini(&a);
 }
 
 void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -97,7 +95,7 @@ static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
         const char *node = w->fills[i]->node;
         if (map_get(&asked, node)) continue;
         if (map_set(&asked, node, s) < 0) sched_die("out of memory");
-        r = snap_gc_admit(s->snapshots, node, w->app, why);
+        r = snap_gc_admit(snapshots_of(s), node, w->app, why);
     }
     map_fini(&asked);
     return r;
@@ -109,8 +107,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__Swap bare = ORLOP__SWAP__INIT;
     struct err why = {0};
-    struct arena a;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     bare.app = r->app;
     begin.request = r->request;
     begin.swap = &bare;
@@ -128,7 +125,6 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
         bus_fail(stream, why.code, "%s", why.text);
     else
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, r->request);
-    arena_fini(&a);
 }
 
 static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *r,
@@ -145,9 +141,8 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__Swap bare = ORLOP__SWAP__INIT;
     struct err why = {0};
-    struct arena a;
     int e = 0;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     bare.app = app;
     begin.request = id;
     if (is_answered(&s->state, id))
@@ -165,7 +160,6 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     } else {
         bus_respond_pb(stream, &nothing_done.base);
     }
-    arena_fini(&a);
 }
 
 void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -192,7 +186,7 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
         shown.manifest = shown.before =
             (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
         answer.swap = &shown;
-        answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
+        answer.waiting = (char *) (uintptr_t) swapper_waiting(snapshots_of(s), r->app);
         answer.blocker = blocker_of_swap(&d, r->app);
         rollback_report_resumes(&d.arena, &s->state, w, &answer);
     }

@@ -30,15 +30,13 @@ struct snap_import {
 
 bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, uint64_t id) {
     const Orlop__Snap *m = snaps_find(&s->state, key);
-    struct arena a;
     if (!m || m->id != id) return false;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__SnapInfo *info = snap_info(&a, &s->state, m, true);
     if (info)
         bus_respond_pb(stream, &info->base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
-    arena_fini(&a);
     return true;
 }
 

@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
 
-#include "scheduler/core/sched.h"
+#include "scheduler/features/descriptors.h"
 
 struct snapshots {
     struct sched *sched;
@@ -15,5 +15,9 @@ struct snapshots {
     struct map copies;    /* by snapshot and destination: replication.c */
     struct map tried;     /* by app and schedule: snap_schedule.c */
 };
+
+static inline struct snapshots *snapshots_of(const struct sched *s) {
+    return feature_data(s, &snapshots_feature);
+}
 
 #endif

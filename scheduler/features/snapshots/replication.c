@@ -178,15 +178,13 @@ static void on_brought(void *ctx, const struct err *err) {
     struct snap_copy *c = ctx;
     const Orlop__Snap *m = row_of_copy(c);
     struct err why = *err;
-    struct arena a;
     int r = why.code;
     c->bringing = NULL;
-    arena_init(&a, PB_LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (!m)
         r = err_say(&why, -ENOENT, "the snapshot was removed");
     else if (r == 0)
         r = is_to_store(c->to) ? order_ship(c, m, &a, &why) : note_copy(c, &why);
-    arena_fini(&a);
     if (r < 0) end_copy(c, &why);
 }
 

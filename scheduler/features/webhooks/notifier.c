@@ -88,7 +88,6 @@ static void couriers_turn(struct sched_waiter *w) {
 
 void notifier_start(struct notifier *c, struct sched *s) {
     *c = (struct notifier){.sched = s, .waiter.turn = couriers_turn};
-    s->couriers = c;
     sched_add_waiter(s, &c->waiter);
 }
 

@@ -133,10 +133,8 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     struct node nodes[2];
     struct task t = {.node = nodes, .status.state = ORLOP__TASK_STATE__RUNNING};
     typeof(*t.def) def = {.def = &service};
-    struct image_copies c;
-    uv_loop_t loop;
+    struct image_copies c = {.sched = &s};
     (void) state;
-    assert_int_equal(uv_loop_init(s.loop = &loop), 0);
     s.ready = true;
     t.def = &def;
     f.n_files = 1;
@@ -147,7 +145,6 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
         assert_int_equal(map_set(&s.state.nodes, names[i], &nodes[i]), 0);
     }
     assert_int_equal(map_set(&s.state.tasks, "1.1.1", &t), 0);
-    image_copies_init(&c, &s);
     assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 1);
     assert_int_equal(open_after(&c, IMAGE_COPIES_TIMEOUT_MS), 1);
     assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 0);
@@ -165,10 +162,7 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     f.ops->data(f.ctx, NULL, NULL, 0);
     assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), 0);
     assert_int_equal(f.asked, 3);
-    image_copies_close(&c);
-    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_int_equal(uv_loop_close(&loop), 0);
-    image_copies_fini(&c);
+    image_copies_clear(&c);
     map_fini(&s.state.nodes);
     map_fini(&s.state.tasks);
 }
@@ -182,10 +176,8 @@ static void test_who_has_all_places_holds_up_no_other(void **state) {
     struct node nodes[3];
     struct task tasks[4];
     struct spec_service defs[4];
-    struct image_copies c;
-    uv_loop_t loop;
+    struct image_copies c = {.sched = &s};
     (void) state;
-    assert_int_equal(uv_loop_init(s.loop = &loop), 0);
     s.ready = true;
     for (int i = 0; i < 3; i++) {
         nodes[i] = (struct node){.name = names[i], .inventory = &inventory, .up = true};
@@ -202,14 +194,10 @@ static void test_who_has_all_places_holds_up_no_other(void **state) {
             .node = nodes, .def = &defs[i], .status.state = ORLOP__TASK_STATE__RUNNING};
         assert_int_equal(map_set(&s.state.tasks, digests[i], &tasks[i]), 0);
     }
-    image_copies_init(&c, &s);
     assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), IMAGE_COPIES_AT_ONCE + 1);
     assert_true(image_copies_pending(&c, "4", "other"));
     assert_int_equal(open_after(&c, IMAGE_COPIES_SCAN_MS), IMAGE_COPIES_AT_ONCE + 1);
-    image_copies_close(&c);
-    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_int_equal(uv_loop_close(&loop), 0);
-    image_copies_fini(&c);
+    image_copies_clear(&c);
     map_fini(&s.state.nodes);
     map_fini(&s.state.tasks);
 }

@@ -13,10 +13,10 @@
 #include "bus.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/cluster/cluster.h"
-#include "scheduler/cluster/internal.h"
+#include "scheduler/features/images/distribute.h"
 #include "scheduler/features/images/image_authz.h"
 #include "scheduler/features/images/image_search.h"
+#include "scheduler/features/images/leader.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };
@@ -41,7 +41,10 @@ static struct {
     bool unneeded;
 } f;
 static uv_loop_t loop;
-static struct cluster cluster;
+static struct images_leader images;
+
+const struct feature images_feature = {0};
+const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_feature};
 
 /* --- the bus --- */
 
@@ -116,8 +119,8 @@ static struct bus_stream *begin(struct sched *s, struct node nodes[static 2]) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     memset(&f, 0, sizeof f);
     s->loop = &loop;
-    s->cluster = &cluster;
-    list_init(&cluster.searches);
+    s->feature_data[0] = &images;
+    list_init(&images.searches);
     f.asker.node = asker;
     nodes[0].name = asker;
     nodes[1].name = owner;
@@ -126,7 +129,7 @@ static struct bus_stream *begin(struct sched *s, struct node nodes[static 2]) {
     f.n = 1;
     f.streams[0].conn = &f.asker;
     ref.name = digest;
-    cluster_fetch_image(s, &f.streams[0], &ref.base);
+    image_relay_request(s, &f.streams[0], &ref.base);
     assert_int_equal(f.n, 2);
     assert_int_equal(f.streams[1].method, ORLOP__METHOD__IMAGE_RESOLVE);
     return &f.streams[1];
@@ -183,7 +186,7 @@ static int ask_again(struct sched *s) {
     struct bus_stream *stream = &f.streams[f.n++];
     stream->conn = &f.asker;
     ref.name = digest;
-    cluster_fetch_image(s, stream, &ref.base);
+    image_relay_request(s, stream, &ref.base);
     return stream->over;
 }
 
@@ -199,7 +202,7 @@ static void test_a_node_has_few_searches_at_once(void **state) {
     assert_int_equal(ask_again(&s), 0);
     uv_walk(&loop, time_is_up, NULL);
     tell_ends(false);
-    assert_true(list_empty(&cluster.searches));
+    assert_true(list_empty(&images.searches));
     map_fini(&s.state.nodes);
 }
 
@@ -214,7 +217,7 @@ static void test_a_node_gets_no_image_that_it_does_not_need(void **state) {
     f.n = 1;
     f.streams[0].conn = &f.asker;
     ref.name = digest;
-    cluster_fetch_image(&s, &f.streams[0], &ref.base);
+    image_relay_request(&s, &f.streams[0], &ref.base);
     assert_int_equal(f.streams[0].over, -EPERM);
     assert_int_equal(f.n, 1);
 }
@@ -229,6 +232,6 @@ int main(void) {
     };
     if (uv_loop_init(&loop) < 0) return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    (void) uv_run(&loop, UV_RUN_NOWAIT); /* frees the searches that are over */
+    (void) uv_run(&loop, UV_RUN_NOWAIT); /* frees the timers */
     return failed || uv_loop_close(&loop) < 0;
 }

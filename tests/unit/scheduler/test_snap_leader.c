@@ -11,10 +11,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/api/handlers.h"
 #include "scheduler/api/write.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
+#include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/create.h"
 #include "scheduler/features/snapshots/file.h"
 #include "scheduler/features/snapshots/replication.h"
@@ -397,7 +397,7 @@ static void test_a_tenant_that_keeps_a_sweep_away_moves_few_times(void **state) 
     (void) tenancy_run_task(f, "acme@shop", 1);
     add_node(f, "to", false);
     lead(f);
-    sched.snapshots = &x;
+    sched.feature_data[feature_index(&snapshots_feature)] = &x;
     q.app = "acme@shop";
     q.service = "web";
     q.node = "to";

@@ -14,10 +14,10 @@
 #include "images.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/cluster/internal.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/features/images/distribute.h"
 #include "scheduler/features/images/image_authz.h"
+#include "scheduler/features/images/leader.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };
@@ -39,12 +39,15 @@ struct bus_stream {
 static struct {
     uv_loop_t loop;
     struct sched sched;
-    struct cluster cluster;
+    struct images_leader images;
     struct task runs; /* on the one that was taken over */
     struct bus_conn conns[NODES];
     struct bus_stream streams[STREAMS];
     size_t n;
 } f;
+
+const struct feature images_feature = {0};
+const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_feature};
 
 /* --- the bus --- */
 
@@ -152,7 +155,7 @@ static int setup(void **state) {
     (void) state;
     memset(&f, 0, sizeof f);
     f.sched.loop = &f.loop;
-    f.sched.cluster = &f.cluster;
+    f.sched.feature_data[0] = &f.images;
     for (size_t i = 0; i < NODES; i++) {
         f.conns[i].node.name = names[i];
         assert_int_equal(map_set(&f.sched.state.nodes, names[i], &f.conns[i].node), 0);
@@ -165,7 +168,7 @@ static int setup(void **state) {
 
 static int teardown(void **state) {
     (void) state;
-    distribute_close(&f.cluster);
+    distribute_close(&f.sched);
     settle();
     map_fini(&f.sched.state.nodes);
     map_fini(&f.sched.state.tasks);

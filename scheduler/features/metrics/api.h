@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* API handlers of the metrics feature. */
-#ifndef ORLOP_SCHEDULER_FEATURES_METRICS_FEATURE_H
-#define ORLOP_SCHEDULER_FEATURES_METRICS_FEATURE_H
+#ifndef ORLOP_SCHEDULER_FEATURES_METRICS_API_H
+#define ORLOP_SCHEDULER_FEATURES_METRICS_API_H
 
 #include "scheduler/core/method.h"
 

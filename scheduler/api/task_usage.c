@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+/* TASK_USAGE: collects the current resource usage of containers from their nodes. */
+#include <errno.h>
+
+#include "handlers.h"
+#include "proto/base/str.h"
+#include "scheduler/fanout/fanout.h"
+
+static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMessage *into,
+                                ProtobufCMessage *one, const char *node) {
+    Orlop__TaskUsageAnswer *all = (void *) into, *m = (void *) one;
+    (void) seen;
+    (void) node;
+    all->tasks = fanout_grow(a, all->tasks, all->n_tasks, m->n_tasks);
+    if (!all->tasks) return -ENOMEM;
+    for (size_t i = 0; i < m->n_tasks; i++) all->tasks[all->n_tasks++] = m->tasks[i];
+    return 0;
+}
+
+static void sift_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                       const char *node) {
+    const Orlop__TaskUsageRequest *r = (const void *) req;
+    Orlop__TaskUsageAnswer *m = (void *) one;
+    struct map asked = {0};
+    for (size_t i = 0; i < r->n_tasks; i++)
+        (void) !map_set(&asked, r->tasks[i], m); /* without memory its row is missing */
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_tasks; i++) {
+        const struct task *t = state_task(&s->state, m->tasks[i]->task);
+        if (t && t->node && str_eq(t->node->name, node) && (!r->n_tasks || map_get(&asked, t->id)))
+            m->tasks[n++] = m->tasks[i];
+    }
+    map_fini(&asked);
+    m->n_tasks = n;
+}
+
+/* Those of the tenant: who names others' is told the same as of ones that are not there. */
+static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
+    char own[TENANT_FULL_MAX];
+    tenant_full(r->tenant, "", own);
+    for (size_t i = 0; i < r->n_tasks; i++) {
+        const struct task *t = state_task(s, r->tasks[i]);
+        if (!t || !tenant_same(own, t->service->app->name)) return false;
+    }
+    return r->n_tasks > 0; /* none: all there are */
+}
+
+void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct fanout_ops kind = {.answer = &orlop__task_usage_answer__descriptor,
+                                           .merge = merge_usage_of_tasks,
+                                           .sift = sift_usage};
+    const Orlop__TaskUsageRequest *r = (const void *) req;
+    if (*r->tenant && !are_own(&s->state, r)) {
+        bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
+        return;
+    }
+    fanout_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
+}

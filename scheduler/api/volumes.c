@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Volume requests. Nodes serve them, and the leader logs where each volume is. */
+#include <errno.h>
+
+#include "handlers.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/write_outcome.h"
+#include "redact.h"
+#include "scheduler/core/events.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/swap_locks.h"
+#include "scheduler/state/volname.h"
+
+/* Who uses it goes there. Should this be lost, its first container says the same. */
+static void note_home(struct sched *s, const char *volume, const char *node) {
+    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
+    e.volume = (char *) (uintptr_t) volume;
+    e.node = (char *) (uintptr_t) node;
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
+}
+
+/* One word and no option, also without its tenant. */
+static bool is_volume_name(const char *name) {
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-@";
+    const char *bare = tenant_bare(name);
+    return !name[strspn(name, allowed)] && *name != '-' && *bare && *bare != '-';
+}
+
+static void sift_volumes(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                         const char *node) {
+    Orlop__VolumeListAnswer *m = (void *) one;
+    size_t n = 0;
+    (void) s, (void) req, (void) node;
+    for (size_t i = 0; i < m->n_volumes; i++)
+        if (is_volume_name(m->volumes[i]->name)) m->volumes[n++] = m->volumes[i];
+    m->n_volumes = n;
+}
+
+static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *into,
+                         ProtobufCMessage *one, const char *node) {
+    Orlop__VolumeListAnswer *all = (void *) into, *m = (void *) one;
+    (void) seen;
+    all->volumes = fanout_grow(a, all->volumes, all->n_volumes, m->n_volumes);
+    if (!all->volumes) return -ENOMEM;
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        m->volumes[i]->node = (char *) (uintptr_t) node;
+        all->volumes[all->n_volumes++] = m->volumes[i];
+    }
+    return 0;
+}
+
+static void tell_volume(struct sched *s, const char *kind, const char *name) {
+    events_emit(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
+    sched__soon(s);
+}
+
+static void created(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                    const char *node) {
+    (void) one;
+    const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
+    if (!locality_node(&s->state, name)) tell_volume(s, "volume.created", name);
+    note_home(s, name, node);
+}
+
+void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct fanout_ops kind = {
+        .answer = &orlop__volume_info__descriptor, .first = true, .done = created};
+    const Orlop__VolumeCreateRequest *r = (const void *) req;
+    const char *home = locality_node(&s->state, r->name);
+    struct err why = {0};
+    if (locality_check_volume(&s->state, r->name, &why) <
+        0) /* Docker's Compose makes what it misses */
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        fanout_one(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
+                   &kind);
+}
+
+static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_volumes; i++)
+        if (str_eq(m->volumes[i]->app, app)) m->volumes[n++] = m->volumes[i];
+    m->n_volumes = n;
+}
+
+/* Those of the tenant, by the names that it knows; and what who asks may see of them. */
+static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
+    const Orlop__VolumeListRequest *r = (const void *) req;
+    Orlop__VolumeListAnswer *m = (void *) one;
+    for (size_t i = 0; r->without_values && i < m->n_volumes; i++)
+        redact_options(m->volumes[i]->options, m->volumes[i]->n_options);
+    if (*r->of_app) keep_volumes_of(r->of_app, m);
+    if (!*r->tenant) return;
+    char own[TENANT_FULL_MAX];
+    size_t n = 0;
+    tenant_full(r->tenant, "", own);
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        Orlop__VolumeInfo *v = m->volumes[i];
+        const char *name = tenant_of(v->name).set ? v->name : v->app; /* unnamed: as its app */
+        if (!tenant_same(own, name)) continue;
+        v->name = (char *) (uintptr_t) tenant_bare(v->name);
+        v->app = (char *) (uintptr_t) tenant_bare(v->app);
+        v->path = (char *) (uintptr_t) ""; /* of the node */
+        m->volumes[n++] = v;
+    }
+    m->n_volumes = n;
+}
+
+void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct fanout_ops all = {.answer = &orlop__volume_list_answer__descriptor,
+                                          .merge = merge_volumes,
+                                          .sift = sift_volumes},
+                                   some = {.answer = &orlop__volume_list_answer__descriptor,
+                                           .merge = merge_volumes,
+                                           .sift = sift_volumes,
+                                           .narrow = narrow_volumes};
+    const Orlop__VolumeListRequest *r = (const void *) req;
+    bool narrow = *r->tenant || r->without_values || *r->of_app;
+    fanout_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
+}
+
+static bool names_lost(const struct state *s, const Orlop__VolumeRef *r) {
+    return locality_is_lost(s, r->name) &&
+           (!*r->node || str_eq(r->node, locality_node(s, r->name)));
+}
+
+struct giving_up {
+    struct sched *sched;
+    struct bus_stream *stream; /* NULL: closed */
+    bool proposed;
+    char volume[];
+};
+
+static void on_giver_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct giving_up *g = ctx;
+    (void) stream;
+    (void) err;
+    g->stream = NULL;
+    if (!g->proposed) mem_free(g);
+}
+
+static void on_given_up(void *ctx, int status, uint64_t idx) {
+    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    struct giving_up *g = ctx;
+    (void) idx;
+    g->proposed = false;
+    if (status == 0) tell_volume(g->sched, "volume.removed", g->volume);
+    if (!g->stream)
+        mem_free(g);
+    else if (status < 0)
+        bus_fail(g->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
+    else
+        bus_respond_pb(g->stream, &empty.base);
+}
+
+/* Of a volume that is lost, the log has all that is left. */
+static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                    const struct err *why) {
+    static const struct bus_stream_ops ops = {.closed = on_giver_gone};
+    const Orlop__VolumeRef *r = (const void *) req;
+    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
+    if (why->code != -ENOENT || !names_lost(&s->state, r)) return false;
+    struct giving_up *g = mem_alloc(sizeof *g + strlen(r->name) + 1);
+    e.volume = r->name;
+    if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_given_up, g) < 0) {
+        mem_free(g);
+        bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now; nothing was changed");
+        return true;
+    }
+    *g = (struct giving_up){.sched = s, .stream = stream, .proposed = true};
+    memcpy(g->volume, r->name, strlen(r->name) + 1);
+    bus_stream_accept(stream, &ops, g);
+    return true;
+}
+
+static void removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
+                    const char *node) {
+    (void) one;
+    const Orlop__VolumeRef *r = (const void *) req;
+    const char *home = locality_node(&s->state, r->name);
+    char copy[LOCALITY_COPY_MAX];
+    tell_volume(s, "volume.removed", r->name);
+    if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
+    if (locality_node(&s->state, locality_copy_key(r->name, node, copy))) note_home(s, copy, "");
+}
+
+/* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
+ * volume would count for its tenant for ever. */
+static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
+    const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
+    const char *home = locality_node(&s->state, name);
+    char copy[LOCALITY_COPY_MAX];
+    if (locality_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
+    return (home && str_eq(home, node)) ||
+           locality_node(&s->state, locality_copy_key(name, node, copy));
+}
+
+/* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
+static const struct node *node_using(const struct state *s, const char *volume) {
+    void *value;
+    for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (t->node && t->holds && !rule_final(t) && volname_of_task(t, volume)) return t->node;
+    }
+    return NULL;
+}
+
+/* The node that has the volume, if it is down. The others would report that there is no such volume. */
+static const struct node *unreachable_home(const struct state *s, const Orlop__VolumeRef *r) {
+    const char *home = *r->node || locality_is_lost(s, r->name) ? NULL : locality_node(s, r->name);
+    const struct node *n = home ? state_node(s, home) : NULL;
+    return n && !n->up ? n : NULL;
+}
+
+void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
+                                           .done = removed,
+                                           .lacks = was_never_made,
+                                           .nobody = give_up};
+    Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
+    char full[TENANT_FULL_MAX];
+    if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
+    const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
+    const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
+    const struct node *down = unreachable_home(&s->state, &r);
+    struct err why;
+    if (swaps_check_volume(&s->state, r.name, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else if (user)
+        bus_fail(stream, -EBUSY, "cannot remove volume %s: app %s uses it", tenant_bare(r.name),
+                 tenant_bare(user->name));
+    else if (down)
+        bus_fail(stream, -EHOSTDOWN,
+                 "volume %s is on node %s, which is down: start that node, or give up all its data "
+                 "with `orlop node rm --force %s`",
+                 tenant_bare(r.name), down->name, down->name);
+    else if (busy)
+        bus_fail(stream, -EBUSY,
+                 "volume %s is in use by a container on node %s; use --node to remove it from "
+                 "another node",
+                 tenant_bare(r.name), busy->name);
+    else if (*r.node)
+        fanout_one(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
+    else
+        fanout_all(s, stream, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
+}
