@@ -33,7 +33,7 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
     void *value;
     if (!g && map_len(all) >= TENANTS_MAX)
         for (size_t i = 0; map_next(all, &i, &name, &value);) {
-            if (tenants_find(&s->state, name)) continue;
+            if (state_tenant(&s->state, name)) continue;
             forget(value);
             mem_free(map_del(all, name));
         }
@@ -50,7 +50,7 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
 }
 
 void image_access_grant(struct sched *s, const char *tenant, const char *digest) {
-    const Orlop__Tenant *t = tenants_find(&s->state, tenant);
+    const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t && *digest ? make(s, t) : NULL;
     if (!g || strv_has(&g->digests, digest)) return;
     if (g->digests.n < IMAGE_ACCESS_MAX) {
@@ -99,7 +99,7 @@ static int collect(const struct sched *s, const Orlop__Tenant *t, struct map *re
 }
 
 bool image_access_has(const struct sched *s, const char *tenant, const char *digest) {
-    const Orlop__Tenant *t = tenants_find(&s->state, tenant);
+    const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct map may = {0};
     bool has = t && *digest && collect(s, t, &may) == 0 && map_get(&may, digest);
     map_fini(&may);
@@ -123,7 +123,7 @@ static int check_one(void *ctx, const Orlop__Service *d, const char *image, cons
 
 int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
                        size_t n_only, struct err *why) {
-    const Orlop__Tenant *t = *app->tenant ? tenants_find(&s->state, app->tenant) : NULL;
+    const Orlop__Tenant *t = *app->tenant ? state_tenant(&s->state, app->tenant) : NULL;
     struct check c = {.tenant = app->tenant};
     if (!t) return 0; /* of nobody: the log says so */
     int r = collect(s, t, &c.may);

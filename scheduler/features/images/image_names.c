@@ -18,8 +18,8 @@
 #include "scheduler/api/api.h"
 #include "scheduler/core/events.h"
 #include "scheduler/features/images/state/images.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/policy.h"
 
 enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
 enum { ID_DIGITS = 12 };
@@ -133,7 +133,7 @@ void image_names_import(struct sched *s, struct bus_stream *stream,
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,
                       const Orlop__ImagePullRequest *r) {
-    const Orlop__Tenant *t = tenants_find(&s->state, r->tenant);
+    const Orlop__Tenant *t = state_tenant(&s->state, r->tenant);
     Orlop__ImagePullRequest out = *r;
     out.image_bytes = t ? t->disk_bytes : 0;
     pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant);

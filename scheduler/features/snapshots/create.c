@@ -17,7 +17,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/features/tenants/state/shares.h"
+#include "scheduler/state/shares.h"
 #include "snap_capture.h"
 #include "snap_gc.h"
 

@@ -11,7 +11,7 @@
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
 #include "snap_capture.h"
@@ -67,7 +67,7 @@ static void send_next_image(struct precopy *m) {
     }
     if (!def) return;
     const Orlop__Tenant *tenant =
-        tenants_find(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
+        state_tenant(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
     ref.name = def->def->image_digest;
     ref.image_bytes = images_share_bytes(&s->state, tenant, def->def);
     if (tenant) ref.tenant = tenant->name;

@@ -10,8 +10,8 @@
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/policy.h"
 #include "snapshot_api.pb-c.h"
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
@@ -70,7 +70,7 @@ static void free_node_sweep(struct node_sweep *w) {
 int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
     const struct tenant_id tenant = tenant_of(app);
     struct node_sweep *w = map_get(&x->sweeps, node);
-    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant.name);
+    const Orlop__Tenant *owner = state_tenant(&x->sched->state, tenant.name);
     if (!w || !owner || !owner->disk_bytes) return 0;
     struct store_sweep *t = store_sweep_of(w, app);
     if (!w->due && !w->call && !w->goes_on && !t->left_out) return 0;
