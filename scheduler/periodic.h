@@ -5,7 +5,7 @@
 #ifndef ORLOP_SCHEDULER_PERIODIC_H
 #define ORLOP_SCHEDULER_PERIODIC_H
 
-#include "scheduler/session/usage_poll.h"
+#include "scheduler/fanout/usage_poll.h"
 
 struct plan;
 

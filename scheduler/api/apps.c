@@ -11,6 +11,7 @@
 #include "proto/model/tenant.h"
 #include "redact.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
@@ -21,7 +22,6 @@
 #include "scheduler/state/order.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
-#include "task_report.h"
 #include "write.h"
 
 /* What the log does not ask again. */

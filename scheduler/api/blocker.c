@@ -6,6 +6,7 @@
 #include "proto/base/disk.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
@@ -15,7 +16,6 @@
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
-#include "task_report.h"
 
 enum { DEPENDENCY_DEPTH_MAX = 32 };
 

@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/session/agents.h"
@@ -18,7 +19,6 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
-#include "task_report.h"
 
 enum { HELD_MAX = 16, HELD_BYTES_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 

@@ -10,6 +10,7 @@
 #include "proto/model/tenant.h"
 #include "redact.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
@@ -21,7 +22,6 @@
 #include "scheduler/state/slots.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
-#include "task_report.h"
 
 /* So often in a row, and it is told as failed, though it is tried again. */
 enum { TRIES_HOPELESS = 2 };

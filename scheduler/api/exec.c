@@ -7,11 +7,11 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "task_report.h"
 
 const struct task *api__container(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);

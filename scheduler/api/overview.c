@@ -11,11 +11,11 @@
 #include "proto/base/str.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/fairness.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
-#include "task_report.h"
 #include "watch_limit.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
-#include "task_report.h"
+#include "scheduler/core/task_report.h"
 
 enum {
     SCAN_SLICE_NS = 15 * 1000 * 1000,

@@ -16,6 +16,7 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/session/agents.h"
@@ -29,7 +30,6 @@
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/scale.h"
 #include "scheduler/state/update.h"
-#include "task_report.h"
 
 enum { DEPTH_MAX = 32 };
 /* Of one service: replicas in a row that have the same trouble, and lines about replicas. */

@@ -12,9 +12,9 @@
 #include "proto/base/str.h"
 #include "proto/model/fair_share.h"
 #include "proto/validate/check.h"
-#include "scheduler/api/task_report.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/method.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/members.h"
 

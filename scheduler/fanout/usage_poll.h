@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Collects autoscaling metrics into plan/samples.h. The leader sends TASK_USAGE to nodes that run autoscaled
  * replicas: one request per node at a time, with responses up to USAGE_POLL_BYTES. Loop thread only. */
-#ifndef ORLOP_SCHEDULER_SESSION_USAGE_POLL_H
-#define ORLOP_SCHEDULER_SESSION_USAGE_POLL_H
+#ifndef ORLOP_SCHEDULER_FANOUT_USAGE_POLL_H
+#define ORLOP_SCHEDULER_FANOUT_USAGE_POLL_H
 
 #include "scheduler/core/sched.h"
 #include "scheduler/plan/samples.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A task's status as shown by `ps`, `why`, `up` and JSON output. state/rules.h defines desired state and readiness.
  * No I/O. */
-#ifndef ORLOP_SCHEDULER_API_TASK_REPORT_H
-#define ORLOP_SCHEDULER_API_TASK_REPORT_H
+#ifndef ORLOP_SCHEDULER_CORE_TASK_REPORT_H
+#define ORLOP_SCHEDULER_CORE_TASK_REPORT_H
 
 #include "scheduler/state/state.h"
 

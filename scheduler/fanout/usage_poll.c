@@ -2,9 +2,9 @@
 #include "usage_poll.h"
 
 #include "bus.pb-c.h"
+#include "node_call.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/fanout/node_call.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/scale.h"
 
