@@ -111,9 +111,9 @@ static void on_handle_closed(uv_handle_t *h) {
 }
 
 static void close_handles(struct store *s) {
-    s->open_handles = 3;
-    s->pump.data = s->watch.data = s->tick.data = s;
-    uv_close((uv_handle_t *) &s->tick, on_handle_closed);
+    s->open_handles = 2;
+    s->pump.data = s->watch.data = s;
+    timer_stop(&s->tick);
     uv_close((uv_handle_t *) &s->pump, on_handle_closed);
     uv_close((uv_handle_t *) &s->watch, on_handle_closed);
 }
@@ -208,7 +208,6 @@ static void init_raft_io(struct store *s) {
 }
 
 static void init_handles(struct store *s) {
-    uv_timer_init(s->loop, &s->tick);
     uv_idle_init(s->loop, &s->pump);
     uv_check_init(s->loop, &s->watch);
     uv_check_start(&s->watch, on_watch);

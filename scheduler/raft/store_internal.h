@@ -8,6 +8,7 @@
 #include "datadir.h"
 #include "libraft.h"
 #include "proto/base/list.h"
+#include "proto/base/timer.h"
 #include "raftio.h"
 #include "store.h"
 #include "term.h"
@@ -77,7 +78,7 @@ struct store {
     /* store_members.c */
     struct links links;
     struct confirm confirm;
-    uv_timer_t tick;
+    struct timer tick;
     unsigned ticks, pace_ms, election_ms;
     int64_t led_ms; /* last time with a leader, or with no election possible */
     raft_io_tick_cb on_tick;

@@ -122,8 +122,8 @@ static void pace_elections(struct store *s) {
     raft_set_election_timeout(&s->raft, ms);
 }
 
-static void on_tick(uv_timer_t *t) {
-    struct store *s = container_of(t, struct store, tick);
+static void on_tick(void *ctx) {
+    struct store *s = ctx;
     if (s->closing) return; /* closed, raft has freed who its members are */
     raftio_tick(&s->disk);
     if (s->retired) return;
@@ -146,7 +146,7 @@ static void keep_pace(struct store *s) {
     unsigned ms = is_alone(s) ? STORE__ALONE_MS : STORE__HEARTBEAT_MS;
     if (ms == s->pace_ms || !s->on_tick) return;
     s->pace_ms = ms;
-    ensure(uv_timer_start(&s->tick, on_tick, ms, ms) == 0);
+    timer_repeat(&s->tick, s->loop, ms, ms, on_tick, s);
 }
 
 static int start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_recv_cb recv) {
