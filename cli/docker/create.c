@@ -7,84 +7,12 @@
 
 #include "cli/core/cli.h"
 #include "create_parts.h"
+#include "fields.h"
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/model/limits.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-
-/* FROM, of Config or HostConfig, is the key TO. */
-static const struct field {
-    const char *from, *to;
-    json_t *(*turn)(const json_t *value); /* NULL: as it is; what gives NULL is of a wrong type */
-    const char *usual;                    /* says what is so anyway */
-    bool zero;                            /* 0 is no default */
-} fields[] = {
-    {"Image", "image", NULL, NULL, false},
-    {"Hostname", "hostname", NULL, NULL, false},
-    {"Domainname", "domainname", NULL, NULL, false},
-    {"User", "user", NULL, NULL, false},
-    {"WorkingDir", "working_dir", NULL, NULL, false},
-    {"StopSignal", "stop_signal", NULL, NULL, false},
-    {"StopTimeout", "stop_grace_period", create_seconds, NULL, true},
-    {"Tty", "tty", NULL, NULL, false},
-    {"OpenStdin", "stdin_open", NULL, NULL, false},
-    {"Env", "environment", NULL, NULL, false},
-    {"Cmd", "command", create_words, NULL, false},
-    {"Entrypoint", "entrypoint", create_words, NULL, true}, /* [""]: not the image's */
-    {"Labels", "labels", create_pairs, NULL, false},
-    {"Healthcheck", "healthcheck", create_health, NULL, false},
-    {"MacAddress", "mac_address", NULL, NULL, false},
-    {"Memory", "mem_limit", NULL, NULL, false},
-    {"MemoryReservation", "mem_reservation", NULL, NULL, false},
-    {"MemorySwap", "memswap_limit", NULL, NULL, false},
-    {"MemorySwappiness", "mem_swappiness", NULL, "-1", true},
-    {"OomKillDisable", "oom_kill_disable", NULL, NULL, false},
-    {"OomScoreAdj", "oom_score_adj", NULL, NULL, false},
-    {"NanoCpus", "cpus", create_cpus, NULL, false},
-    {"CpuShares", "cpu_shares", NULL, NULL, false},
-    {"CpuQuota", "cpu_quota", NULL, NULL, false},
-    {"CpuPeriod", "cpu_period", NULL, NULL, false},
-    {"CpusetCpus", "cpuset", NULL, NULL, false},
-    {"PidsLimit", "pids_limit", NULL, NULL, false},
-    {"ShmSize", "shm_size", NULL, NULL, false},
-    {"Ulimits", "ulimits", create_ulimits, NULL, false},
-    {"StorageOpt", "storage_opt", NULL, NULL, false},
-    {"Devices", "devices", create_devices, NULL, false},
-    {"DeviceCgroupRules", "device_cgroup_rules", NULL, NULL, false},
-    {"DeviceRequests", "gpus", create_device_requests, NULL, false},
-    {"ReadonlyRootfs", "read_only", NULL, NULL, false},
-    {"Privileged", "privileged", NULL, NULL, false},
-    {"Init", "init", NULL, NULL, false},
-    {"CapAdd", "cap_add", NULL, NULL, false},
-    {"CapDrop", "cap_drop", NULL, NULL, false},
-    {"SecurityOpt", "security_opt", NULL, NULL, false},
-    {"GroupAdd", "group_add", NULL, NULL, false},
-    {"Sysctls", "sysctls", NULL, NULL, false},
-    {"Annotations", "annotations", NULL, NULL, false},
-    {"Dns", "dns", NULL, NULL, false},
-    {"DnsOptions", "dns_opt", NULL, NULL, false},
-    {"DnsSearch", "dns_search", NULL, NULL, false},
-    {"ExtraHosts", "extra_hosts", NULL, NULL, false},
-    {"RestartPolicy", "restart", create_restart, NULL, false},
-    {"LogConfig", "logging", create_logging, NULL, false},
-    {"PidMode", "pid", NULL, NULL, false},
-    {"IpcMode", "ipc", NULL, "private", false},
-    {"UTSMode", "uts", NULL, NULL, false},
-    {"UsernsMode", "userns_mode", NULL, NULL, false},
-    {"CgroupnsMode", "cgroup", NULL, "private", false},
-    {"CgroupParent", "cgroup_parent", NULL, NULL, false},
-    {"Runtime", "runtime", NULL, "runc", false},
-    {"Isolation", NULL, NULL, "default", false},
-    {"ConsoleSize", NULL, create_nothing, NULL, false},     /* the client tells it again */
-    {"ContainerIDFile", NULL, create_nothing, NULL, false}, /* which the client writes */
-};
-
-const struct docker_word docker_words[] = {
-    {"AttachStdin", "stdin", false},       {"AttachStdout", "stdout", false},
-    {"AttachStderr", "stderr", false},     {"StdinOnce", "once", false},
-    {"NetworkDisabled", "offline", false}, {"AutoRemove", "remove", true},
-    {"PublishAllPorts", "publish", true},  {NULL, NULL, false}};
 
 /* Keys that several fields make. */
 static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
@@ -99,31 +27,25 @@ static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
 
 /* --- the fields -------------------------------------------------------------------------------- */
 
-static bool is_usual(const struct field *f, const json_t *v) {
-    if (f->zero && json_is_integer(v) && !f->usual) return false;
-    if (f->usual && json_is_string(v))
-        return str_eq(json_string_value(v), f->usual) || !*json_string_value(v);
-    if (f->zero && json_is_integer(v)) return json_integer_value(v) == -1;
-    return create_is_default(v);
+static bool is_unset(const struct container_field *f, const json_t *v) {
+    if (f->flags & F_ZERO && json_is_integer(v)) return f->implied && json_integer_value(v) == -1;
+    return create_is_default(v) || (f->implied && str_eq(json_string_value(v), f->implied));
 }
 
-static int take_fields(const char *name, json_t *from, json_t *service, struct err *err) {
-    for (size_t i = 0; i < array_len(fields); i++) {
-        const struct field *f = &fields[i];
-        const json_t *v = json_object_get(from, f->from);
-        if (!v) continue;
-        if (!is_usual(f, v)) {
-            json_t *value = f->turn ? f->turn(v) : f->to ? json_deep_copy(v) : NULL;
-            if (!value && f->turn)
-                return err_say(err, -EINVAL, "%s.%s: invalid value", name, f->from);
-            if (!value)
-                return err_say(err, -EINVAL, "%s.%s: only \"%s\" is supported by Orlop", name,
-                               f->from, f->usual);
-            if (f->to && (f->zero || !create_is_default(value)))
-                create_set(service, f->to, value);
-            else
-                json_decref(value);
-        }
+static int take_fields(const json_t *config, const json_t *host, json_t *service, struct err *err) {
+    for (const struct container_field *f = container_fields; f->name; f++) {
+        const char *parent = f->flags & F_HOST ? "HostConfig" : "Config";
+        const json_t *v = json_object_get(f->flags & F_HOST ? host : config, f->name);
+        if (is_unset(f, v) || (!f->key && !f->implied)) continue;
+        if (!f->key)
+            return err_say(err, -EINVAL, "%s.%s: only \"%s\" is supported by Orlop", parent,
+                           f->name, f->implied);
+        json_t *value = f->convert ? f->convert(v) : need(json_deep_copy(v));
+        if (!value) return err_say(err, -EINVAL, "%s.%s: invalid value", parent, f->name);
+        if (f->flags & F_ZERO || !create_is_default(value))
+            create_set(service, f->key, value);
+        else
+            json_decref(value);
     }
     return 0;
 }
@@ -133,9 +55,8 @@ static const char *field_of(const char *key) {
     size_t len = strcspn(key, ".[");
     for (size_t i = 0; len && i < array_len(parts); i++)
         if (strlen(parts[i][0]) == len && strncmp(parts[i][0], key, len) == 0) return parts[i][1];
-    for (size_t i = 0; len && i < array_len(fields); i++)
-        if (fields[i].to && strlen(fields[i].to) == len && strncmp(fields[i].to, key, len) == 0)
-            return fields[i].from;
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->key && strlen(f->key) == len && strncmp(f->key, key, len) == 0) return f->name;
     return NULL;
 }
 
@@ -151,9 +72,9 @@ bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word) {
 /* The words of docker_made. */
 static void read_words(const json_t *config, struct buf *ret) {
     const json_t *host = json_object_get(config, "HostConfig");
-    for (const struct docker_word *w = docker_words; w->field; w++)
-        if (json_is_true(json_object_get(w->of_host ? host : config, w->field)))
-            (void) buf_printf(ret, "%s%s", ret->len ? "," : "", w->word);
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->word && schema_flag(f->flags & F_HOST ? host : config, f->name))
+            (void) buf_printf(ret, "%s%s", ret->len ? "," : "", f->word);
 }
 
 static void mark(Orlop__App *app, const char *words, int64_t now_ms, struct arena *a) {
@@ -205,8 +126,8 @@ static void note_idle(Orlop__Service *s, const json_t *config, json_t *warnings,
     json_t *unset = need(json_array()), *each;
     const char *key;
     size_t i;
-    warn_of(warnings, json_object_get(config, "HostConfig"), "CpusetMems");
-    warn_of(warnings, json_object_get(config, "HostConfig"), "KernelMemory");
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->flags & F_WARN) warn_of(warnings, json_object_get(config, "HostConfig"), f->name);
     json_array_foreach(json_object_get(config, "Env"), i, each) {
         if (!strchr(json_string_value(each), '=')) create_push(unset, json_incref(each));
     }
@@ -259,8 +180,7 @@ static int fill(json_t *file, json_t *config, const struct docker_create_options
     if (!r) r = create_links(host, networking, w->others, service, err);
     if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
-    if (!r) r = take_fields("Config", config, service, err);
-    if (!r) r = take_fields("HostConfig", host, service, err);
+    if (!r) r = take_fields(config, host, service, err);
     json_decref(host);
     json_decref(networking);
     return r;

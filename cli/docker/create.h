@@ -36,15 +36,9 @@ json_t *docker_others(const json_t *body);
 #define DOCKER_CREATED DOCKER_MADE ".created" /* a label: Unix time in ms */
 /* True if the label contains WORD; with WORD NULL, if the label exists. */
 bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word);
-/* Maps the body's flags to those words; NULL-terminated. */
-extern const struct docker_word {
-    const char *field, *word;
-    bool of_host; /* of HostConfig */
-} docker_words[];
 
 /* HostConfig fields that the manifest normalizes. The annotation DOCKER_MADE keeps their original values. */
-extern const char *const docker_sent_members[]; /* ends with NULL */
-json_t *docker_sent(const Orlop__Service *s);   /* a new reference; NULL: S has none */
+json_t *docker_sent(const Orlop__Service *s); /* a new reference; NULL: S has none */
 void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a);
 
 /* Formats the `Links` in SENT as Docker does for container NAME. A new reference. */

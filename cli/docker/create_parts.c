@@ -28,11 +28,6 @@ bool create_is_default(const json_t *v) {
            (json_is_array(v) && !json_array_size(v)) || (json_is_object(v) && !json_object_size(v));
 }
 
-json_t *create_nothing(const json_t *v) {
-    (void) v;
-    return need(json_null());
-}
-
 /* A text is a list of one. [""] is how the image's entrypoint is taken away. */
 json_t *create_words(const json_t *v) {
     const char *first = json_string_value(json_array_get(v, 0));

@@ -13,9 +13,8 @@
 #include "schema.h"
 
 /* Schemas of the body and of parts shared with other bodies. The functions below take validated input. */
-extern const struct schema create_schema[], create_health_schema[], create_ulimit_schema[],
-    create_mount_schema[], create_driver_schema[], create_endpoint_schema[],
-    create_restart_schema[];
+extern const struct schema create_schema[], create_swarm_schema[], create_ulimit_schema[],
+    create_driver_schema[], create_endpoint_schema[];
 
 void create_set(json_t *to, const char *key, json_t *value); /* takes VALUE */
 void create_push(json_t *list, json_t *value);               /* the same */
@@ -35,7 +34,6 @@ json_t *create_devices(const json_t *v);
 json_t *create_device_requests(const json_t *v);
 json_t *create_restart(const json_t *v);
 json_t *create_logging(const json_t *v);
-json_t *create_nothing(const json_t *v);
 
 /* These consume groups of related fields, and add the result to SERVICE or the top level of FILE. */
 struct docker_create_options;

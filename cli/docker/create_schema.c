@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schema of POST /containers/create. */
+/* The field table, and the request schemas that are derived from it. */
 #include "create_parts.h"
+#include "fields.h"
+#include "update.h"
 
-const struct schema create_health_schema[] = {
+static const struct schema health[] = {
     {"Test", SCHEMA_TEXTS, NULL},
     {"Interval Timeout StartPeriod StartInterval Retries", SCHEMA_COUNT, NULL},
     {0}};
@@ -27,12 +29,12 @@ static const struct schema volume[] = {{"NoCopy", SCHEMA_FLAG, NULL},
 
 static const struct schema tmpfs[] = {{"SizeBytes Mode", SCHEMA_COUNT, NULL}, {0}};
 
-const struct schema create_mount_schema[] = {{"Type Source Target Consistency", SCHEMA_TEXT, NULL},
-                                             {"ReadOnly", SCHEMA_FLAG, NULL},
-                                             {"BindOptions", SCHEMA_OBJECT, bind_options},
-                                             {"VolumeOptions", SCHEMA_OBJECT, volume},
-                                             {"TmpfsOptions", SCHEMA_OBJECT, tmpfs},
-                                             {0}};
+static const struct schema mount[] = {{"Type Source Target Consistency", SCHEMA_TEXT, NULL},
+                                      {"ReadOnly", SCHEMA_FLAG, NULL},
+                                      {"BindOptions", SCHEMA_OBJECT, bind_options},
+                                      {"VolumeOptions", SCHEMA_OBJECT, volume},
+                                      {"TmpfsOptions", SCHEMA_OBJECT, tmpfs},
+                                      {0}};
 
 static const struct schema addresses[] = {{"IPv4Address", SCHEMA_TEXT, NULL}, {0}};
 
@@ -47,7 +49,7 @@ const struct schema create_endpoint_schema[] = {
      SCHEMA_ANY, NULL},
     {0}};
 
-const struct schema create_restart_schema[] = {
+static const struct schema restart[] = {
     {"Name", SCHEMA_TEXT, NULL}, {"MaximumRetryCount", SCHEMA_COUNT, NULL}, {0}};
 
 static const struct schema endpoint = {"", SCHEMA_OBJECT, create_endpoint_schema};
@@ -68,44 +70,63 @@ static const struct schema rate[] = {
 static const struct schema logging[] = {
     {"Type", SCHEMA_TEXT, NULL}, {"Config", SCHEMA_PAIRS, NULL}, {0}};
 
+const struct container_field container_fields[] = {
+#define FIELD(name, flags, type, of, swarm, value, ...)                                            \
+    {#name, sizeof(swarm) > 1 ? SWARM_CONTAINER swarm : NULL, flags, SCHEMA_##type,                \
+     .key = __VA_ARGS__},
+#include "fields.def"
+    {0}};
+
+/* A row with an empty name matches no member. */
+#define ROW_IF(flag, name, flags, type, of, ...) {(flags) & (flag) ? #name : "", SCHEMA_##type, of},
+
 static const struct schema host[] = {
-    {"NetworkMode PidMode IpcMode UTSMode UsernsMode CgroupnsMode CgroupParent Runtime Isolation "
-     "VolumeDriver CpusetCpus CpusetMems ContainerIDFile",
-     SCHEMA_TEXT, NULL},
-    {"Memory MemoryReservation MemorySwap MemorySwappiness OomScoreAdj NanoCpus CpuShares CpuQuota "
-     "CpuPeriod PidsLimit ShmSize BlkioWeight KernelMemory",
-     SCHEMA_INTEGER, NULL},
-    {"OomKillDisable ReadonlyRootfs Privileged Init AutoRemove PublishAllPorts", SCHEMA_FLAG, NULL},
-    {"Binds DeviceCgroupRules SecurityOpt GroupAdd Dns DnsOptions DnsSearch ExtraHosts Links "
-     "VolumesFrom",
-     SCHEMA_TEXTS, NULL},
-    {"CapAdd CapDrop", SCHEMA_WORDS, NULL},
-    {"StorageOpt Sysctls Annotations Tmpfs", SCHEMA_PAIRS, NULL},
-    {"PortBindings", SCHEMA_MAP, &bindings},
-    {"Mounts", SCHEMA_OBJECTS, create_mount_schema},
-    {"Ulimits", SCHEMA_OBJECTS, create_ulimit_schema},
-    {"Devices", SCHEMA_OBJECTS, device},
-    {"DeviceRequests", SCHEMA_OBJECTS, device_request},
-    {"BlkioWeightDevice", SCHEMA_OBJECTS, weight},
-    {"BlkioDeviceReadBps BlkioDeviceWriteBps BlkioDeviceReadIOps BlkioDeviceWriteIOps",
-     SCHEMA_OBJECTS, rate},
-    {"RestartPolicy", SCHEMA_OBJECT, create_restart_schema},
-    {"LogConfig", SCHEMA_OBJECT, logging},
-    {"ConsoleSize", SCHEMA_ANY, NULL},
+#define FIELD(...) ROW_IF(F_HOST, __VA_ARGS__)
+#include "fields.def"
     {0}};
 
 const struct schema create_schema[] = {
-    {"Image Hostname Domainname User WorkingDir StopSignal MacAddress", SCHEMA_TEXT, NULL},
+#define FIELD(...) ROW_IF(F_CONFIG, __VA_ARGS__)
+#include "fields.def"
     {"name platform", SCHEMA_TEXT, NULL}, /* dockerode sends its query in the body, too */
-    {"StopTimeout", SCHEMA_INTEGER, NULL},
-    {"Tty OpenStdin StdinOnce AttachStdin AttachStdout AttachStderr NetworkDisabled", SCHEMA_FLAG,
-     NULL},
-    {"ArgsEscaped OnBuild Shell", SCHEMA_ANY, NULL}, /* of an image's Config, for builds alone */
-    {"Env", SCHEMA_TEXTS, NULL},
-    {"Cmd Entrypoint", SCHEMA_WORDS, NULL},
-    {"Labels", SCHEMA_PAIRS, NULL},
-    {"ExposedPorts Volumes", SCHEMA_MAP, &empty},
-    {"Healthcheck", SCHEMA_OBJECT, create_health_schema},
+    {"ArgsEscaped OnBuild Shell", SCHEMA_ANY,
+     NULL}, /* of an image's Config; only builds use them */
     {"HostConfig", SCHEMA_OBJECT, host},
     {"NetworkingConfig", SCHEMA_OBJECT, networking},
+    {0}};
+
+const struct schema docker_update_schema[] = {
+#define FIELD(...) ROW_IF(F_UPDATE, __VA_ARGS__)
+#include "fields.def"
+    {0}};
+
+/* --- ContainerSpec of a Swarm service ---------------------------------------------------------- */
+
+static const struct schema file[] = {
+    {"Name UID GID", SCHEMA_TEXT, NULL}, {"Mode", SCHEMA_COUNT, NULL}, {0}};
+static const struct schema secret[] = {
+    {"SecretID SecretName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
+static const struct schema config[] = {
+    {"ConfigID ConfigName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
+static const struct schema dns[] = {{"Nameservers Search Options", SCHEMA_TEXTS, NULL}, {0}};
+static const struct schema profile[] = {{"Mode", SCHEMA_TEXT, NULL}, {0}};
+static const struct schema selinux[] = {{"Disable", SCHEMA_FLAG, NULL}, {0}}; /* as it is anyway */
+static const struct schema privileges[] = {{"NoNewPrivileges", SCHEMA_FLAG, NULL},
+                                           {"SELinuxContext", SCHEMA_OBJECT, selinux},
+                                           {"Seccomp", SCHEMA_OBJECT, profile},
+                                           {0}};
+
+/* The first matching row applies. Swarm does not accept a string in place of a list. */
+const struct schema create_swarm_schema[] = {
+    {"Command Args CapabilityAdd CapabilityDrop Hosts", SCHEMA_TEXTS, NULL},
+    {"Isolation", SCHEMA_TEXT, NULL},
+    {"StopGracePeriod", SCHEMA_COUNT, NULL},
+    {"Labels", SCHEMA_PAIRS, NULL},
+    {"DNSConfig", SCHEMA_OBJECT, dns},
+    {"Privileges", SCHEMA_OBJECT, privileges},
+    {"Mounts", SCHEMA_OBJECTS, mount},
+    {"Secrets", SCHEMA_OBJECTS, secret},
+    {"Configs", SCHEMA_OBJECTS, config},
+#define FIELD(name, flags, type, of, swarm, ...) {swarm, SCHEMA_##type, of},
+#include "fields.def"
     {0}};

@@ -3,13 +3,8 @@
 #include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
+#include "fields.h"
 #include "proto/base/mem.h"
-
-const char *const docker_sent_members[] = {
-    "Binds",      "Mounts",       "Tmpfs",      "VolumesFrom", "Links",       "NanoCpus",
-    "CpuQuota",   "CpuPeriod",    "CapAdd",     "CapDrop",     "SecurityOpt", "GroupAdd",
-    "ExtraHosts", "PortBindings", "StorageOpt", "LogConfig",   "IpcMode",     "UsernsMode",
-    "Isolation",  "VolumeDriver", "CpusetMems", NULL};
 
 static Orlop__KeyValue *find(const Orlop__Service *s, const char *key) {
     for (size_t i = 0; i < s->n_annotations; i++)
@@ -69,9 +64,9 @@ json_t *docker_sent(const Orlop__Service *s) {
 static json_t *to_keep(const json_t *host) {
     json_t *kept = need(json_object()), *each;
     size_t i;
-    for (const char *const *key = docker_sent_members; *key; key++)
-        if (!create_is_default(json_object_get(host, *key)))
-            create_set(kept, *key, json_deep_copy(json_object_get(host, *key)));
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->flags & F_SENT && !create_is_default(json_object_get(host, f->name)))
+            create_set(kept, f->name, json_deep_copy(json_object_get(host, f->name)));
     json_array_foreach(json_object_get(kept, "Mounts"), i, each) {
         (void) json_object_del(
             json_object_get(json_object_get(each, "VolumeOptions"), "DriverConfig"), "Options");

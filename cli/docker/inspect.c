@@ -11,6 +11,7 @@
 #include "cli/docker/create_parts.h"
 #include "cli/docker/id.h"
 #include "cli/output/render.h"
+#include "fields.h"
 #include "proto/base/mem.h"
 #include "proto/model/shared_ns.h"
 
@@ -237,8 +238,8 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
         state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
-        docker_host_config(t, s, around), "Mounts", mounts(s, t->node, around), "Config",
-        docker_config(t, s), "NetworkSettings", network));
+        docker_render(F_HOST, t, s, around), "Mounts", mounts(s, t->node, around), "Config",
+        docker_render(F_CONFIG, t, s, around), "NetworkSettings", network));
 }
 
 /* --- the others ------------------------------------------------------------------------------ */

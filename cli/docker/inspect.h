@@ -32,10 +32,6 @@ const char *docker_network_of_key(const Orlop__App *app, const char *key); /* it
 json_t *docker_stamp(int64_t unix_ms); /* Go's zero time if unset */
 /* config.c */
 json_t *docker_mount(const Orlop__Mount *m, const char *source);
-void docker_add_limits(json_t *host_config, const Orlop__Resources *r); /* R may be NULL */
-json_t *docker_config(const Orlop__TaskInfo *t, const Orlop__Service *s);
-json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                           const struct docker_related *around);
 /* Adds the labels that Docker Compose scripts use to find a container. */
 void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot);
 

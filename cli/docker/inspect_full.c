@@ -6,6 +6,7 @@
 #include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
+#include "fields.h"
 #include "inspect.h"
 #include "network.h"
 #include "proto/base/mem.h"
@@ -90,11 +91,23 @@ static void add_sent(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *
     if (!json_object_size(json_object_get(host, "Annotations")))
         (void) json_object_del(host, "Annotations");
     if (!sent) return;
-    for (const char *const *key = docker_sent_members; *key; key++)
-        (void) json_object_del(host, *key);
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->flags & F_SENT) (void) json_object_del(host, f->name);
     ensure(json_object_update(host, sent) == 0);
     create_set(host, "Links", docker_shown_links(json_object_get(sent, "Links"), s, t->name));
     json_decref(sent);
+}
+
+static void add_unset(json_t *host) {
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->unset && !json_object_get(host, f->name))
+            create_set(host, f->name,
+                       f->type == SCHEMA_TEXT ? json_string(f->unset)
+                                              : json_loads(f->unset, JSON_DECODE_ANY, NULL));
+    /* Fields that Orlop does not support. */
+    add_missing(host, "{\"Cgroup\": \"\", \"CpuRealtimePeriod\": 0, \"CpuCount\": 0,"
+                      "\"CpuRealtimeRuntime\": 0, \"CpuPercent\": 0, \"IOMaximumIOps\": 0,"
+                      "\"IOMaximumBandwidth\": 0}");
 }
 
 /* "MODE" of "SOURCE:TARGET:MODE" among BINDS. */
@@ -212,19 +225,7 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
     finish_networks(network, a->info, s, x->app);
     finish_state(state, a->info);
     if (!schema_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
-    add_missing(json_object_get(j, "HostConfig"),
-                "{\"Binds\": null, \"Links\": null, \"VolumesFrom\": null, \"PortBindings\": {},"
-                "\"CapAdd\": null, \"CapDrop\": null, \"SecurityOpt\": null, \"GroupAdd\": null,"
-                "\"ExtraHosts\": null, \"NanoCpus\": 0, \"CpuQuota\": 0, \"CpuPeriod\": 0,"
-                "\"CpusetMems\": \"\", \"CgroupParent\": \"\", \"VolumeDriver\": \"\","
-                "\"Isolation\": \"\", \"Runtime\": \"runc\", \"ContainerIDFile\": \"\","
-                "\"IpcMode\": \"private\", \"UsernsMode\": \"\", \"Cgroup\": \"\","
-                "\"BlkioWeightDevice\": [], \"BlkioDeviceReadBps\": [],"
-                "\"BlkioDeviceWriteBps\": [], \"BlkioDeviceReadIOps\": [],"
-                "\"BlkioDeviceWriteIOps\": [], \"CpuRealtimePeriod\": 0, \"CpuCount\": 0,"
-                "\"CpuRealtimeRuntime\": 0, \"CpuPercent\": 0, \"IOMaximumIOps\": 0,"
-                "\"IOMaximumBandwidth\": 0, \"ConsoleSize\": [0, 0],"
-                "\"LogConfig\": {\"Type\": \"json-file\", \"Config\": {}}}");
+    add_unset(json_object_get(j, "HostConfig"));
     add_missing(j, "{\"Driver\": \"overlay2\", \"Platform\": \"linux\", \"ExecIDs\": null,"
                    "\"GraphDriver\": {\"Name\": \"overlay2\", \"Data\": null}, \"LogPath\": \"\","
                    "\"ResolvConfPath\": \"\", \"HostnamePath\": \"\", \"HostsPath\": \"\","

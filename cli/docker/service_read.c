@@ -6,6 +6,7 @@
 #include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
+#include "fields.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/model/value.h"
@@ -13,7 +14,7 @@
 #include "service.h"
 
 #define TASK "TaskTemplate."
-#define CONTAINER "TaskTemplate.ContainerSpec."
+#define CONTAINER SWARM_CONTAINER
 
 /* --- values ------------------------------------------------------------------------------------ */
 
@@ -123,7 +124,7 @@ static json_t *environment(const json_t *list) {
     return json_deep_copy(list);
 }
 
-/* The member FROM is the key TO of the service. Those without TURN and TAKEN are as they are. */
+/* Maps the member FROM to the Compose key TO, for members that fields.def lacks or converts differently. */
 static const struct field {
     const char *from, *to;
     json_t *(*turn)(const json_t *value);
@@ -133,30 +134,15 @@ static const struct field {
     {"Labels", "deploy.labels", create_pairs, "a label needs a name", false},
     {CONTAINER "Image", "image", image, "", false},
     {CONTAINER "Labels", "labels", create_pairs, "a label needs a name", false},
-    {CONTAINER "Command", "entrypoint", create_words, "", false},
     {CONTAINER "Args", "command", NULL, NULL, false},
     {CONTAINER "Env", "environment", environment, "templates ({{...}}) are not supported by Orlop",
      false},
-    {CONTAINER "Hostname", "hostname", NULL, NULL, false},
-    {CONTAINER "Dir", "working_dir", NULL, NULL, false},
-    {CONTAINER "User", "user", NULL, NULL, false},
-    {CONTAINER "Groups", "group_add", NULL, NULL, false},
-    {CONTAINER "Init", "init", NULL, NULL, false},
-    {CONTAINER "TTY", "tty", NULL, NULL, false},
-    {CONTAINER "OpenStdin", "stdin_open", NULL, NULL, false},
-    {CONTAINER "ReadOnly", "read_only", NULL, NULL, false},
-    {CONTAINER "StopSignal", "stop_signal", NULL, NULL, false},
     {CONTAINER "StopGracePeriod", "stop_grace_period", NULL, NULL, true},
-    {CONTAINER "Healthcheck", "healthcheck", create_health, "", false},
     {CONTAINER "Hosts", "extra_hosts", hosts, "", false},
     {CONTAINER "DNSConfig.Nameservers", "dns", NULL, NULL, false},
     {CONTAINER "DNSConfig.Search", "dns_search", NULL, NULL, false},
     {CONTAINER "DNSConfig.Options", "dns_opt", NULL, NULL, false},
-    {CONTAINER "Sysctls", "sysctls", NULL, NULL, false},
-    {CONTAINER "CapabilityAdd", "cap_add", NULL, NULL, false},
-    {CONTAINER "CapabilityDrop", "cap_drop", NULL, NULL, false},
     {CONTAINER "Ulimits", "ulimits", create_ulimits, "each limit needs Soft and Hard", false},
-    {CONTAINER "OomScoreAdj", "oom_score_adj", NULL, NULL, false},
     {CONTAINER "Privileges.Seccomp.Mode", "security_opt", seccomp,
      "only \"default\" and \"unconfined\" are supported by Orlop", false},
     {CONTAINER "Isolation", NULL, only_default, "only \"default\" is supported by Orlop", false},
@@ -201,14 +187,25 @@ static int take_fields(const json_t *spec, json_t *service, struct err *err) {
         else
             json_decref(value);
     }
+    for (const struct container_field *f = container_fields; f->name; f++) {
+        const json_t *v = f->swarm ? swarm_get(spec, f->swarm) : NULL;
+        if (create_is_default(v) || json_object_get(service, f->key)) continue;
+        json_t *value = f->convert ? f->convert(v) : need(json_deep_copy(v));
+        if (!value) return err_say(err, -EINVAL, "%s: invalid value", f->swarm);
+        create_set(service, f->key, value);
+    }
     return 0;
 }
 
+static bool is_within(const char *key, const char *parent) {
+    return parent && str_starts(key, parent) && strchr(".[", key[strlen(parent)]);
+}
+
 static const char *field_of(const char *key) {
-    for (size_t i = 0; i < array_len(fields); i++) {
-        const char *to = fields[i].to;
-        if (to && str_starts(key, to) && strchr(".[", key[strlen(to)])) return fields[i].from;
-    }
+    for (size_t i = 0; i < array_len(fields); i++)
+        if (is_within(key, fields[i].to)) return fields[i].from;
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (is_within(key, f->key)) return f->swarm;
     return NULL;
 }
 

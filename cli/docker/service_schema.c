@@ -3,36 +3,6 @@
 #include "create_parts.h"
 #include "service.h"
 
-static const struct schema file[] = {
-    {"Name UID GID", SCHEMA_TEXT, NULL}, {"Mode", SCHEMA_COUNT, NULL}, {0}};
-static const struct schema secret[] = {
-    {"SecretID SecretName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
-static const struct schema config[] = {
-    {"ConfigID ConfigName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
-static const struct schema dns[] = {{"Nameservers Search Options", SCHEMA_TEXTS, NULL}, {0}};
-static const struct schema profile[] = {{"Mode", SCHEMA_TEXT, NULL}, {0}};
-static const struct schema selinux[] = {{"Disable", SCHEMA_FLAG, NULL}, {0}}; /* as it is anyway */
-static const struct schema privileges[] = {{"NoNewPrivileges", SCHEMA_FLAG, NULL},
-                                           {"SELinuxContext", SCHEMA_OBJECT, selinux},
-                                           {"Seccomp", SCHEMA_OBJECT, profile},
-                                           {0}};
-
-static const struct schema container[] = {
-    {"Image Hostname Dir User StopSignal Isolation", SCHEMA_TEXT, NULL},
-    {"Command Args Env Groups Hosts CapabilityAdd CapabilityDrop", SCHEMA_TEXTS, NULL},
-    {"Init TTY OpenStdin ReadOnly", SCHEMA_FLAG, NULL},
-    {"StopGracePeriod", SCHEMA_COUNT, NULL},
-    {"OomScoreAdj", SCHEMA_INTEGER, NULL},
-    {"Labels Sysctls", SCHEMA_PAIRS, NULL},
-    {"Healthcheck", SCHEMA_OBJECT, create_health_schema},
-    {"DNSConfig", SCHEMA_OBJECT, dns},
-    {"Privileges", SCHEMA_OBJECT, privileges},
-    {"Mounts", SCHEMA_OBJECTS, create_mount_schema},
-    {"Secrets", SCHEMA_OBJECTS, secret},
-    {"Configs", SCHEMA_OBJECTS, config},
-    {"Ulimits", SCHEMA_OBJECTS, create_ulimit_schema},
-    {0}};
-
 static const struct schema limits[] = {
     {"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {"Pids", SCHEMA_INTEGER, NULL}, {0}};
 static const struct schema reserved[] = {{"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {0}};
@@ -51,7 +21,7 @@ static const struct schema placement[] = {{"Platforms", SCHEMA_OBJECTS, platform
 static const struct schema network[] = {
     {"Target", SCHEMA_TEXT, NULL}, {"Aliases", SCHEMA_TEXTS, NULL}, {0}};
 
-static const struct schema task[] = {{"ContainerSpec", SCHEMA_OBJECT, container},
+static const struct schema task[] = {{"ContainerSpec", SCHEMA_OBJECT, create_swarm_schema},
                                      {"Resources", SCHEMA_OBJECT, resources},
                                      {"RestartPolicy", SCHEMA_OBJECT, restart},
                                      {"Placement", SCHEMA_OBJECT, placement},

@@ -5,7 +5,7 @@
 
 #include "cli/core/cli.h"
 #include "create_parts.h"
-#include "inspect.h"
+#include "fields.h"
 #include "proto/base/mem.h"
 #include "service.h"
 
@@ -93,30 +93,13 @@ static json_t *hosts(const Orlop__Service *s) {
     return list;
 }
 
-/* Much of it is what a container by itself has, by other names. */
-static json_t *container(const Orlop__App *app, const Orlop__Service *s, const json_t *config,
-                         const json_t *host) {
-    static const char *const of_config[][2] = {{"Image", "Image"},
-                                               {"Command", "Entrypoint"},
-                                               {"Args", "Cmd"},
-                                               {"Env", "Env"},
-                                               {"Hostname", "Hostname"},
-                                               {"Dir", "WorkingDir"},
-                                               {"User", "User"},
-                                               {"TTY", "Tty"},
-                                               {"OpenStdin", "OpenStdin"},
-                                               {"StopSignal", "StopSignal"},
-                                               {"Healthcheck", "Healthcheck"}};
-    static const char *const of_host[][2] = {
-        {"Groups", "GroupAdd"},         {"Init", "Init"},
-        {"ReadOnly", "ReadonlyRootfs"}, {"Sysctls", "Sysctls"},
-        {"CapabilityAdd", "CapAdd"},    {"CapabilityDrop", "CapDrop"},
-        {"Ulimits", "Ulimits"},         {"OomScoreAdj", "OomScoreAdj"}};
+/* FIELDS is the docker_render output for S. */
+static json_t *container(const Orlop__App *app, const Orlop__Service *s, const json_t *fields) {
     json_t *j = need(json_object()), *dns = need(json_object()), *rights = need(json_object());
-    for (size_t i = 0; i < array_len(of_config); i++)
-        say(j, of_config[i][0], json_pack("O?", json_object_get(config, of_config[i][1])));
-    for (size_t i = 0; i < array_len(of_host); i++)
-        say(j, of_host[i][0], json_pack("O?", json_object_get(host, of_host[i][1])));
+    for (const struct container_field *f = container_fields; f->name; f++)
+        if (f->swarm)
+            say(j, f->swarm + strlen(SWARM_CONTAINER),
+                json_pack("O?", json_object_get(fields, f->name)));
     if (s->has_stop_grace) create_set(j, "StopGracePeriod", nanoseconds(s->stop_grace_ms));
     say(dns, "Nameservers", docker_texts(s->dns, s->n_dns));
     say(dns, "Search", docker_texts(s->dns_search, s->n_dns_search));
@@ -202,18 +185,17 @@ static uint64_t forced(const Orlop__Service *s) {
 static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
     static const Orlop__TaskInfo nobody = ORLOP__TASK_INFO__INIT;
     const struct docker_related around = {.app = app};
-    json_t *config = docker_config(&nobody, s), *host = docker_host_config(&nobody, s, &around);
+    json_t *fields = docker_render(F_CONFIG | F_HOST, &nobody, s, &around);
     json_t *j = need(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, config, host),
-        "Resources", resources(s->resources), "RestartPolicy", restart(s->restart), "Placement",
+        "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, fields), "Resources",
+        resources(s->resources), "RestartPolicy", restart(s->restart), "Placement",
         placement(s->placement), "ForceUpdate", number(forced(s)), "Runtime", "container"));
     say(j, "Networks", networks(app, s, made));
     if (s->logging)
         say(j, "LogDriver",
             json_pack("{s:s, s:O}", "Name", s->logging->driver, "Options",
-                      json_object_get(json_object_get(host, "LogConfig"), "Config")));
-    json_decref(config);
-    json_decref(host);
+                      json_object_get(json_object_get(fields, "LogConfig"), "Config")));
+    json_decref(fields);
     return j;
 }
 

@@ -8,16 +8,9 @@
 #include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"
-#include "inspect.h"
+#include "fields.h"
 #include "proto/base/mem.h"
 
-const struct schema docker_update_schema[] = {
-    {"Memory MemoryReservation MemorySwap NanoCpus "
-     "CpuShares CpuQuota CpuPeriod PidsLimit BlkioWeight",
-     SCHEMA_INTEGER, NULL},
-    {"CpusetCpus", SCHEMA_TEXT, NULL},
-    {"RestartPolicy", SCHEMA_OBJECT, create_restart_schema},
-    {0}};
 const struct schema docker_connect_schema[] = {
     {"Container", SCHEMA_TEXT, NULL},
     {"EndpointConfig", SCHEMA_OBJECT, create_endpoint_schema},
@@ -52,9 +45,8 @@ static void take_cpus(json_t *to, const json_t *from) {
 int docker_update_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
-    json_t *host = need(json_object()), *sent = docker_sent(s), *v;
+    json_t *host = docker_render(F_LIMIT, NULL, s, NULL), *sent = docker_sent(s), *v;
     const char *key;
-    docker_add_limits(host, s->resources);
     take_cpus(host, sent);
     take_cpus(host, body);
     if (sent) take_cpus(sent, body);
