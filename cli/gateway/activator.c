@@ -24,6 +24,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
+#include "proto/platform/helper.h"
 #include "proto/platform/program.h"
 
 enum {
@@ -122,13 +123,12 @@ static void refuse_clients(const struct holder *h) {
 /* --- the worker -------------------------------------------------------------------------------- */
 
 /* orlop-http MODE WORD, with FIRST and SECOND (-1: none) as 3 and 4, which are ours otherwise. 0: it has logged why not. */
-static pid_t start(char *mode, char *word, int first, int second) {
-    char path[PROGRAM_PATH_MAX], *const argv[] = {(char[]){"orlop-http"}, mode, word, NULL};
+static pid_t start(const char *mode, const char *word, int first, int second) {
+    const char *const argv[] = {"orlop-http", mode, word, NULL};
     const struct program_fd fds[] = {{first, 3}, {second, 4}};
     struct err err = {0};
     pid_t pid = 0;
-    int r = program_find(argv[0], "../cli/gateway", path, &err);
-    if (r == 0) r = program_spawn(path, argv, fds, second < 0 ? 1 : 2, false, &pid);
+    int r = helper_spawn(argv, fds, second < 0 ? 1 : 2, &pid, &err);
     if (r < 0) log_error("http.worker", "err=\"%s\"", err.code ? err.text : err_text(r));
     return r < 0 ? 0 : pid;
 }
@@ -151,7 +151,7 @@ static void wait_for(struct holder *h, int fd, int ms) {
 /* False: the worker has closed DOOR. */
 static bool start_builder(const struct holder *h, int door) {
     auto_fd int socket = builder_accept(door);
-    if (socket >= 0) (void) start((char[]){"--builder"}, h->orlop, socket, -1); /* else a hang-up */
+    if (socket >= 0) (void) start("--builder", h->orlop, socket, -1); /* else a hang-up */
     return socket != -EPIPE;
 }
 
@@ -160,7 +160,7 @@ static void run_worker(struct holder *h) {
     int ends[2] = {-1, -1};
     bool paired = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
     if (!paired) log_error("http.worker", "err=\"%s\"", err_text(errno));
-    pid_t pid = paired ? start((char[]){"--own"}, h->api, h->listener, ends[1]) : 0;
+    pid_t pid = paired ? start("--own", h->api, h->listener, ends[1]) : 0;
     fd_close(&ends[1]);
     auto_fd int door = ends[0];
     for (h->worker = pid; h->worker;) {

@@ -7,6 +7,7 @@
 #include "cli/docker/dump.h"
 #include "cli/gateway/server/http_rate_limit.h"
 #include "handlers.h"
+#include "proto/base/timer.h"
 #include "reply.h"
 
 enum {
@@ -17,7 +18,7 @@ enum {
 struct sse {
     struct call *call;
     const ProtobufCMessageDescriptor *answer;
-    uv_timer_t beat;
+    struct timer beat;
     struct buf waiting; /* each with its length before it */
     struct err end;
     bool over, ended;
@@ -98,7 +99,7 @@ static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
 
 static void on_sse_over(struct call *c, const struct err *err) {
     struct sse *s = c->data;
-    (void) uv_timer_stop(&s->beat);
+    timer_stop(&s->beat);
     if (err->code && !http_has_responded(c->http)) {
         call_fail(c, err);
         return;
@@ -111,21 +112,18 @@ static void on_sse_over(struct call *c, const struct err *err) {
 }
 
 /* Proxies end what is silent, and a page learns that its link is dead. */
-static void on_beat(uv_timer_t *t) {
+static void on_beat(void *ctx) {
     static const char comment[] = ": \n\n";
-    struct sse *s = t->data;
+    struct sse *s = ctx;
     begin_events(s);
     if (!http_waiting(s->call->http)) http_write(s->call->http, comment, strlen(comment));
 }
 
-static void on_beat_closed(uv_handle_t *h) {
-    struct sse *s = h->data;
+static void end_sse(struct call *c) {
+    struct sse *s = c->data;
+    timer_stop(&s->beat);
     buf_fini(&s->waiting);
     mem_free(s);
-}
-
-static void end_sse(struct call *c) {
-    uv_close((uv_handle_t *) &((struct sse *) c->data)->beat, on_beat_closed);
 }
 
 void sse_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
@@ -133,9 +131,7 @@ void sse_begin(struct call *c, const struct api_call *what, ProtobufCMessage *re
     s->call = c;
     s->answer = what->answer;
     buf_init(&s->waiting, CALL_BYTES);
-    ensure(uv_timer_init(c->orlop->loop, &s->beat) == 0);
-    s->beat.data = s;
     c->fini = end_sse;
-    (void) uv_timer_start(&s->beat, on_beat, SSE_BEGIN_MS, SSE_BEAT_MS);
+    timer_repeat(&s->beat, c->orlop->loop, SSE_BEGIN_MS, SSE_BEAT_MS, on_beat, s);
     call_feed(c, what->method, request, on_sse_message, on_sse_over);
 }

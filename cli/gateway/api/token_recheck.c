@@ -9,6 +9,7 @@
 #include "cli/core/cli.h"
 #include "http.pb-c.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 struct bearer {
     struct list link;
@@ -34,7 +35,7 @@ static void ask_for_bearer(struct bearer *b) {
     b->asked = bus_request_pb(b->orlop->conn, ORLOP__METHOD__TOKEN_SHOW, &q.base, &ops, b, &s) == 0;
 }
 
-static void look_at_bearers(uv_timer_t *t) {
+static void look_at_bearers(void *timer) {
     list_each_safe (it, &bearers) {
         struct bearer *b = list_entry(it, struct bearer, link);
         if (b->asked) continue;
@@ -46,7 +47,7 @@ static void look_at_bearers(uv_timer_t *t) {
         explicit_bzero(b->secret, sizeof b->secret);
         mem_free(b);
     }
-    if (list_empty(&bearers)) (void) uv_timer_stop(t);
+    if (list_empty(&bearers)) timer_stop(timer);
 }
 
 static struct bearer *bearer_of(const struct call *c) {
@@ -62,9 +63,9 @@ static struct bearer *bearer_of(const struct call *c) {
 }
 
 void token_recheck_add(struct call *c) {
-    static uv_timer_t timer;
-    if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
+    static struct timer timer;
     if (list_empty(&bearers))
-        (void) uv_timer_start(&timer, look_at_bearers, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS);
+        timer_repeat(&timer, c->orlop->loop, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS, look_at_bearers,
+                     &timer);
     http_set_bearer(c->http, bearer_of(c));
 }

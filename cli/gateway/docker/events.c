@@ -10,6 +10,7 @@
 #include "docker.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { TOLD_MAX = 256 };
 
@@ -20,7 +21,7 @@ struct events {
     int64_t since_ns, until_ns; /* 0: from now on, for ever */
     uint64_t next;              /* the number of our own event that it is to get */
     const Orlop__EventBatch *nothing;
-    uv_timer_t end;
+    struct timer end;
 };
 
 bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
@@ -129,21 +130,18 @@ static void on_over(struct call *c, const struct err *err) {
         http_end(c->http);
 }
 
-static void on_end(uv_timer_t *t) {
-    struct call *c = t->data;
+static void on_end(void *ctx) {
+    struct call *c = ctx;
     call_feed_stop(c);
     on_over(c, &(struct err){0});
-}
-
-static void on_timer_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct events, end));
 }
 
 static void fini(struct call *c) {
     struct events *ev = c->data;
     list_del(&ev->link);
     json_decref(ev->filters);
-    uv_close((uv_handle_t *) &ev->end, on_timer_closed);
+    timer_stop(&ev->end);
+    mem_free(ev);
 }
 
 static const char known[] = ",container,event,image,label,network,scope,type,volume,";
@@ -178,8 +176,6 @@ void docker_follow_events(struct call *c) {
     int64_t now = clock_unix_ns();
     list_init(&ev->link);
     ev->call = c;
-    ensure(uv_timer_init(c->orlop->loop, &ev->end) == 0);
-    ev->end.data = c;
     c->fini = fini;
     ev->filters = call_filters(c, known);
     if (!ev->filters || !types_are_told(c, ev->filters) ||
@@ -190,7 +186,7 @@ void docker_follow_events(struct call *c) {
     q.follow = !ev->until_ns || ev->until_ns > now;
     call_stream(c, "application/json");
     if (ev->until_ns && q.follow)
-        (void) uv_timer_start(&ev->end, on_end, (uint64_t) ((ev->until_ns - now) / 1000000), 0);
+        timer_start(&ev->end, c->orlop->loop, (ev->until_ns - now) / 1000000, on_end, c);
     call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_over);
     if (q.follow && c->feed) (ev->since_ns ? await_past : go_live)(c);
 }

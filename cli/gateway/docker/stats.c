@@ -10,6 +10,7 @@
 #include "docker.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum { EACH_MS = 1000 };
 
@@ -21,25 +22,20 @@ struct live {
     Orlop__TaskUsage now, before; /* numbers alone */
     int64_t now_ms, before_ms;
     uint64_t cpus;
-    uv_timer_t timer;
+    struct timer timer;
     bool stream;
     bool once; /* without a look before it */
 };
 
-static void on_timer_closed(uv_handle_t *h) {
-    struct live *l = container_of((uv_timer_t *) h, struct live, timer);
+static void fini(struct call *c) {
+    struct live *l = c->data;
+    timer_stop(&l->timer);
     mem_free(l->name);
     mem_free(l);
 }
 
-static void fini(struct call *c) {
-    uv_close((uv_handle_t *) &((struct live *) c->data)->timer, on_timer_closed);
-}
-
 static struct live *begin(struct call *c) {
     struct live *l = c->data = need(mem_zalloc(sizeof *l));
-    ensure(uv_timer_init(c->orlop->loop, &l->timer) == 0);
-    l->timer.data = c;
     c->fini = fini;
     return l;
 }
@@ -167,11 +163,7 @@ static json_t *stats_of(const struct live *l) {
     return j;
 }
 
-static void look(struct call *c);
-
-static void on_time(uv_timer_t *t) {
-    look(t->data);
-}
+static void poll_usage(void *ctx);
 
 static void write_stats(struct call *c) {
     const struct live *l = c->data;
@@ -200,7 +192,7 @@ static void take(struct call *c) {
             return;
         }
     }
-    (void) uv_timer_start(&l->timer, on_time, EACH_MS, 0);
+    timer_start(&l->timer, c->orlop->loop, EACH_MS, poll_usage, c);
 }
 
 static void ask_numbers(struct call *c) {
@@ -211,7 +203,8 @@ static void ask_numbers(struct call *c) {
         http_end(c->http); /* it was removed */
 }
 
-static void look(struct call *c) {
+static void poll_usage(void *ctx) {
+    struct call *c = ctx;
     struct live *l = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     call_forget(c);

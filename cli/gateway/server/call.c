@@ -14,17 +14,18 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/model/write_outcome.h"
 
 enum { AGAIN_MS = 200, PAUSES_MAX = 16, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
 
-/* One question. It outlives its call until the stream and the timer are closed. */
+/* A request to the scheduler. It outlives its call until its stream is closed. */
 struct ask {
     struct list in_call;
     struct call *call; /* NULL: it is over */
     struct orlop *orlop;
     struct bus_stream *stream; /* NULL: none, or closed */
-    uv_timer_t timer;
+    struct timer timer;
     int64_t deadline_ms; /* of trying again */
     uint32_t method;
     uint8_t *request;
@@ -65,18 +66,12 @@ static ProtobufCBinaryData wrapped(struct call *c, uint32_t *method,
     return whole;
 }
 
-static void on_timer_closed(uv_handle_t *h) {
-    struct ask *a = h->data;
+static void free_request(struct ask *a) {
+    timer_stop(&a->timer);
     a->orlop->coming -= a->got.len;
     buf_fini(&a->got);
     mem_free(a->request);
     mem_free(a);
-}
-
-static void end_ask(struct ask *a) {
-    list_del(&a->in_call);
-    a->call = NULL;
-    uv_close((uv_handle_t *) &a->timer, on_timer_closed);
 }
 
 /* Each step waits for its group's time: many calls are let in before the first is paid, and a call may have many steps. */
@@ -113,7 +108,8 @@ static void take_answer(struct ask *a, const struct err *err) {
     else if (why.code)
         failure = why;
     if (!c->err.code) c->err = failure;
-    end_ask(a);
+    list_del(&a->in_call);
+    free_request(a);
     go_on(c);
 }
 
@@ -128,8 +124,8 @@ static void settle(struct ask *a, const struct err *err) {
 
 static void send_ask(struct ask *a);
 
-static void on_again(uv_timer_t *t) {
-    send_ask(t->data);
+static void on_again(void *ctx) {
+    send_ask(ctx);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -141,9 +137,9 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
 }
 
 /* Sending is not paid for: a group's large requests, all refused for its rate, would fill the way that all share. */
-static uint64_t pause_ms(const struct ask *a) {
+static int64_t pause_ms(const struct ask *a) {
     size_t pauses = 1 + (*a->call->group ? a->request_len / CALL_AHEAD : 0);
-    return AGAIN_MS * (pauses < PAUSES_MAX ? pauses : PAUSES_MAX);
+    return AGAIN_MS * (int64_t) (pauses < PAUSES_MAX ? pauses : PAUSES_MAX);
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -151,7 +147,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     a->stream = NULL;
     if (!a->call) {
-        uv_close((uv_handle_t *) &a->timer, on_timer_closed);
+        free_request(a);
         return;
     }
     if (err->code != -EAGAIN || clock_mono_ms() >= a->deadline_ms) {
@@ -161,24 +157,24 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     a->unsure = a->unsure || write_outcome_unknown(err);
     a->orlop->coming -= a->got.len; /* it is starting */
     buf_reset(&a->got);
-    (void) uv_timer_start(&a->timer, on_again, pause_ms(a), 0);
+    timer_start(&a->timer, a->orlop->loop, pause_ms(a), on_again, a);
 }
 
 static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
 
-static void on_not_sent(uv_timer_t *t) {
+static void on_not_sent(void *ctx) {
     struct err err = {0};
     (void) err_set(&err, -ENOTCONN, "send a request to the scheduler");
-    settle(t->data, &err);
+    settle(ctx, &err);
 }
 
 static void send_ask(struct ask *a) {
     int r =
         bus_request(a->orlop->conn, a->method, a->request, a->request_len, &ask_ops, a, &a->stream);
     if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* others' requests wait to be sent */
-        (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);
+        timer_start(&a->timer, a->orlop->loop, AGAIN_MS, on_again, a);
     else if (r < 0)
-        (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_request */
+        timer_start(&a->timer, a->orlop->loop, 0, on_not_sent, a); /* never within call_request */
 }
 
 /* It is never answered within this. */
@@ -195,8 +191,6 @@ static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *
     a->ret = ret;
     a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
     buf_init(&a->got, CALL_BYTES);
-    ensure(uv_timer_init(c->orlop->loop, &a->timer) == 0);
-    a->timer.data = a;
     list_add_tail(&c->asks, &a->in_call);
     send_ask(a);
     return a;
@@ -285,9 +279,9 @@ static void go_on_later(struct call *c) {
     http_rate_end(&work);
 }
 
-static void look_at_waiting(uv_timer_t *t) {
+static void look_at_waiting(void *ctx) {
     struct list due;
-    (void) t;
+    (void) ctx;
     list_init(&due);
     list_move_all(&due, &waiting);
     while (!list_empty(&due)) {
@@ -301,10 +295,9 @@ static void look_at_waiting(uv_timer_t *t) {
 }
 
 static void look_again_at(struct call *c) {
-    static uv_timer_t timer;
-    if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
-    if (!uv_is_active((uv_handle_t *) &timer))
-        (void) uv_timer_start(&timer, look_at_waiting, WAITING_LOOK_MS, 0);
+    static struct timer timer;
+    if (!timer_active(&timer))
+        timer_start(&timer, c->orlop->loop, WAITING_LOOK_MS, look_at_waiting, NULL);
     if (list_empty(&c->waits)) list_add_tail(&waiting, &c->waits);
 }
 
@@ -514,7 +507,7 @@ static void on_gone(void *ctx) {
         if (s)
             bus_cancel(s);
         else
-            uv_close((uv_handle_t *) &a->timer, on_timer_closed);
+            free_request(a);
     }
     call_feed_stop(c);
     list_del(&c->waits);

@@ -8,35 +8,38 @@
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/ratelimit.h"
 #include "proto/base/str.h"
 
 enum { MS = 1000000 };
 
-static struct map paid; /* group -> int64_t: until when its work has used its room */
+static struct map limits; /* group -> struct ratelimit, in ns */
+
+static int64_t delay_ns(const char *group, int64_t now_ns) {
+    const struct ratelimit *r = map_get(&limits, group);
+    return r ? ratelimit_delay(r, (int64_t) HTTP_RATE_SAVED_MS * MS, now_ns) : 0;
+}
 
 bool http_rate_exceeded(const char *group, int64_t now_ns) {
-    const int64_t *until = map_get(&paid, group);
-    return until && *until > now_ns;
+    return delay_ns(group, now_ns) > 0;
 }
 
 int http_rate_admit(const char *group, int64_t now_ns, struct err *why) {
-    const int64_t *until = map_get(&paid, group);
     bool viewers = str_eq(group, HTTP_RATE_VIEWERS);
     if (!http_rate_exceeded(group, now_ns)) return 0;
     return err_say(why, -EAGAIN, "rate limit exceeded for %s %s on this port; retry in %ld s",
                    viewers ? "large requests of" : "tenant", viewers ? "viewers" : group,
-                   (long) ((*until - now_ns) / MS / 1000 + 1));
+                   (long) (delay_ns(group, now_ns) / MS / 1000 + 1));
 }
 
 void http_rate_charge(const char *group, int64_t spent_ns, int64_t now_ns) {
-    int64_t *until = map_get(&paid, group), idle = now_ns - (int64_t) HTTP_RATE_SAVED_MS * MS;
+    struct ratelimit *r = map_get(&limits, group);
     if (!*group) return;
-    if (!until) {
-        until = need(mem_alloc(sizeof *until));
-        *until = idle;
-        ensure(map_set(&paid, group, until) == 0);
+    if (!r) {
+        r = need(mem_zalloc(sizeof *r));
+        ensure(map_set(&limits, group, r) == 0);
     }
-    *until = (*until > idle ? *until : idle) + spent_ns * HTTP_RATE_PARTS;
+    ratelimit_charge(r, spent_ns * HTTP_RATE_PARTS, now_ns);
 }
 
 void http_rate_begin(struct http_rate_work *w, const char *group) {

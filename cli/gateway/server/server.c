@@ -362,8 +362,8 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
 
 /* --- the loop ---------------------------------------------------------------------------------- */
 
-static void on_timer(uv_timer_t *t) {
-    http__wake(t->data);
+static void on_timer(void *ctx) {
+    http__wake(ctx);
 }
 
 /* A run serves all connections, but the bus reads only a few messages in a turn of the loop: answers would wait behind a tenant's
@@ -382,9 +382,9 @@ static void run(struct http_server *s) {
     s->rests = took_ns / SHORT_RUN_NS;
     s->rests_until_ns = began_ns + 2 * took_ns;
     if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
-        (void) uv_timer_start(&s->timer, on_timer, ms, 0);
+        timer_start(&s->timer, s->loop, (int64_t) ms, on_timer, s);
     else
-        (void) uv_timer_stop(&s->timer);
+        timer_stop(&s->timer);
 }
 
 static void on_woken(uv_idle_t *h) {
@@ -403,11 +403,8 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
     int r = uv_poll_init(loop, &s->traffic, i->epoll_fd);
     if (r == 0) r = uv_poll_init(loop, &s->hangup, s->hangups);
     if (r == 0) r = uv_idle_init(loop, &s->woken);
-    if (r == 0) r = uv_timer_init(loop, &s->timer);
-    if (r == 0) r = uv_timer_init(loop, &s->heads);
-    if (r == 0) r = uv_timer_init(loop, &s->late);
-    s->late.data = s->woken.data = s;
-    s->traffic.data = s->hangup.data = s->timer.data = s->heads.data = s;
+    s->loop = loop;
+    s->traffic.data = s->hangup.data = s->woken.data = s;
     if (r == 0) r = uv_poll_start(&s->traffic, UV_READABLE, on_traffic);
     return r == 0 ? uv_poll_start(&s->hangup, UV_READABLE, on_hangup) : r;
 }

@@ -19,25 +19,25 @@ static void unlist_guest(struct http_server *s, struct http_peer *g) {
     list_del(&g->link);
 }
 
-static void end_strangers(uv_timer_t *t) {
-    struct http_server *s = t->data;
+static void end_strangers(void *ctx) {
+    struct http_server *s = ctx;
     list_each_safe (it, &s->strangers) {
         struct http_peer *g = list_entry(it, struct http_peer, link);
-        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_UNAUTH_TIMEOUT_S * 1000;
+        bool late = uv_now(s->loop) - g->came_ms >= (uint64_t) HTTP_UNAUTH_TIMEOUT_S * 1000;
         if (!late && s->n_strangers <= HTTP_UNAUTH_MAX) return;
         unlist_guest(s, g);
         (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
     }
-    (void) uv_timer_stop(t);
+    timer_stop(&s->late);
 }
 
 static void add_stranger(struct http_server *s, struct http_peer *g) {
     g->stranger = true;
-    g->came_ms = uv_now(s->late.loop);
+    g->came_ms = uv_now(s->loop);
     list_add_tail(&s->strangers, &g->link);
     s->n_strangers++;
-    (void) uv_timer_start(&s->late, end_strangers, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS);
-    end_strangers(&s->late);
+    timer_repeat(&s->late, s->loop, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS, end_strangers, s);
+    end_strangers(s);
 }
 
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,

@@ -6,13 +6,15 @@
 #include <microhttpd.h>
 
 #include "proto/base/list.h"
+#include "proto/base/timer.h"
 #include "server.h"
 
 struct http_server {
     struct MHD_Daemon *daemon;
     uv_poll_t traffic, hangup;
     uv_idle_t woken; /* runs the server in the next loop iteration */
-    uv_timer_t timer, heads;
+    uv_loop_t *loop;
+    struct timer timer, heads;
     int hangups;
     int64_t rests, rests_until_ns; /* loop iterations to skip after a long run */
     const struct http_ops *ops;
@@ -21,7 +23,7 @@ struct http_server {
     struct list unread; /* requests whose client has not read the headers yet */
     size_t queued;      /* in all `out` */
     size_t kept;        /* of all requests */
-    uv_timer_t late;
+    struct timer late;
     struct list strangers, vouched; /* struct http_peer, the oldest first */
     unsigned n_strangers;
 };

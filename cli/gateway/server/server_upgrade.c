@@ -24,8 +24,8 @@ static void close_plain(struct http_request *r) {
     http__wake(r->server);
 }
 
-static void on_heads(uv_timer_t *t) {
-    struct http_server *s = t->data;
+static void on_heads(void *ctx) {
+    struct http_server *s = ctx;
     const struct list *last = s->unread.prev; /* who is still unread goes behind it */
     for (bool more = !list_empty(&s->unread); more;) {
         struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
@@ -38,14 +38,15 @@ static void on_heads(uv_timer_t *t) {
 /* python3-docker reads the headers through a buffer and the stream from the socket: what comes with the headers is lost to it.
  * That a client has read is no event, so it is looked for. */
 static bool head_is_unread(struct http_request *r) {
-    uv_timer_t *t = &r->server->heads;
+    struct timer *t = &r->server->heads;
     int unread = 0;
-    if (uv_now(t->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 || !unread) {
+    if (uv_now(r->server->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 ||
+        !unread) {
         r->head_until_ms = 0;
         return false;
     }
     if (list_empty(&r->unread)) list_add_tail(&r->server->unread, &r->unread);
-    if (!uv_is_active((uv_handle_t *) t)) (void) uv_timer_start(t, on_heads, HEAD_LOOK_MS, 0);
+    if (!timer_active(t)) timer_start(t, r->server->loop, HEAD_LOOK_MS, on_heads, r->server);
     return true;
 }
 
@@ -99,7 +100,7 @@ void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const cha
     r->plain = h;
     r->fd = fd;
     r->watched = EPOLLIN;
-    if (!r->websocket) r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
+    if (!r->websocket) r->head_until_ms = uv_now(r->server->loop) + HEAD_PATIENCE_MS;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
     if (n) take_input(r, extra, n);
     if (r->plain && (http_waiting(r) || r->ended)) http__pump(r);

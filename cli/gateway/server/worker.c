@@ -13,13 +13,14 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "runtime/confine/confine.h"
 
 enum { CONNECT_MS = 5000, LOOK_MS = 10000, FAREWELL_MS = 2000, FAREWELL_LOOK_MS = 20 };
 
 struct worker {
     uv_loop_t loop;
-    uv_timer_t timer;
+    struct timer timer;
     struct bus *bus;
     struct orlop orlop;
     struct err err; /* why it ends before its time */
@@ -108,15 +109,15 @@ static int dial(struct worker *w, const char *url, struct err *err) {
     return bus_dial(w->bus, url, &ops, w, &w->orlop.conn, err);
 }
 
-static void on_deadline(uv_timer_t *t) {
-    struct worker *w = t->data;
+static void on_deadline(void *ctx) {
+    struct worker *w = ctx;
     w->lost = true;
 }
 
 static int connect_to_orlop(struct worker *w, const char *url, struct err *err) {
     int r = dial(w, url, err);
     if (r < 0) return r;
-    (void) uv_timer_start(&w->timer, on_deadline, CONNECT_MS, 0);
+    timer_start(&w->timer, &w->loop, CONNECT_MS, on_deadline, w);
     while (!bus_conn_is_up(w->orlop.conn) && !w->lost) (void) uv_run(&w->loop, UV_RUN_ONCE);
     if (!w->lost) return 0;
     if (w->err.code) return err_say(err, w->err.code, "%s", w->err.text);
@@ -125,8 +126,8 @@ static int connect_to_orlop(struct worker *w, const char *url, struct err *err) 
 
 /* --- its end ----------------------------------------------------------------------------------- */
 
-static void on_look(uv_timer_t *t) {
-    struct worker *w = t->data;
+static void on_look(void *ctx) {
+    struct worker *w = ctx;
     w->quiet_ms = http_server_connections(w->orlop.server) ? 0 : w->quiet_ms + LOOK_MS;
     (void) malloc_trim(0); /* what many clients needed, once they have left */
 }
@@ -135,7 +136,7 @@ static void on_look(uv_timer_t *t) {
 static void say_farewell(struct worker *w) {
     int64_t deadline = clock_mono_ms() + FAREWELL_MS;
     http_server_quiesce(w->orlop.server);
-    (void) uv_timer_start(&w->timer, on_look, FAREWELL_LOOK_MS, FAREWELL_LOOK_MS);
+    timer_repeat(&w->timer, &w->loop, FAREWELL_LOOK_MS, FAREWELL_LOOK_MS, on_look, w);
     while (http_server_connections(w->orlop.server) && clock_mono_ms() < deadline)
         (void) uv_run(&w->loop, UV_RUN_ONCE);
 }
@@ -144,16 +145,14 @@ int worker_run(int listener, int door, const struct http_ops *ops, const char *u
                struct err *err) {
     static struct worker w; /* the process ends with it */
     int r = uv_loop_init(&w.loop);
-    if (r == 0) r = uv_timer_init(&w.loop, &w.timer);
     if (r < 0) return err_set(err, r, "create an event loop");
-    w.timer.data = &w;
     w.orlop.door = door;
     w.orlop.of_service = door < 0;
     r = connect_to_orlop(&w, url, err);
     if (r < 0) return r;
     r = http_server_new(&w.loop, listener, ops, &w.orlop, &w.orlop.server, err);
     if (r < 0) return r;
-    (void) uv_timer_start(&w.timer, on_look, LOOK_MS, LOOK_MS);
+    timer_repeat(&w.timer, &w.loop, LOOK_MS, LOOK_MS, on_look, &w);
     while (!w.lost && w.quiet_ms < WORKER_IDLE_S * 1000) (void) uv_run(&w.loop, UV_RUN_ONCE);
     if (w.lost) say_farewell(&w);
     return 0;

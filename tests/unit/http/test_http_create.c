@@ -364,6 +364,9 @@ static void header(char *block, char type, const char *mode, const char *size) {
     block[156] = type;
     put(block, 157, 100, "to");
     put(block, 257, 5, "ustar");
+    unsigned sum = 8 * ' '; /* the checksum field counts as spaces */
+    for (size_t i = 0; i < 512; i++) sum += (uint8_t) block[i];
+    snprintf(block + 148, 8, "%06o", sum & 0777777);
 }
 
 static void test_a_path_is_what_its_tar_begins_with(void **state) {
