@@ -85,14 +85,13 @@ static int check_wish(const json_t *wish, struct err *err) {
 
 json_t *docker_build_options(const struct strv *query, json_t *logins, const char *name,
                              struct err *err) {
-    json_t *sent = need(json_pack("{s:[], s:[], s:O?}", "t", "extrahosts", "logins", logins));
+    json_auto_t *sent = need(json_pack("{s:[], s:[], s:O?}", "t", "extrahosts", "logins", logins));
     int r = 0;
     for (size_t i = 0; !r && i + 1 < query->n; i += 2)
         r = add_parameter(sent, query->v[i], query->v[i + 1], err);
     if (!json_array_size(json_object_get(sent, "t")))
         create_push(json_object_get(sent, "t"), json_string(name));
     json_t *wish = r ? NULL : schema_validate(sent, docker_build_schema, err);
-    json_decref(sent);
     if (wish && check_wish(wish, err) == 0) return wish;
     json_decref(wish);
     return NULL;
@@ -122,8 +121,8 @@ char *docker_build_file(const json_t *wish, const char *context) {
                 {"ulimits", "ulimits", create_ulimits}};
     json_t *build = need(json_pack("{s:s}", "context", context)),
            *tags = json_deep_copy(json_object_get(wish, "t"));
-    json_t *file = need(json_pack("{s:s, s:{s:{s:O?, s:o}}}", "name", "build", "services", "image",
-                                  "image", json_array_get(tags, 0), "build", build));
+    json_auto_t *file = need(json_pack("{s:s, s:{s:{s:O?, s:o}}}", "name", "build", "services",
+                                       "image", "image", json_array_get(tags, 0), "build", build));
     struct buf text;
     for (size_t i = 0; i < array_len(keys); i++) {
         const json_t *v = json_object_get(wish, keys[i].from);
@@ -135,7 +134,6 @@ char *docker_build_file(const json_t *wish, const char *context) {
     buf_init(&text, FILE_MAX);
     create_write(file, &text);
     json_decref(tags);
-    json_decref(file);
     return need(buf_take(&text)); /* a wish is far shorter */
 }
 

@@ -29,7 +29,8 @@ static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
 
 static bool is_unset(const struct container_field *f, const json_t *v) {
     if (f->flags & F_ZERO && json_is_integer(v)) return f->implied && json_integer_value(v) == -1;
-    return create_is_default(v) || (f->implied && str_eq(json_string_value(v), f->implied));
+    return create_is_default(v) ||
+           (f->implied && json_is_string(v) && str_eq(json_string_value(v), f->implied));
 }
 
 static int take_fields(const json_t *config, const json_t *host, json_t *service, struct err *err) {
@@ -168,8 +169,8 @@ static int fill(json_t *file, json_t *config, const struct docker_create_options
                 struct err *err) {
     if (check_image(w->image, err) < 0) return -EINVAL;
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
-    json_t *host = create_take(config, "HostConfig"),
-           *networking = create_take(config, "NetworkingConfig");
+    json_auto_t *host = create_take(config, "HostConfig"),
+                *networking = create_take(config, "NetworkingConfig");
     create_hide_joined(host);
     add_labels(config, w->image);
     if (schema_flag(config, "NetworkDisabled"))
@@ -181,8 +182,6 @@ static int fill(json_t *file, json_t *config, const struct docker_create_options
     if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
     if (!r) r = take_fields(config, host, service, err);
-    json_decref(host);
-    json_decref(networking);
     return r;
 }
 
@@ -207,7 +206,7 @@ int docker_create(const json_t *body, const struct docker_create_options *w, str
                   Orlop__App **ret, json_t *warnings, struct err *err) {
     json_t *config = schema_validate(body, create_schema, err);
     if (!config) return -EINVAL;
-    json_t *file = new_file(w->container);
+    json_auto_t *file = new_file(w->container);
     struct buf words;
     buf_init(&words, 256);
     read_words(config, &words);
@@ -229,7 +228,6 @@ int docker_create(const json_t *body, const struct docker_create_options *w, str
     }
     buf_fini(&words);
     json_decref(all);
-    json_decref(file);
     json_decref(config);
     return r;
 }

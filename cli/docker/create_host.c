@@ -57,8 +57,8 @@ static int add_exposed(json_t *exposed, json_t *bindings, bool publish, json_t *
 
 int create_ports(json_t *config, json_t *host, const json_t *image, json_t *service,
                  struct err *err) {
-    json_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
-           *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
+    json_auto_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
+                *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
     bool publish = schema_flag(host, "PublishAllPorts");
     if (json_is_object(json_object_get(image, "ExposedPorts")))
         ensure(json_object_update_missing(exposed, json_object_get(image, "ExposedPorts")) == 0);
@@ -66,10 +66,6 @@ int create_ports(json_t *config, json_t *host, const json_t *image, json_t *serv
     if (!r) r = add_exposed(exposed, bindings, publish, ports, expose, err);
     if (json_array_size(ports)) create_set(service, "ports", json_incref(ports));
     if (json_array_size(expose)) create_set(service, "expose", json_incref(expose));
-    json_decref(bindings);
-    json_decref(exposed);
-    json_decref(ports);
-    json_decref(expose);
     return r;
 }
 

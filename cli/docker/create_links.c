@@ -22,11 +22,10 @@ static const char *alias_of(const json_t *link) {
 /* --- names ------------------------------------------------------------------------------------- */
 
 static void add_link(json_t *list, const char *name, const json_t *link) {
-    json_t *one = need(json_sprintf("%s:%s", name + (*name == '/'), alias_of(link)));
+    json_auto_t *one = need(json_sprintf("%s:%s", name + (*name == '/'), alias_of(link)));
     size_t i = 0;
     while (i < json_array_size(list) && !json_equal(json_array_get(list, i), one)) i++;
     if (i == json_array_size(list)) create_push(list, json_incref(one));
-    json_decref(one);
 }
 
 int create_links(const json_t *host, json_t *networking, const json_t *others, json_t *service,

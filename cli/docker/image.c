@@ -6,6 +6,7 @@
 
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
+#include "create_parts.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -24,14 +25,10 @@ int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
                    DOCKER_IMAGE_VALUES_MAX);
 }
 
-static void set(json_t *to, const char *key, json_t *value) {
-    ensure(json_object_set_new(to, key, need(value)) == 0);
-}
-
 /* As the image's own document says, or EMPTY. */
 static void take(json_t *to, const char *key, const json_t *from, const char *name, json_t *empty) {
     json_t *value = json_object_get(from, name);
-    set(to, key, value && !json_is_null(value) ? json_incref(value) : json_incref(empty));
+    create_set(to, key, value && !json_is_null(value) ? json_incref(value) : json_incref(empty));
     json_decref(empty);
 }
 
@@ -78,17 +75,17 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
            *doc = json_loads(m->config_json, 0, NULL);
     for (size_t i = 0; i < m->n_layers; i++)
         ensure(json_array_append_new(layers, json_string(m->layers[i])) == 0);
-    set(image, "Id", json_string(m->digest));
-    set(image, "RepoTags", tags_of(m));
-    set(image, "RepoDigests", digests_of(m));
+    create_set(image, "Id", json_string(m->digest));
+    create_set(image, "RepoTags", tags_of(m));
+    create_set(image, "RepoDigests", digests_of(m));
     take(image, "Created", doc, "created", json_string(""));
     take(image, "Author", doc, "author", json_string(""));
-    set(image, "Architecture", json_string(m->arch));
-    set(image, "Os", json_string(m->os));
+    create_set(image, "Architecture", json_string(m->arch));
+    create_set(image, "Os", json_string(m->os));
     take(image, "Variant", doc, "variant", json_string(""));
-    set(image, "Size", json_integer((json_int_t) m->size_bytes));
-    set(image, "Config", config_of(doc));
-    set(image, "RootFS", json_pack("{s:s, s:o}", "Type", "layers", "Layers", layers));
+    create_set(image, "Size", json_integer((json_int_t) m->size_bytes));
+    create_set(image, "Config", config_of(doc));
+    create_set(image, "RootFS", json_pack("{s:s, s:o}", "Type", "layers", "Layers", layers));
     json_decref(doc);
     return image;
 }
@@ -101,13 +98,13 @@ json_t *docker_image_full(const Orlop__ImageInfo *m) {
     take(image, "Parent", doc, "parent", json_string(""));
     take(image, "Container", doc, "container", json_string(""));
     if (json_object_get(doc, "container_config"))
-        set(image, "ContainerConfig",
-            json_pack("{s:s}", "Image",
-                      schema_text(json_object_get(doc, "container_config"), "Image")));
-    set(image, "DockerVersion", json_string(""));
-    set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
-    set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));
-    set(image, "Metadata", json_pack("{s:s}", "LastTagTime", "0001-01-01T00:00:00Z"));
+        create_set(image, "ContainerConfig",
+                   json_pack("{s:s}", "Image",
+                             schema_text(json_object_get(doc, "container_config"), "Image")));
+    create_set(image, "DockerVersion", json_string(""));
+    create_set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
+    create_set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));
+    create_set(image, "Metadata", json_pack("{s:s}", "LastTagTime", "0001-01-01T00:00:00Z"));
     json_decref(doc);
     return image;
 }
@@ -118,7 +115,7 @@ json_t *docker_image_labels(const Orlop__ImageInfo *m) {
         const char *equals = strchr(m->labels[i], '=');
         auto_free char *key = need(mem_strndup(
             m->labels[i], equals ? (size_t) (equals - m->labels[i]) : strlen(m->labels[i])));
-        set(labels, key, json_string(equals ? equals + 1 : ""));
+        create_set(labels, key, json_string(equals ? equals + 1 : ""));
     }
     return labels;
 }
@@ -141,10 +138,10 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
         const Orlop__ImageInfo *m = all->images[i];
         const Orlop__ImageUsage *u = map_get(&by_digest, m->digest);
         json_t *j = docker_listed_image(m);
-        set(j, "Containers", json_integer(schema_integer(users, m->digest)));
+        create_set(j, "Containers", json_integer(schema_integer(users, m->digest)));
         uint64_t bytes = u ? u->own_bytes + u->shared_bytes : m->size_bytes;
-        set(j, "Size", json_integer((json_int_t) bytes));
-        if (u) set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
+        create_set(j, "Size", json_integer((json_int_t) bytes));
+        if (u) create_set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
         ensure(json_array_append_new(list, j) == 0);
     }
     map_fini(&by_digest);

@@ -15,10 +15,6 @@
 #include "proto/base/mem.h"
 #include "proto/model/shared_ns.h"
 
-static void set(json_t *to, const char *key, json_t *value) {
-    ensure(json_object_set_new(to, key, need(value)) == 0);
-}
-
 json_t *docker_texts(char *const *v, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++) ensure(json_array_append_new(list, json_string(v[i])) == 0);
@@ -27,7 +23,7 @@ json_t *docker_texts(char *const *v, size_t n) {
 
 json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n) {
     json_t *object = need(json_object());
-    for (size_t i = 0; i < n; i++) set(object, v[i]->key, json_string(v[i]->value));
+    for (size_t i = 0; i < n; i++) create_set(object, v[i]->key, json_string(v[i]->value));
     return object;
 }
 
@@ -54,9 +50,10 @@ static json_t *state(const Orlop__TaskInfo *t) {
         json_t *log = need(json_array());
         if (*s->health_output)
             ensure(json_array_append_new(log, json_pack("{s:s}", "Output", s->health_output)) == 0);
-        set(j, "Health", json_pack("{s:s, s:o}", "Status", render_health(s->health), "Log", log));
+        create_set(j, "Health",
+                   json_pack("{s:s, s:o}", "Status", render_health(s->health), "Log", log));
     } else {
-        set(j, "Health", json_null()); /* templates ask whether there is one */
+        create_set(j, "Health", json_null()); /* templates ask whether there is one */
     }
     return j;
 }
@@ -77,7 +74,7 @@ static json_t *ports(Orlop__Port *const *v, size_t n, uint32_t slot) {
         json_t *list = json_object_get(all, key);
         if (!json_is_array(list)) {
             list = p->published ? need(json_array()) : need(json_null());
-            set(all, key, list);
+            create_set(all, key, list);
         }
         if (p->published)
             ensure(json_array_append_new(list,
@@ -122,12 +119,12 @@ static void set_volume(json_t *mount, const char *key, const char *node,
     const char *name = NULL;
     for (size_t i = 0; x->app && i < x->app->n_volumes; i++)
         if (str_eq(x->app->volumes[i]->key, key)) name = x->app->volumes[i]->name;
-    set(mount, "Driver", json_string("local"));
-    if (name) set(mount, "Name", json_string(name));
+    create_set(mount, "Driver", json_string("local"));
+    if (name) create_set(mount, "Name", json_string(name));
     for (size_t i = 0; name && x->volumes && i < x->volumes->n_volumes; i++) {
         const Orlop__VolumeInfo *v = x->volumes->volumes[i];
         if (!str_eq(v->name, name) || (*v->node && !str_eq(v->node, node))) continue;
-        set(mount, "Source", json_string(v->path));
+        create_set(mount, "Source", json_string(v->path));
         return;
     }
 }
@@ -160,9 +157,9 @@ static json_t *environment(const Orlop__Service *s) {
 }
 
 void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot) {
-    set(to, "com.docker.compose.container-number", json_sprintf("%u", slot));
-    set(to, "com.docker.compose.project", json_string(app));
-    set(to, "com.docker.compose.service", json_string(service));
+    create_set(to, "com.docker.compose.container-number", json_sprintf("%u", slot));
+    create_set(to, "com.docker.compose.project", json_string(app));
+    create_set(to, "com.docker.compose.service", json_string(service));
 }
 
 int64_t docker_created_ms(const Orlop__TaskInfo *t) {
@@ -193,10 +190,10 @@ json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
 static void add_network(json_t *to, const char *name, const char *address, const char *gateway,
                         uint32_t bits, const struct docker_related *x) {
     char id[DOCKER_ID_MAX];
-    set(to, name,
-        json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID",
-                  x->api ? docker_id_of(name, id) : name, "EndpointID", "", "IPAddress", address,
-                  "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress", ""));
+    create_set(to, name,
+               json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID",
+                         x->api ? docker_id_of(name, id) : name, "EndpointID", "", "IPAddress",
+                         address, "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress", ""));
 }
 
 static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t address,
@@ -273,9 +270,9 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
     json_t *containers = need(json_object());
     const char *bits = strchr(n->subnet, '/');
     for (size_t i = 0; i < n->n_containers; i++)
-        set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
-            json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
-                      json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
+        create_set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
+                   json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
+                             json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
     return need(json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name", n->name, "Id",
         n->name, "Created", docker_stamp(n->created_unix_ms), "Scope", "swarm", "Driver", "overlay",
@@ -300,8 +297,8 @@ json_t *docker_node(const Orlop__NodeInfo *n) {
         ensure(json_object_set_new(json_object_get(j, "Status"), "Addr",
                                    json_string(inv->addresses[0])) == 0);
     if (*n->scheduler)
-        set(j, "ManagerStatus",
-            json_pack("{s:b, s:s}", "Leader", str_eq(n->scheduler, "leader"), "Reachability",
-                      str_eq(n->scheduler, "silent") ? "unreachable" : "reachable"));
+        create_set(j, "ManagerStatus",
+                   json_pack("{s:b, s:s}", "Leader", str_eq(n->scheduler, "leader"), "Reachability",
+                             str_eq(n->scheduler, "silent") ? "unreachable" : "reachable"));
     return j;
 }

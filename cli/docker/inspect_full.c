@@ -13,9 +13,8 @@
 
 /* OTHERS, JSON, where TO has none of that name. */
 static void add_missing(json_t *to, const char *others) {
-    json_t *more = need(json_loads(others, 0, NULL));
+    json_auto_t *more = need(json_loads(others, 0, NULL));
     ensure(json_object_update_missing(to, more) == 0);
-    json_decref(more);
 }
 
 /* --- Config ------------------------------------------------------------------------------------ */

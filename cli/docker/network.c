@@ -54,15 +54,13 @@ static void add_sent(json_t *to, json_t *addresses, const char *text) {
         {"Attachable", SCHEMA_FLAG, NULL},
         {"Options AuxiliaryAddresses IPAMOptions", SCHEMA_PAIRS, NULL},
         {0}};
-    json_t *label = json_loads(text, 0, NULL),
-           *sent = label ? schema_validate(label, members, NULL) : NULL,
-           *aux = json_object_get(sent, "AuxiliaryAddresses"),
+    json_auto_t *label = json_loads(text, 0, NULL),
+                *sent = label ? schema_validate(label, members, NULL) : NULL;
+    json_t *aux = json_object_get(sent, "AuxiliaryAddresses"),
            *ipam = json_object_get(sent, "IPAMOptions");
     if (ipam) create_set(json_object_get(to, "IPAM"), "Options", json_incref(ipam));
     if (aux) create_set(addresses, "AuxiliaryAddresses", json_incref(aux));
     if (sent) ensure(json_object_update_existing(to, sent) == 0);
-    json_decref(sent);
-    json_decref(label);
 }
 
 static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {

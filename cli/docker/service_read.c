@@ -296,18 +296,15 @@ static void take_networks(const json_t *spec, json_t *file, json_t *service) {
     json_array_foreach(list, i, each) {
         create_set(endpoints, schema_text(each, "Target"), json_incref(each));
     }
-    json_t *host =
+    json_auto_t *host =
         need(json_pack("{s:s, s:o}", "NetworkMode", schema_text(json_array_get(list, 0), "Target"),
                        "EndpointsConfig", endpoints));
     create_networks(host, host, file, service);
-    json_decref(host);
 }
 
 static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
-    json_t *host = need(json_pack("{s:O?}", "Mounts", swarm_get(spec, CONTAINER "Mounts")));
-    int r = create_mounts(NULL, host, NULL, file, service, err);
-    json_decref(host);
-    return r;
+    json_auto_t *host = need(json_pack("{s:O?}", "Mounts", swarm_get(spec, CONTAINER "Mounts")));
+    return create_mounts(NULL, host, NULL, file, service, err);
 }
 
 json_t *swarm_service_file(const json_t *spec, struct err *err) {
@@ -377,9 +374,6 @@ static json_t *without_replicas(const json_t *spec) {
 }
 
 bool swarm_only_scales(const json_t *before, const json_t *after) {
-    json_t *a = without_replicas(before), *b = without_replicas(after);
-    bool same = json_equal(a, b);
-    json_decref(a);
-    json_decref(b);
-    return same;
+    json_auto_t *a = without_replicas(before), *b = without_replicas(after);
+    return json_equal(a, b);
 }

@@ -48,7 +48,7 @@ static const Orlop__KeyValue *label_of(const Orlop__Service *s) {
 void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a) {
     Orlop__Service *s = app->services[0];
     create_add_label(s, SWARM_MADE, "", a);
-    json_t *shown = swarm_spec(app, s), *kept = need(json_object());
+    json_auto_t *shown = swarm_spec(app, s), *kept = need(json_object());
     for (size_t i = 0; i < array_len(members); i++) {
         json_t *sent = swarm_get(spec, members[i]);
         if ((json_is_integer(sent) || !create_is_default(sent)) &&
@@ -57,19 +57,15 @@ void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a) {
     }
     auto_free char *text = need(json_dumps(kept, JSON_COMPACT | JSON_SORT_KEYS));
     s->service_labels[s->n_service_labels - 1]->value = need(arena_strdup(a, text));
-    json_decref(kept);
-    json_decref(shown);
 }
 
 /* A Compose file may have written the label, too. */
 void swarm_add_sent(json_t *spec, const Orlop__Service *s) {
     const Orlop__KeyValue *label = label_of(s);
-    json_t *text = label ? json_loads(label->value, 0, NULL) : NULL,
-           *kept = text ? schema_validate(text, swarm_service_schema, NULL) : NULL;
+    json_auto_t *text = label ? json_loads(label->value, 0, NULL) : NULL,
+                *kept = text ? schema_validate(text, swarm_service_schema, NULL) : NULL;
     for (size_t i = 0; kept && i < array_len(members); i++) {
         json_t *sent = swarm_get(kept, members[i]);
         if (sent) swarm_put(spec, members[i], json_incref(sent));
     }
-    json_decref(kept);
-    json_decref(text);
 }

@@ -185,7 +185,7 @@ static uint64_t forced(const Orlop__Service *s) {
 static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
     static const Orlop__TaskInfo nobody = ORLOP__TASK_INFO__INIT;
     const struct docker_related around = {.app = app};
-    json_t *fields = docker_render(F_CONFIG | F_HOST, &nobody, s, &around);
+    json_auto_t *fields = docker_render(F_CONFIG | F_HOST, &nobody, s, &around);
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, fields), "Resources",
         resources(s->resources), "RestartPolicy", restart(s->restart), "Placement",
@@ -195,7 +195,6 @@ static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
         say(j, "LogDriver",
             json_pack("{s:s, s:O}", "Name", s->logging->driver, "Options",
                       json_object_get(json_object_get(fields, "LogConfig"), "Config")));
-    json_decref(fields);
     return j;
 }
 

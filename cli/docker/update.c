@@ -23,10 +23,9 @@ static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop
                      struct err *err) {
     const struct docker_create_options wish = {.container = app->services[0]->name,
                                                .app = app->name};
-    json_t *warnings = need(json_array());
+    json_auto_t *warnings = need(json_array());
     create_set(need(body), "Image", json_string(app->services[0]->image));
     int r = docker_create(body, &wish, a, ret, warnings, err);
-    json_decref(warnings);
     json_decref(body);
     return r;
 }

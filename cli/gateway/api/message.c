@@ -180,14 +180,12 @@ static int read_map(struct reading *r, const ProtobufCFieldDescriptor *f, json_t
     const char *key;
     json_t *value;
     if (!json_is_object(j)) return not_as_wanted(r, "expected an object");
-    json_t *pairs = need(json_array());
+    json_auto_t *pairs = need(json_array());
     json_object_foreach(j, key, value) {
         ensure(json_array_append_new(pairs, json_pack("{s:s, s:O}", "key", key, "value", value)) ==
                0);
     }
-    int e = read_list(r, f, pairs, base);
-    json_decref(pairs);
-    return e;
+    return read_list(r, f, pairs, base);
 }
 
 static int read_field(struct reading *r, const ProtobufCFieldDescriptor *f, json_t *j, char *base) {

@@ -60,9 +60,8 @@ static void put_one(struct dump *d, const ProtobufCFieldDescriptor *f, const voi
         put_message(d, *(const ProtobufCMessage *const *) at);
         return;
     }
-    json_t *j = render_json_value(f, at);
+    json_auto_t *j = render_json_value(f, at);
     dump_value(d, j ? j : json_null());
-    json_decref(j);
 }
 
 static void put_list(struct dump *d, const ProtobufCFieldDescriptor *f, const char *base) {
@@ -125,7 +124,6 @@ bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, co
 void reply_format_error(struct buf *to, const char *sentence) {
     struct err err = {0};
     (void) err_say(&err, -E2BIG, "%s", sentence);
-    json_t *j = reply_error(&err);
+    json_auto_t *j = reply_error(&err);
     dump_json(j, to);
-    json_decref(j);
 }

@@ -49,12 +49,11 @@ static void write_message(struct sse *s, const void *body, size_t len) {
 }
 
 static void write_end(struct sse *s) {
-    json_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
+    json_auto_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
     struct buf b;
     buf_init(&b, HTTP_RESPONSE_MAX);
     buf_printf(&b, "event: %s\ndata: ", s->end.code ? "error" : "end");
     dump_json(data, &b);
-    json_decref(data);
     write_event(s, &b, true);
 }
 

@@ -63,13 +63,12 @@ static const ProtobufCMessage *request_of(struct call *c) {
 
 static void set_stat(struct call *c, const struct docker_tar_entry *m) {
     const struct archive *x = c->data;
-    json_t *j = docker_tar_stat(m, x->name);
+    json_auto_t *j = docker_tar_stat(m, x->name);
     auto_free char *text = need(json_dumps(j, JSON_COMPACT));
     size_t n = strlen(text);
     auto_free char *coded = need(mem_zalloc(n / 3 * 4 + 5));
     (void) EVP_EncodeBlock((unsigned char *) coded, (const unsigned char *) text, (int) n);
     http_set_header(c->http, "X-Docker-Container-Path-Stat", coded);
-    json_decref(j);
 }
 
 static void take_output(struct call *c, const ProtobufCBinaryData *b) {

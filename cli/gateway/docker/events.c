@@ -91,9 +91,8 @@ void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, j
 }
 
 void docker_emit(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
-    json_t *actor = docker_actor(t);
+    json_auto_t *actor = docker_actor(t);
     docker_emit_for(c->orlop, actor, action, more);
-    json_decref(actor);
 }
 
 static void write_event(struct call *c, const Orlop__Event *e) {

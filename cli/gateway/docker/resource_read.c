@@ -198,14 +198,13 @@ static void answer_network(struct call *c) {
     const Orlop__NetworkListAnswer *a = t->answer;
     const char *name = docker_network_named(t->networks, c->name),
                *scope = http_query(c->http, "scope");
-    json_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
-                : docker_is_predefined(name) ? docker_predefined_network(name)
-                                             : NULL;
+    json_auto_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
+                     : docker_is_predefined(name) ? docker_predefined_network(name)
+                                                  : NULL;
     if (j && (str_empty(scope) || str_eq(scope, schema_text(j, "Scope"))))
         call_respond(c, 200, json_incref(j));
     else
         call_refuse(c, 404, "network %s not found", c->name);
-    json_decref(j);
 }
 
 /* Only who names one is told its containers. */
@@ -250,10 +249,8 @@ static const char of_volumes[] = ",dangling,driver,label,name,";
 
 static void answer_with_users(struct call *c, json_t *containers,
                               const Orlop__VolumeListAnswer *volumes) {
-    json_t *users = docker_count_users(containers), *filters = call_filters(c, of_volumes);
+    json_auto_t *users = docker_count_users(containers), *filters = call_filters(c, of_volumes);
     if (filters) list_volumes(c, filters, volumes, users);
-    json_decref(filters);
-    json_decref(users);
     json_decref(containers);
 }
 

@@ -95,15 +95,14 @@ static void keep_sent(struct call *c, Orlop__Network *n) {
     const char *scope = schema_text(c->body, "Scope");
     bool overlay = str_eq(schema_text(c->body, "Driver"), "overlay");
     if (!*scope) scope = overlay ? "swarm" : "local";
-    json_t *sent = need(json_pack("{s:s, s:s, s:b, s:O*, s:O*, s:O*}", "Driver",
-                                  overlay ? "overlay" : "bridge", "Scope", scope, "Attachable",
-                                  schema_flag(c->body, "Attachable"), "Options",
-                                  json_object_get(c->body, "Options"), "AuxiliaryAddresses",
-                                  json_object_get(addresses, "AuxiliaryAddresses"), "IPAMOptions",
-                                  json_object_get(ipam, "Options")));
+    json_auto_t *sent = need(json_pack("{s:s, s:s, s:b, s:O*, s:O*, s:O*}", "Driver",
+                                       overlay ? "overlay" : "bridge", "Scope", scope, "Attachable",
+                                       schema_flag(c->body, "Attachable"), "Options",
+                                       json_object_get(c->body, "Options"), "AuxiliaryAddresses",
+                                       json_object_get(addresses, "AuxiliaryAddresses"),
+                                       "IPAMOptions", json_object_get(ipam, "Options")));
     auto_free char *text = need(json_dumps(sent, JSON_COMPACT));
     create_add_pair(&n->labels, &n->n_labels, DOCKER_MADE, text, &c->arena);
-    json_decref(sent);
 }
 
 /* True: it is answered. */

@@ -150,16 +150,14 @@ static void compare(struct call *c) {
     const struct contents *x = c->data;
     const Orlop__ContentInfo *m = find(c);
     if (!m || !docker_check_version(c, (uint64_t) m->created_unix_ms)) return;
-    json_t *has = docker_pairs(m->labels, m->n_labels),
-           *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
+    json_auto_t *has = docker_pairs(m->labels, m->n_labels),
+                *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
     if (!str_eq(x->sent.name, m->name) || !json_equal(has, wanted))
         call_refuse(c, 400, "Name and Labels of a %s cannot be changed; create a new one", c->kind);
     else if (x->sent.data.len)
         send_it(c, true, say_same);
     else
         say_same(c);
-    json_decref(has);
-    json_decref(wanted);
 }
 
 void docker_update_content(struct call *c) {

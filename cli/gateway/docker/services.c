@@ -193,14 +193,13 @@ void docker_list_services(struct call *c) {
 /* What Orlop does where nothing is said. */
 static void insert_defaults(json_t *spec) {
     static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
-    json_t *usual = json_object_get(spec, "UpdateConfig");
+    json_auto_t *usual = json_object_get(spec, "UpdateConfig");
     usual = need(usual ? json_copy(usual)
                        : json_pack("{s:i, s:i, s:s}", "Parallelism", 1, "MaxFailureRatio", 0,
                                    "Order", "start-first"));
     create_set(usual, "FailureAction", json_string("pause"));
     for (size_t i = 0; i < array_len(members); i++)
         if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(usual));
-    json_decref(usual);
 }
 
 static void answer_one(struct call *c) {
@@ -277,12 +276,11 @@ static json_t *list_tasks(const struct services *s, const char *only) {
 }
 
 static void answer_tasks(struct call *c) {
-    json_t *list = list_tasks(c->data, *c->name ? c->name : NULL);
+    json_auto_t *list = list_tasks(c->data, *c->name ? c->name : NULL);
     if (*c->name && !json_array_size(list))
         call_refuse(c, 404, "task %s not found", c->name);
     else
         call_respond(c, 200, json_incref(*c->name ? json_array_get(list, 0) : list));
-    json_decref(list);
 }
 
 /* After the tasks, so that none has an address in a network that is not known. */

@@ -152,14 +152,13 @@ static json_t *stats_of(const struct live *l) {
         (json_int_t) u->pids, "cpu_stats", cpu_of(l, u), "precpu_stats", cpu_of(l, &l->before),
         "memory_stats", "usage", (json_int_t) u->memory_bytes, "limit",
         (json_int_t) u->memory_limit_bytes, "stats"));
-    json_t *more = need(
+    json_auto_t *more = need(
         json_pack("{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:{s:I, s:I}}}",
                   "blkio_stats", "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read",
                   "value", (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write",
                   "value", (json_int_t) u->written_bytes, "networks", "eth0", "rx_bytes",
                   (json_int_t) u->received_bytes, "tx_bytes", (json_int_t) u->sent_bytes));
     ensure(json_object_update(j, more) == 0);
-    json_decref(more);
     return j;
 }
 
@@ -167,12 +166,11 @@ static void poll_usage(void *ctx);
 
 static void write_stats(struct call *c) {
     const struct live *l = c->data;
-    json_t *j = stats_of(l);
+    json_auto_t *j = stats_of(l);
     char *text = need(json_dumps(j, JSON_COMPACT));
     http_write(c->http, text, strlen(text));
     http_write(c->http, "\n", 1);
     free(text);
-    json_decref(j);
 }
 
 static void take(struct call *c) {

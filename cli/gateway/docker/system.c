@@ -116,7 +116,7 @@ static struct totals count(const struct info *i) {
 static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
     const Orlop__Inventory *first = nodes->n_nodes ? nodes->nodes[0]->inventory : NULL;
     bool v2 = first && str_eq(first->cgroup_mode, "v2");
-    json_t *more = need(json_pack(
+    json_auto_t *more = need(json_pack(
         "{s:s, s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:b, s:b, s:s, s:{s:{}}, s:[s], s:[], s:[], s:s, "
         "s:o}",
         "CgroupDriver", "cgroupfs", "CgroupVersion", v2 ? "2" : "1", "SwapLimit", 1, "CpuCfsPeriod",
@@ -125,7 +125,6 @@ static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
         "name=seccomp,profile=builtin", "Labels", "DriverStatus", "IndexServerAddress",
         "https://index.docker.io/v1/", "SystemTime", docker_stamp(clock_unix_ms())));
     ensure(json_object_update(to, more) == 0);
-    json_decref(more);
 }
 
 /* Of several nodes what they have together; the names are those of this one. */

@@ -34,14 +34,13 @@ static void fini(struct call *c) {
 
 static void answer(struct call *c) {
     const struct waiting *w = c->data;
-    json_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
-                         : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
-                                     "the container was removed; its exit code is unknown");
+    json_auto_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
+                              : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
+                                          "the container was removed; its exit code is unknown");
     auto_free char *text = json_dumps(need(j), JSON_COMPACT);
     http_write(c->http, need(text), strlen(text));
     http_write(c->http, "\n", 1);
     http_end(c->http);
-    json_decref(j);
 }
 
 static void look(struct call *c);

@@ -170,7 +170,7 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
         (void) err_say(err, -EINVAL, "Docker reports no configuration for the container");
         return NULL;
     }
-    json_t *body = need(json_deep_copy(config));
+    json_auto_t *body = need(json_deep_copy(config));
     trim_config(body, container, inventory_image(found, container));
     create_set(body, "HostConfig", json_deep_copy(host));
     trim_host(json_object_get(body, "HostConfig"));
@@ -179,7 +179,6 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
     const struct docker_create_options wish = {.container = key, .app = key, .as_service = true};
     json_t *file = docker_container_file(body, &wish, err);
     json_t *service = json_object_get(json_object_get(file, "services"), key);
-    json_decref(body);
     if (!file) return NULL;
     if (!add_borrowed_from(found, host, service)) {
         (void) err_say(err, -EINVAL,

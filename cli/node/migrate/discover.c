@@ -125,7 +125,7 @@ int discover_app(const struct engine *e, const char *name, json_t **ret) {
     struct overview o = {0};
     int r = overview_read(e, &o);
     json_t *apps = apps_of(&o), *app = json_object_get(apps, name);
-    json_t *found =
+    json_auto_t *found =
         need(json_pack("{s:s, s:b, s:s}", "Name", name, "Stack", schema_flag(app, "Stack"), "Node",
                        inventory_text(o.info, "Swarm.NodeID")));
     if (!r && !app)
@@ -138,7 +138,6 @@ int discover_app(const struct engine *e, const char *name, json_t **ret) {
     if (!r && !schema_flag(app, "Stack")) inventory_sort_project(found, o.containers);
     if (!r) r = read_things(e, found);
     if (!r) *ret = json_incref(found);
-    json_decref(found);
     json_decref(apps);
     overview_fini(&o);
     return r;

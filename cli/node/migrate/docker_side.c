@@ -21,10 +21,8 @@ static int list_own(const struct engine *e, const json_t *steps, const char *ver
 }
 
 static int do_with(const struct engine *e, const char *verb, const char *id) {
-    json_t *one = need(json_pack("[s]", id));
-    int r = engine_do(e, verb, one);
-    json_decref(one);
-    return r;
+    json_auto_t *one = need(json_pack("[s]", id));
+    return engine_do(e, verb, one);
 }
 
 /* --- a project --------------------------------------------------------------------------------- */
@@ -111,7 +109,8 @@ static int start_project(const struct engine *e, const json_t *steps, bool stopp
 
 /* *RET: id -> service. */
 static int present_services(const struct engine *e, const json_t *steps, json_t **ret) {
-    json_t *ids = NULL, *all = NULL, *each;
+    json_auto_t *ids = NULL, *all = NULL;
+    json_t *each;
     size_t i;
     int r = list_own(e, steps, "service ls -q", &ids);
     if (!r) r = engine_json(e, "service inspect", ids, &all);
@@ -119,8 +118,6 @@ static int present_services(const struct engine *e, const json_t *steps, json_t 
     json_array_foreach(all, i, each) {
         create_set(*ret, schema_text(each, "ID"), json_incref(each));
     }
-    json_decref(ids);
-    json_decref(all);
     return r;
 }
 
@@ -143,7 +140,8 @@ static int park_stack(const struct engine *e, const json_t *steps, bool park) {
 }
 
 static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
-    json_t *ids = NULL, *states = NULL, *each;
+    json_auto_t *ids = NULL, *states = NULL;
+    json_t *each;
     size_t i;
     int r = list_own(e, steps, "service ls -q", &ids);
     if (!r) r = engine_lines(e, "service ps --format {{.CurrentState}}", ids, &states);
@@ -151,28 +149,24 @@ static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
         *ret |= str_starts(json_string_value(each), "Running") ||
                 str_starts(json_string_value(each), "Starting");
     }
-    json_decref(ids);
-    json_decref(states);
     return r;
 }
 
 /* --- either ------------------------------------------------------------------------------------ */
 
 int docker_side_count(const struct engine *e, const json_t *steps, size_t *ret) {
-    json_t *ids = NULL;
+    json_auto_t *ids = NULL;
     int r = list_own(e, steps, schema_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
     *ret = json_array_size(ids);
-    json_decref(ids);
     return r;
 }
 
 int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret) {
     bool stack = schema_flag(steps, "Stack");
-    json_t *ids = NULL;
+    json_auto_t *ids = NULL;
     int r = list_own(
         e, steps, stack ? "ps -q" : "ps -q --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     *ret = json_array_size(ids) > 0;
-    json_decref(ids);
     return r || *ret || !stack ? r : tasks_run(e, steps, ret);
 }
 
@@ -196,7 +190,7 @@ int docker_side_start(const struct engine *e, const json_t *steps, bool stopping
 
 int docker_side_remove(const struct engine *e, const json_t *steps) {
     bool stack = schema_flag(steps, "Stack");
-    json_t *ids = NULL, *networks = NULL;
+    json_auto_t *ids = NULL, *networks = NULL;
     int r = list_own(
         e, steps,
         stack ? "service ls -q" : "ps -aq --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
@@ -205,7 +199,5 @@ int docker_side_remove(const struct engine *e, const json_t *steps) {
     if (!r && engine_do(e, "network rm", networks)) /* others may be in it */
         fprintf(stderr, "%s: a network could not be removed from Docker\n",
                 schema_text(steps, "Name"));
-    json_decref(ids);
-    json_decref(networks);
     return r;
 }

@@ -128,9 +128,8 @@ int engine_json(const struct engine *e, const char *verb, const json_t *operands
 }
 
 int engine_all(const struct engine *e, const char *list, const char *inspect, json_t **ret) {
-    json_t *names = NULL;
+    json_auto_t *names = NULL;
     int r = engine_lines(e, list, NULL, &names);
     if (!r) r = engine_json(e, inspect, names, ret);
-    json_decref(names);
     return r;
 }

@@ -59,7 +59,8 @@ static void print_row(FILE *out, const char *before, const json_t *list, const c
 static void print_plan(const json_t *found, const struct source *s, const struct migration *p,
                        uint64_t bytes) {
     char size[RENDER_BYTES_MAX];
-    json_t *images = need(json_array()), *volumes = need(json_array()), *each;
+    json_auto_t *images = need(json_array()), *volumes = need(json_array());
+    json_t *each;
     const char *name;
     size_t i;
     json_object_foreach(json_object_get(p->steps, "Images"), name, each)
@@ -81,8 +82,6 @@ static void print_plan(const json_t *found, const struct source *s, const struct
     print_sentences("Differences (see also 'orlop help compose'):", &p->notes);
     print_sentences(IN_THE_WAY, &p->obstacles);
     fflush(stdout);
-    json_decref(images);
-    json_decref(volumes);
 }
 
 /* Docker serves meanwhile. After 0 the journal has its steps, unless this is a dry run. */
@@ -121,12 +120,10 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
 }
 
 static int prepare_move(struct move *m) {
-    json_t *found = NULL, *ours = NULL;
+    json_auto_t *found = NULL, *ours = NULL;
     int r = orlop_side_read(m->cli, &ours);
     if (!r) r = discover_app(&m->engine, m->name, &found);
     if (!r) r = prepare_with(m, found, ours);
-    json_decref(found);
-    json_decref(ours);
     return r;
 }
 
@@ -194,7 +191,7 @@ static int take_over(struct move *m) {
 
 static int go_back(struct move *m) {
     struct journal *j = &m->journal;
-    json_t *kept = need(json_array());
+    json_auto_t *kept = need(json_array());
     if (j->phase == PHASE_STOPPING) create_set(j->steps, "Stopping", json_true());
     bool started = schema_flag(j->steps, "Started");
     /* An Orlop that does not answer removes nothing either, and must not keep Docker's containers down. */
@@ -211,7 +208,6 @@ static int go_back(struct move *m) {
     if (!old)
         printf("%s is back in Docker, with its data as it was when it stopped there\n", m->name);
     print_row(stdout, "Data written since then remains in Orlop's volumes:", kept, "");
-    json_decref(kept);
     return r ? cli_fail((enum exit_code) r,
                         "the undo is incomplete: resume with 'orlop migrate --undo %s'", m->name)
              : 0;
@@ -275,12 +271,11 @@ int migrate_confirm(struct move *m) {
     if (!r) r = docker_side_remove(&m->engine, j->steps);
     if (!r) r = journal_enter(j, PHASE_NONE);
     if (r) return r;
-    json_t *volumes = need(json_array());
+    json_auto_t *volumes = need(json_array());
     json_array_foreach(json_object_get(j->steps, "Volumes"), i, each) {
         if (*schema_text(each, "Path")) inventory_add(volumes, schema_text(each, "From"));
     }
     printf("%s is removed from Docker\n", m->name);
     print_row(stdout, "To delete its old data, run: docker volume rm", volumes, "");
-    json_decref(volumes);
     return 0;
 }

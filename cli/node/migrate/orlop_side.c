@@ -127,11 +127,10 @@ static int read_names(struct asker *k, json_t *to) {
 
 int orlop_side_read(struct cli *cli, json_t **ret) {
     ASKER(k, cli, NULL);
-    json_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes", "Networks",
-                                 "secret", "config"));
+    json_auto_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes",
+                                      "Networks", "secret", "config"));
     int r = read_names(&k, all);
     if (!r) *ret = json_incref(all);
-    json_decref(all);
     return r;
 }
 
@@ -202,9 +201,8 @@ int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
 static int copy_image(struct asker *k, const struct engine *e, const char *name, json_t *id) {
     struct engine_run save = {.out = -1};
     struct client *c = NULL;
-    json_t *ids = need(json_pack("[O]", id));
+    json_auto_t *ids = need(json_pack("[O]", id));
     int r = engine_begin(e, "save", ids, &save);
-    json_decref(ids);
     if (r) return r;
     fprintf(stderr, "%s: copying the image %s\n", schema_text(k->steps, "Name"), name);
     auto_free char *source = need(mem_printf("/proc/self/fd/%d", save.out));
@@ -486,7 +484,7 @@ int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {
     json_t *has = NULL, *each;
     size_t i;
     /* By its name alone: its files may be gone. */
-    json_t *named = need(json_deep_copy(steps));
+    json_auto_t *named = need(json_deep_copy(steps));
     (void) json_object_del(named, "Files");
     (void) json_object_del(named, "EnvFiles");
     (void) json_object_del(named, "Directory");
@@ -500,6 +498,5 @@ int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {
         if (schema_flag(steps, "Started") || remove_copy(&k, to)) inventory_add(kept, to);
     }
     json_decref(has);
-    json_decref(named);
     return r;
 }

@@ -51,11 +51,10 @@ static void compare(const json_t *found, const struct compose_project *p, const 
     FILE *out = need(open_memstream(&text, &n));
     int r = compose_print_json(p, out);
     ensure(fclose(out) == 0);
-    json_t *model =
+    json_auto_t *model =
         r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* without it each content differs */
     describe_differences(found, app, ret);
     describe_contents(found, app, model, ret);
-    json_decref(model);
     mem_free(text);
 }
 
@@ -166,7 +165,7 @@ static char *text_of(const char *json, const char *name) {
 
 static int use_made(const json_t *found, const char *output, struct migration *p,
                     struct source *s) {
-    json_t *file = describe_app(found, &p->obstacles);
+    json_auto_t *file = describe_app(found, &p->obstacles);
     struct buf json;
     buf_init(&json, FILE_MAX);
     create_write(file, &json);
@@ -182,7 +181,6 @@ static int use_made(const json_t *found, const char *output, struct migration *p
             &p->obstacles,
             "write the generated file with --dry-run --output FILE, fix it, and pass it with -f");
     buf_fini(&json);
-    json_decref(file);
     return r;
 }
 
@@ -246,9 +244,8 @@ bool source_is_unchanged(const json_t *steps) {
     struct source s = {.place = need(json_deep_copy(steps))};
     arena_init(&s.arena, CLIENT_ARENA_MAX);
     const Orlop__App *app = load_app(steps, &s, NULL, &said, &said, NULL);
-    json_t *now = app ? source_fingerprint(app) : NULL;
+    json_auto_t *now = app ? source_fingerprint(app) : NULL;
     bool same = json_equal(now, json_object_get(steps, "Meaning"));
-    json_decref(now);
     strv_fini(&said);
     source_fini(&s);
     return same;
