@@ -147,11 +147,9 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     dry.apply = q;
     if (d->wish->dry_run)
-        call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor,
-                 &d->foreseen, &d->why);
+        call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &d->foreseen, &d->why);
     else
-        call_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
-                 &d->applied, &d->why);
+        call_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &d->applied, &d->why);
     call_then(c, tell_deployed);
 }
 
@@ -159,7 +157,6 @@ static void write_app(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     struct strv only = {0}, keep = {0}, ranked = {0}, failed = {0}, orphans = {0};
-    Orlop__RequestId id;
     if (d->before->removing_volumes) { /* taken back, the app would go on with its old data */
         reply_status(c, 409, -EBUSY,
                      "%s is being removed with its volumes; retry when the removal is complete",
@@ -169,8 +166,7 @@ static void write_app(struct call *c) {
     ensure(compose_inactive(d->project, &keep) == 0 && compose_ranked(d->project, &ranked) == 0);
     up_find_failed(d->before, d->app, &only, &failed);
     if (!d->wish->remove_orphans) up_leave_orphans(d->before, d->app, &keep, &only, &orphans);
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = d->app;
     q.files = lent("-");
     q.remove_orphans = d->wish->remove_orphans;
@@ -194,8 +190,7 @@ static void look_at_app(struct call *c) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     if (refuse_if_wrong(c)) return;
     q.app = d->app->name;
-    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-                 &d->before);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &d->before);
     call_then(c, write_app);
 }
 
@@ -244,8 +239,7 @@ static void resolve_image(struct call *c, Orlop__ImageRef__Ask ask, void (*next)
     q.stale_ms = d->policy.stale_ms;
     q.platform = lent(d->policy.platform);
     if (ask != ORLOP__IMAGE_REF__ASK__NEVER) q.login = login_for(d);
-    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &d->found,
-             &d->why);
+    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->found, &d->why);
     call_then(c, next);
 }
 

@@ -18,13 +18,12 @@ static struct relayed *begin_relay(struct call *c, const struct api_call *what) 
 }
 
 /* Who gives an id of its own can ask again without fear; else the worker does that while it waits. */
-static void fill_request_id(struct call *c, ProtobufCMessage *m, Orlop__RequestId *id) {
+static void fill_request_id(struct call *c, ProtobufCMessage *m) {
     for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         Orlop__RequestId **at = (void *) ((char *) m + f->offset);
         if (f->descriptor != &orlop__request_id__descriptor || *at) continue;
-        call_request_id(c, id);
-        *at = id;
+        *at = call_request_id(c);
     }
 }
 
@@ -33,9 +32,8 @@ static void give_answer(struct call *c) {
 }
 
 void api_forward_unary(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    Orlop__RequestId id;
-    fill_request_id(c, request, &id);
-    call_request(c, what->method, request, what->answer, &begin_relay(c, what)->answer);
+    fill_request_id(c, request);
+    call_request(c, what->method, request, &begin_relay(c, what)->answer);
     call_then(c, give_answer);
 }
 
@@ -56,8 +54,7 @@ static void on_uploaded(struct call *c, const struct err *err) {
 }
 
 void api_forward_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    Orlop__RequestId id;
-    fill_request_id(c, request, &id);
+    fill_request_id(c, request);
     (void) begin_relay(c, what);
     call_feed(c, what->method, request, keep_answer, on_uploaded);
     c->writable(c); /* serve.c has called call_upload */

@@ -25,7 +25,7 @@ static void ask_revision(struct call *c, uint64_t revision, const Orlop__AppSpec
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = ((struct rollback *) c->data)->wish->app;
     q.revision = revision;
-    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, ret);
+    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, ret);
     call_then(c, next);
 }
 
@@ -42,7 +42,6 @@ static void tell_rolled_back(struct call *c) {
 static void apply_old(struct call *c) {
     struct rollback *r = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
     for (size_t i = 0; i < r->wish->n_services; i++) {
         const char *name = r->wish->services[i];
         if (up_find_service(r->old->app, name, strlen(name))) continue;
@@ -50,14 +49,12 @@ static void apply_old(struct call *c) {
                      (unsigned long long) r->old->revision, name);
         return;
     }
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = r->old->app;
     q.remove_orphans = !r->wish->n_services;
     q.only = r->wish->services;
     q.n_only = r->wish->n_services;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-                 &r->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
     call_then(c, tell_rolled_back);
 }
 
@@ -96,8 +93,7 @@ void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessag
         ask_revision(c, r->wish->to, &r->old, apply_old);
     } else {
         q.app = r->wish->app;
-        call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-                     &r->status);
+        call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
         ask_revision(c, 0, &r->newest, choose_revision);
     }
 }

@@ -44,7 +44,6 @@ static void give_targets(struct call *c) {
 
 void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what;
-    call_request(c, ORLOP__METHOD__NODE_LIST, request, &orlop__node_list_answer__descriptor,
-                 &c->data);
+    call_request(c, ORLOP__METHOD__NODE_LIST, request, &c->data);
     call_then(c, give_targets);
 }

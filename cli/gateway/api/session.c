@@ -27,7 +27,7 @@ static Orlop__OwnTokenRequest own_token(struct call *c) {
 
 void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
     Orlop__OwnTokenRequest q = own_token(c);
-    call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, &orlop__token_info__descriptor, ret);
+    call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, ret);
 }
 
 static void give_info(struct call *c) {
@@ -61,7 +61,6 @@ static void give_token(struct call *c) {
 void session_login(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     const Orlop__LoginRequest *login = (void *) request;
     Orlop__OwnTokenRequest q = own_token(c);
-    Orlop__RequestId id;
     (void) what;
     if (token_api_parse(login->link, c->bearer.secret) < 0) {
         call_fail(c,
@@ -70,11 +69,9 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
         return;
     }
     struct session *s = begin_session(c);
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.hash = make_secret(s);
-    call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &orlop__write_answer__descriptor,
-                 &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &s->written);
     call_then(c, give_token);
 }
 
@@ -85,28 +82,22 @@ static void give_nothing(struct call *c) {
 
 void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     Orlop__OwnTokenRequest q = own_token(c);
-    Orlop__RequestId id;
     (void) what, (void) request;
-    call_request_id(c, &id);
-    q.request = &id;
-    call_request(c, ORLOP__METHOD__TOKEN_END, &q.base, &orlop__write_answer__descriptor,
-                 &begin_session(c)->written);
+    q.request = call_request_id(c);
+    call_request(c, ORLOP__METHOD__TOKEN_END, &q.base, &begin_session(c)->written);
     call_then(c, give_nothing);
 }
 
 void session_make_token(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     const Orlop__TokenMakeRequest *wish = (void *) request;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    Orlop__RequestId id;
     struct session *s = begin_session(c);
     (void) what;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
     q.role = wish->role;
     q.ttl_ms = wish->ttl_ms;
     q.hash = make_secret(s);
-    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
-                 &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &s->written);
     call_then(c, give_token);
 }

@@ -129,8 +129,7 @@ static void finish(struct building *b) {
     } else {
         say_text(c, buf_str(&b->last));
         q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
-        call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                     &b->image);
+        call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &b->image);
         call_then(c, b->unnamed ? drop_name : say_image);
     }
 }

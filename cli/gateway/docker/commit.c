@@ -53,25 +53,11 @@ struct commit {
 
 /* --- the container ----------------------------------------------------------------------------- */
 
-static void order_for(struct call *c, Orlop__LifeVerb verb, Orlop__AppLifeRequest *q,
-                      Orlop__RequestId *id) {
-    const struct commit *x = c->data;
-    orlop__app_life_request__init(q);
-    call_request_id(c, id);
-    q->request = id;
-    q->app = x->found->info->app;
-    q->names = &x->found->info->name;
-    q->n_names = 1;
-    q->verb = verb;
-}
-
 static void tell(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
     struct commit *x = c->data;
-    Orlop__AppLifeRequest q;
-    Orlop__RequestId id;
-    order_for(c, verb, &q, &id);
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                 &x->told);
+    Orlop__AppLifeRequest q =
+        docker_life_request(c, verb, x->found->info->app, &x->found->info->name);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &x->told);
     call_then(c, next);
 }
 
@@ -86,12 +72,11 @@ static void stop_reading(struct commit *x) {
 static void fini(struct call *c) {
     static const struct bus_stream_ops nobody = {0};
     struct commit *x = c->data;
-    Orlop__AppLifeRequest q;
-    Orlop__RequestId id;
     struct bus_stream *s;
     stop_reading(x);
     if (x->paused) {
-        order_for(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, &q, &id);
+        Orlop__AppLifeRequest q = docker_life_request(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE,
+                                                      x->found->info->app, &x->found->info->name);
         (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &nobody, NULL, &s);
     }
     json_decref(x->config);
@@ -293,8 +278,7 @@ static void await_pause(struct call *c) {
     q.task = x->found->info->task;
     q.hold_ms = PAUSE_HOLD_MS;
     q.seen_mark = x->now ? x->now->mark : 0;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                 &x->now);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &x->now);
     call_then(c, await_pause);
 }
 
@@ -387,8 +371,7 @@ static void ask_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     c->kind = NULL;
     q.name = x->found->info->image_digest;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                 &x->image);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
     call_then(c, make_config);
 }
 

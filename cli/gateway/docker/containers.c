@@ -58,8 +58,7 @@ static struct look *begin(struct call *c) {
 static void ask_around(struct call *c, struct look *l) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     docker_fetch_networks(c, &l->networks);
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                 &l->volumes);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &l->volumes);
 }
 
 /* --- sizes ------------------------------------------------------------------------------------- */
@@ -71,10 +70,8 @@ static void ask_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *ta
     for (; q.n_tasks < n; q.n_tasks++) q.tasks[q.n_tasks] = tasks[q.n_tasks]->task;
     q.sizes = true;
     if (!q.n_tasks) return;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-                 &l->usage);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &orlop__image_list_answer__descriptor,
-                 &l->images);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->usage);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &l->images);
 }
 
 struct sizes {
@@ -214,8 +211,7 @@ static void ask_tasks(struct call *c) {
         call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_some, end_list);
         return;
     }
-    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                 &l->tasks);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
     call_then(c, measure);
 }
 
@@ -234,15 +230,13 @@ static void ask_container(struct call *c, const char *name, const Orlop__TaskIns
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = call_text(c, name + (*name == '/'));
     q.any_beginning = true;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                 ret);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, ret);
 }
 
 static void ask_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = call_text(c, name);
-    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret,
-             &((struct look *) c->data)->no_image);
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, ret, &((struct look *) c->data)->no_image);
 }
 
 /* Older clients have `before` and `since` in the query. */
@@ -332,8 +326,7 @@ static void ask_its_spec(struct call *c) {
     Orlop__TaskInfo *t = l->one->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = t->app;
-    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                          &l->spec);
+    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
         ask_image(c, t->image_digest, &l->image);
     if (endpoint_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);

@@ -92,26 +92,22 @@ static void find_made(struct call *c) {
         return;
     }
     q.task = n->name;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                 &n->made);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &n->made);
     call_then(c, say_id);
 }
 
 static void apply(struct call *c) {
     struct new *n = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
     for (size_t i = 0; i < n->n_things; i++) {
         if (!n->things[i].why.code || n->things[i].why.code == -EEXIST) continue;
         call_fail(c, &n->things[i].why);
         return;
     }
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = n->wanted;
     q.create = true;
-    call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-             &n->applied, &n->refused);
+    call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &n->applied, &n->refused);
     call_then(c, find_made);
 }
 
@@ -130,8 +126,7 @@ static void make_things(struct call *c) {
         q.n_labels = v->n_labels;
         q.options = v->options;
         q.n_options = v->n_options;
-        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &t->answer,
-                 &t->why);
+        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &t->answer, &t->why);
         v->external = true;
         v->n_labels = v->n_options = 0;
     }
@@ -233,10 +228,8 @@ static void ask_their_apps(struct call *c) {
         if (!o->found) continue;
         q.app = o->found->info->app;
         image.name = o->found->info->image_digest;
-        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &orlop__image_info__descriptor,
-                 &o->image, &o->no_image);
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
-                              &orlop__app_spec_answer__descriptor, &o->spec);
+        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &o->image, &o->no_image);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &o->spec);
     }
     call_then(c, make);
 }
@@ -253,8 +246,7 @@ static bool ask_others(struct call *c) {
         o->word = q.task = call_text(c, word);
         q.task += *word == '/';
         q.any_beginning = true;
-        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                              &orlop__task_inspect_answer__descriptor, &o->found);
+        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->found);
     }
     json_decref(words);
     if (!few)
@@ -292,11 +284,8 @@ void docker_create_container(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     who.task = n->name;
     q.name = need(arena_strdup(&c->arena, image));
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &who.base,
-                          &orlop__task_inspect_answer__descriptor, &n->taken);
-    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                          &n->image);
-    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                          &n->inspected);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &who.base, &n->taken);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &n->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &n->inspected);
     call_then(c, ask_their_apps);
 }

@@ -75,12 +75,9 @@ static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeLi
         .containers = containers, .users = docker_count_users(containers), .volumes = volumes};
     c->fini = fini;
     measured.sizes = true;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured.base,
-                 &orlop__volume_list_answer__descriptor, &r->volumes);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-                 &r->images);
-    call_request(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
-                 &r->usage);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured.base, &r->volumes);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &r->images);
+    call_request(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &r->usage);
     call_then(c, answer);
 }
 

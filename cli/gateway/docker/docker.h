@@ -60,6 +60,9 @@ void docker_show_changes(struct call *c);
 void docker_show_stats(struct call *c);
 
 /* lifecycle.c */
+/* A request to apply VERB to the container *NAME, with a new request ID. It borrows APP and NAME. */
+Orlop__AppLifeRequest docker_life_request(struct call *c, Orlop__LifeVerb verb, char *app,
+                                          char **name);
 void docker_start(struct call *c);
 void docker_stop(struct call *c);
 void docker_restart(struct call *c);
@@ -78,6 +81,10 @@ void docker_create_container(struct call *c);
 /* Sends an error and returns false if NAME is not a valid container name. */
 must_use bool docker_check_name(struct call *c, const char *name);
 void docker_wait(struct call *c);
+/* Frees earlier responses, and inspects the container NAME once its mark differs from SEEN, or after HOLD_MS.
+ * *RET becomes NULL if it does not exist. */
+void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
+                           const Orlop__TaskInspectAnswer **ret);
 
 /* exec.c */
 void docker_make_exec(struct call *c);

@@ -452,13 +452,7 @@ static void look(struct call *c) {
 
 static void await_start(struct call *c) {
     struct console *k = c->data;
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
-    q.task = k->container;
-    q.hold_ms = HOLD_MS;
-    q.seen_mark = k->seen;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &k->found);
+    docker_poll_container(c, k->container, k->seen, HOLD_MS, &k->found);
     call_then(c, look);
 }
 

@@ -40,7 +40,6 @@ void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) 
     q.name = name;
     q.name_alone = true;
     call_request_optional(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
-                          &orlop__image_remove_answer__descriptor,
                           need(arena_alloc(&c->arena, sizeof(void *))));
     call_then(c, next);
 }
@@ -62,8 +61,7 @@ void docker_tag_image(struct call *c) {
     }
     q.name = c->name;
     q.to = docker_image_name(c, to, http_query(c->http, "tag"));
-    call_request(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &orlop__image_tag_answer__descriptor,
-                 &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &x->answer);
     call_then(c, say_tagged);
 }
 
@@ -110,8 +108,7 @@ static void remove_image(struct call *c) {
     if (x->image && !check_unused(c)) return;
     q.name = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
-    call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
-                 &x->removed);
+    call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed);
     call_then(c, say_removed);
 }
 
@@ -123,10 +120,8 @@ void docker_remove_image(struct call *c) {
     q.name = c->name;
     all.all = all.containers = true;
     if (!endpoint_flag(http_query(c->http, "force"), false)) {
-        call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base,
-                              &orlop__image_info__descriptor, &x->image);
-        call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
-                     &x->containers);
+        call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
+        call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &x->containers);
     }
     call_then(c, remove_image);
 }

@@ -111,8 +111,7 @@ static void remove_first(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
-    call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
-             &x->removed, &x->not_removed);
+    call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed, &x->not_removed);
     call_then(c, finish);
 }
 
@@ -185,8 +184,7 @@ static void ask_config(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                 &x->plain);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->plain);
     call_then(c, import_changed);
 }
 

@@ -54,18 +54,25 @@ static struct order *begin(struct call *c) {
     return o;
 }
 
+Orlop__AppLifeRequest docker_life_request(struct call *c, Orlop__LifeVerb verb, char *app,
+                                          char **name) {
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    q.request = call_request_id(c);
+    q.app = app;
+    q.names = name;
+    q.n_names = 1;
+    q.verb = verb;
+    return q;
+}
+
 /* Held until it is at another step. */
 static void look_again(struct call *c, void (*next)(struct call *c)) {
     struct order *o = c->data;
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
-    q.task = o->name;
-    q.hold_ms = o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
-                    ? PAUSE_HOLD_MS
-                    : wait_hold_ms(&o->wait, clock_mono_ms());
-    q.seen_mark = o->seen;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &o->found);
+    uint32_t hold_ms =
+        o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
+            ? PAUSE_HOLD_MS
+            : wait_hold_ms(&o->wait, clock_mono_ms());
+    docker_poll_container(c, o->name, o->seen, hold_ms, &o->found);
     call_then(c, next);
 }
 
@@ -79,14 +86,11 @@ bool docker_is_leaving(const Orlop__TaskInfo *t) {
 
 void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = app;
     q.volumes = volumes;
     q.leave_networks = true;
-    call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                          ret);
+    call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q.base, ret);
 }
 
 static void answer(struct call *c) {
@@ -131,26 +135,19 @@ static void ask_volumes(struct call *c);
 /* A node deletes them after it has heard of the removal. */
 static void look_at_volumes(struct call *c) {
     struct order *o = c->data;
-    Orlop__TaskInspectRequest pause = ORLOP__TASK_INSPECT_REQUEST__INIT;
     size_t i = 0;
     while (i < o->left->n_volumes && !str_eq(o->left->volumes[i]->app, o->app)) i++;
     if (i == o->left->n_volumes || clock_mono_ms() >= o->deadline_ms) {
         wait_for_removal(c);
         return;
     }
-    call_forget(c);
-    pause.task = o->before;
-    pause.hold_ms = PAUSE_HOLD_MS;
-    pause.seen_mark = CONTAINER_ABSENT;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &pause.base,
-                          &orlop__task_inspect_answer__descriptor, &o->found);
+    docker_poll_container(c, o->before, CONTAINER_ABSENT, PAUSE_HOLD_MS, &o->found);
     call_then(c, ask_volumes);
 }
 
 static void ask_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                 &((struct order *) c->data)->left);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &((struct order *) c->data)->left);
     call_then(c, look_at_volumes);
 }
 
@@ -173,16 +170,8 @@ static void remove_it(struct call *c) {
         call_await_removal(c, o->app, REMOVAL_MS, app_is_removed);
         return;
     }
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
-    q.app = o->app;
-    q.names = &o->name;
-    q.n_names = 1;
-    q.verb = o->verb;
-    call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                          &o->answer);
+    Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
+    call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
     call_then(c, wait_for_removal);
 }
 
@@ -209,20 +198,12 @@ static void look_first(struct call *c);
 
 static void send_order(struct call *c, Orlop__Client client) {
     struct order *o = c->data;
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
-    q.app = o->app;
-    q.names = &o->name;
-    q.n_names = 1;
-    q.verb = o->verb;
+    Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
     q.signal = o->signal;
     q.client = client;
     q.has_timeout = o->has_timeout;
     q.timeout_ms = (uint64_t) o->timeout_s * 1000;
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                 &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
     call_then(c, look_first);
 }
 
@@ -361,8 +342,7 @@ static void ask_joined(struct call *c) {
         return;
     }
     q.task = call_text(c, id);
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &o->joined);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->joined);
     call_then(c, look_at_joined);
 }
 
@@ -406,22 +386,15 @@ void docker_unpause(struct call *c) {
 static void rename_it(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
     note(o, t);
     if (!o->by_itself) {
         call_refuse(c, 409, "%s is defined by a Compose file: set 'container_name' there", t->name);
         return;
     }
-    call_request_id(c, &id);
-    q.request = &id;
-    q.app = o->app;
-    q.names = &o->name;
-    q.n_names = 1;
-    q.verb = ORLOP__LIFE_VERB__LIFE_RENAME;
+    Orlop__AppLifeRequest q =
+        docker_life_request(c, ORLOP__LIFE_VERB__LIFE_RENAME, o->app, &o->name);
     q.to = o->to;
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                 &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
     call_then(c, answer);
 }
 

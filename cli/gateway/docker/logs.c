@@ -131,8 +131,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     if (asking) return;
     q.app = l->app;
     q.all = true;
-    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base,
-                          &orlop__task_list_answer__descriptor, &l->tasks);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
     call_then(c, write_early);
 }
 
@@ -183,13 +182,7 @@ static void ended(struct call *c);
 
 static void look_again(struct call *c) {
     struct logs *l = c->data;
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
-    q.task = l->name;
-    q.hold_ms = HOLD_MS;
-    q.seen_mark = l->seen;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &l->found);
+    docker_poll_container(c, l->name, l->seen, HOLD_MS, &l->found);
     call_then(c, ended);
 }
 

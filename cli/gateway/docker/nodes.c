@@ -33,8 +33,7 @@ static struct nodes *begin(struct call *c) {
 static void ask_nodes(struct call *c, void (*next)(struct call *c)) {
     struct nodes *x = c->data;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
-                 &x->all);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &x->all);
     call_then(c, next);
 }
 
@@ -85,8 +84,7 @@ static void answer_swarm(struct call *c) {
 void docker_inspect_swarm(struct call *c) {
     struct nodes *x = begin(c);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &x->cluster,
-             &x->why);
+    call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &x->cluster, &x->why);
     ask_nodes(c, answer_swarm);
 }
 
@@ -196,22 +194,17 @@ static void say_done(struct call *c) {
 static void set_mode(struct call *c) {
     struct nodes *x = c->data;
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.node = c->name;
     q.mode = x->mode;
-    call_request(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor,
-                 &x->written);
+    call_request(c, ORLOP__METHOD__NODE_MODE, &q.base, &x->written);
     call_then(c, say_done);
 }
 
 static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     struct nodes *x = c->data;
     Orlop__NodeLabelRequest q = ORLOP__NODE_LABEL_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.node = c->name;
     q.set = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_set);
     if (*schema_text(c->body, "Name"))
@@ -219,8 +212,7 @@ static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
     for (; q.n_remove < n->n_labels; q.n_remove++)
         q.remove[q.n_remove] = n->labels[q.n_remove]->key;
-    call_request(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor,
-                 &x->written);
+    call_request(c, ORLOP__METHOD__NODE_LABEL, &q.base, &x->written);
     call_then(c, set_mode);
 }
 
@@ -266,18 +258,15 @@ static void remove_node(struct call *c) {
     struct nodes *x = c->data;
     const Orlop__NodeInfo *n = find(c);
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
     if (!n) return;
     if (*scheduler_of(x->all, n)) {
         call_refuse(c, 400, "node %s is a manager: 'orlop node demote' makes it a worker", n->name);
         return;
     }
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.node = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
-    call_request(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                 &x->written);
+    call_request(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &x->written);
     call_then(c, say_done);
 }
 

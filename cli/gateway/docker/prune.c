@@ -130,22 +130,15 @@ static void remove_its_app(struct call *c) {
 
 static void next_container(struct call *c) {
     struct pruning *p = c->data;
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
     for (; p->at < ((const Orlop__TaskListAnswer *) p->list)->n_tasks; p->at++) {
         Orlop__TaskInfo *t = task_at(p);
         /* One that is no longer current, and was not stopped, is being restarted or replaced. */
         if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
             !is_meant(p, docker_labels(t), docker_created_ms(t)))
             continue;
-        call_request_id(c, &id);
-        q.request = &id;
-        q.app = t->app;
-        q.names = &t->name;
-        q.n_names = 1;
-        q.verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
-        call_try(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                 &p->answer, &p->why);
+        Orlop__AppLifeRequest q =
+            docker_life_request(c, ORLOP__LIFE_VERB__LIFE_REMOVE, t->app, &t->name);
+        call_try(c, ORLOP__METHOD__APP_LIFE, &q.base, &p->answer, &p->why);
         call_then(c, remove_its_app);
         return;
     }
@@ -161,9 +154,7 @@ static void measure_containers(struct call *c) {
     for (size_t i = 0; i < all->n_tasks; i++)
         if (all->tasks[i]->newest && container_has_ended(all->tasks[i]))
             q.tasks[q.n_tasks++] = all->tasks[i]->task;
-    if (q.n_tasks)
-        call_try(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-                 &p->usage, &p->why);
+    if (q.n_tasks) call_try(c, ORLOP__METHOD__TASK_USAGE, &q.base, &p->usage, &p->why);
     call_then(c, next_container);
 }
 
@@ -172,8 +163,7 @@ void docker_prune_containers(struct call *c) {
     struct pruning *p = begin(c, ",label,label!,until,");
     if (!p) return;
     q.all = true;
-    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                 &p->list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &p->list);
     call_then(c, measure_containers);
 }
 
@@ -191,17 +181,14 @@ static void next_network(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__NetworkListAnswer *all = p->list;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
         if (*n->app || docker_is_predefined(n->name) ||
             !is_meant(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
             continue;
-        call_request_id(c, &id);
-        q.request = &id;
+        q.request = call_request_id(c);
         q.name = n->name;
-        call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                 &p->answer, &p->why);
+        call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &p->answer, &p->why);
         call_then(c, network_removed);
         return;
     }
@@ -212,8 +199,7 @@ void docker_prune_networks(struct call *c) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     struct pruning *p = begin(c, ",label,label!,until,");
     if (!p) return;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-                 &p->list);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &p->list);
     call_then(c, next_network);
 }
 
@@ -245,8 +231,7 @@ static void next_volume(struct call *c) {
         q.name = v->name;
         q.node = v->node; /* another node's of this name may have other labels */
         q.unless_named = true;
-        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &p->answer,
-                 &p->why);
+        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &p->answer, &p->why);
         call_then(c, volume_removed);
         return;
     }
@@ -259,8 +244,7 @@ void docker_prune_volumes(struct call *c) {
     if (!p || !read_all(c, "all", true)) return;
     p->all |= endpoint_is_before(http_path(c->http), 42);
     q.sizes = true;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                 &p->list);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &p->list);
     call_then(c, next_volume);
 }
 
@@ -287,8 +271,7 @@ static void remove_images(struct call *c) {
             meant.images[meant.n_images++] = all->images[i];
     (void) json_object_del(p->filters, "dangling"); /* each node knows that by itself */
     if (json_object_size(p->filters)) image_filter_prune(all, &meant, &c->arena, &q);
-    call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &orlop__image_remove_answer__descriptor,
-                 &p->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &p->answer);
     call_then(c, images_removed);
 }
 
@@ -296,7 +279,6 @@ void docker_prune_images(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct pruning *p = begin(c, ",dangling,label,label!,until,");
     if (!p || !read_all(c, "dangling", false)) return;
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-                 &p->list);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &p->list);
     call_then(c, remove_images);
 }

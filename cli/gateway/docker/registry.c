@@ -101,8 +101,7 @@ void docker_login(struct call *c) {
         return;
     }
     q->registry = registry_of(c, schema_text(c->body, "serveraddress"));
-    call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &orlop__empty__descriptor, &x->answer,
-             &x->why);
+    call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &x->answer, &x->why);
     call_then(c, say_login);
 }
 
@@ -121,8 +120,7 @@ void docker_query_registry(struct call *c) {
     q.name = c->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (!docker_read_login(c, q.name, &q.login)) return;
-    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                 &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &x->answer);
     call_then(c, say_digest);
 }
 

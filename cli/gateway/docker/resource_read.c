@@ -106,7 +106,7 @@ static void ask_image_of(struct call *c, const char *filter, const Orlop__ImageI
     const char *name = endpoint_first(((struct things *) c->data)->filters, filter);
     if (!name) return;
     q.name = call_text(c, name);
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, ret);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, ret);
 }
 
 void docker_list_images(struct call *c) {
@@ -123,8 +123,7 @@ void docker_list_images(struct call *c) {
         create_set(t->filters, "reference", json_pack("[s]", old));
     ask_image_of(c, "before", &t->before);
     ask_image_of(c, "since", &t->since);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-                 &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &t->answer);
     call_then(c, answer_images);
 }
 
@@ -137,8 +136,7 @@ static void ask_image(struct call *c, void (*next)(struct call *)) {
     struct things *t = begin(c);
     c->kind = "image";
     q.name = c->name;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                 &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
     call_then(c, next);
 }
 
@@ -182,8 +180,7 @@ static void answer_networks(struct call *c) {
 
 void docker_fetch_networks(struct call *c, const Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-                 ret);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, ret);
 }
 
 void docker_list_networks(struct call *c) {
@@ -212,8 +209,7 @@ static void ask_network(struct call *c) {
     struct things *t = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = call_text(c, docker_network_named(t->networks, c->name));
-    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base,
-                          &orlop__network_list_answer__descriptor, &t->answer);
+    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &t->answer);
     call_then(c, answer_network);
 }
 
@@ -256,8 +252,7 @@ static void answer_with_users(struct call *c, json_t *containers,
 
 static void ask_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                 &t->answer);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &t->answer);
     call_then(c, next);
 }
 

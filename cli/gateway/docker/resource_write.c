@@ -115,14 +115,12 @@ static bool refuse_predefined(struct call *c, const char *name) {
 void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why) {
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
-    Orlop__RequestId id;
     for (size_t i = 0; i < app->n_networks; i++)
         if (str_eq(app->networks[i]->name, CREATE_BRIDGE)) n.name = n.key = app->networks[i]->name;
     if (!*n.name) return;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.network = &n;
-    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor, ret, why);
+    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, ret, why);
 }
 
 static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n) {
@@ -156,7 +154,6 @@ void docker_create_network(struct call *c) {
     struct making *m = begin_with_body(c, network_shape);
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
-    Orlop__RequestId id;
     if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
@@ -168,11 +165,9 @@ void docker_create_network(struct call *c) {
     keep_sent(c, &n);
     n.name = n.key = m->name;
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.network = &n;
-    call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor,
-                 &m->written);
+    call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &m->written);
     call_then(c, say_network);
 }
 
@@ -193,13 +188,10 @@ static void say_network_removed(struct call *c) {
 static void remove_network(struct call *c) {
     struct making *m = c->data;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
     q.name = call_text(c, docker_network_named(m->networks, c->name));
     if (refuse_predefined(c, q.name)) return;
-    call_request_id(c, &id);
-    q.request = &id;
-    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
-             &m->written, &m->why);
+    q.request = call_request_id(c);
+    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &m->written, &m->why);
     call_then(c, say_network_removed);
 }
 
@@ -230,8 +222,7 @@ static void find_volume(struct call *c) {
         call_fail(c, &m->why);
         return;
     }
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                 &m->volumes);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &m->volumes);
     call_then(c, say_volume);
 }
 
@@ -258,8 +249,7 @@ void docker_create_volume(struct call *c) {
     q.unnamed = !*m->name;
     if (q.unnamed) m->name = made_up_name(c);
     q.name = m->name;
-    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &m->empty,
-             &m->why);
+    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &m->empty, &m->why);
     call_then(c, find_volume);
 }
 
@@ -280,7 +270,6 @@ void docker_remove_volume(struct call *c) {
     c->kind = "volume";
     q.name = c->name;
     q.unless_named = true; /* by a container that does not run, too */
-    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty,
-             &m->why);
+    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &m->empty, &m->why);
     call_then(c, say_volume_removed);
 }

@@ -38,8 +38,7 @@ static struct contents *begin(struct call *c) {
 static void ask_all(struct call *c, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &orlop__content_list_answer__descriptor,
-                 &x->all);
+    call_request(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &x->all);
     call_then(c, next);
 }
 
@@ -122,13 +121,10 @@ static bool read_sent(struct call *c) {
 static void send_it(struct call *c, bool compare, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.content = &x->sent;
     q.compare = compare;
-    call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &orlop__write_answer__descriptor,
-                 &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &x->written);
     call_then(c, next);
 }
 
@@ -172,12 +168,9 @@ static void say_removed(struct call *c) {
 void docker_remove_content(struct call *c) {
     struct contents *x = begin(c);
     Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.name = c->name;
     q.config = x->sent.config;
-    call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                 &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &x->written);
     call_then(c, say_removed);
 }

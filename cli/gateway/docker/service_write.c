@@ -60,17 +60,14 @@ static void answer(struct call *c) {
 static void apply(struct call *c) {
     struct deployment *d = of(c);
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
     if (d->image) d->app->services[0]->image_digest = d->image->digest;
     d->app->logins = &d->login;
     d->app->n_logins = d->login ? 1 : 0;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = d->app;
     q.remove_orphans = q.has_revision = true;
     q.revision = d->before ? d->before->of->revision : 0;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-                 &d->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &d->applied);
     call_then(c, answer);
 }
 
@@ -82,8 +79,7 @@ static void ask_registry(struct call *c) {
         q.name = d->app->services[0]->image;
         q.ask = ORLOP__IMAGE_REF__ASK__MISSING;
         q.login = d->login;
-        call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                     &d->image);
+        call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
     }
     call_then(c, apply);
 }
@@ -100,8 +96,7 @@ static void find_image(struct call *c) {
         return;
     }
     q.name = s->image;
-    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                          &d->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
     call_then(c, ask_registry);
 }
 
@@ -183,7 +178,6 @@ static void scale(struct call *c) {
     struct deployment *d = of(c);
     Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *list = &to;
-    Orlop__RequestId id;
     const json_t *replicas = json_object_get(
         json_object_get(json_object_get(c->body, "Mode"), "Replicated"), "Replicas");
     bool scales = replicas && json_integer_value(replicas) <= UINT32_MAX &&
@@ -194,13 +188,11 @@ static void scale(struct call *c) {
     }
     to.service = d->before->def->name;
     to.replicas = (uint32_t) json_integer_value(replicas);
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = d->before->of->app->name;
     q.services = &list;
     q.n_services = 1;
-    call_request(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor,
-                 &d->written);
+    call_request(c, ORLOP__METHOD__APP_SCALE, &q.base, &d->written);
     call_then(c, answer);
 }
 
@@ -223,8 +215,7 @@ static void roll_back(struct call *c) {
     }
     q.app = d->before->of->app->name;
     q.revision = d->before->of->kept[1];
-    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                 &d->previous);
+    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &d->previous);
     call_then(c, apply_previous);
 }
 

@@ -99,8 +99,7 @@ static void ask_rolled_back(struct call *c) {
             continue;
         q.app = one->of->app->name;
         q.revision = one->now->good_revision;
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
-                              &orlop__app_spec_answer__descriptor, &one->back);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &one->back);
     }
     call_then(c, show_all);
 }
@@ -120,10 +119,8 @@ static void ask_apps(struct call *c) {
         Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
         spec.app = status.app = s->app_list->apps[i]->name;
         if (map_get(&alone, spec.app)) continue;
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base,
-                              &orlop__app_spec_answer__descriptor, &s->apps[i].spec);
-        call_request(c, ORLOP__METHOD__APP_STATUS, &status.base,
-                     &orlop__app_status_answer__descriptor, &s->apps[i].status);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base, &s->apps[i].spec);
+        call_request(c, ORLOP__METHOD__APP_STATUS, &status.base, &s->apps[i].status);
     }
     map_fini(&alone);
     call_then(c, ask_rolled_back);
@@ -135,10 +132,8 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     Orlop__TaskListRequest tasks = ORLOP__TASK_LIST_REQUEST__INIT;
     s->then = then;
     tasks.all = true;
-    call_request(c, ORLOP__METHOD__APP_LIST, &apps.base, &orlop__app_list_answer__descriptor,
-                 &s->app_list);
-    call_request(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &orlop__task_list_answer__descriptor,
-                 &s->tasks);
+    call_request(c, ORLOP__METHOD__APP_LIST, &apps.base, &s->app_list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &s->tasks);
     call_then(c, ask_apps);
 }
 
@@ -221,8 +216,7 @@ static void ask_previous(struct call *c) {
     if (one && !one->back && one->of->n_kept > 1) {
         q.app = one->of->app->name;
         q.revision = one->of->kept[1];
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base,
-                              &orlop__app_spec_answer__descriptor, &s->data);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &s->data);
     }
     call_then(c, answer_one);
 }
@@ -287,8 +281,7 @@ static void answer_tasks(struct call *c) {
 static void ask_networks(struct call *c) {
     struct services *s = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-                 &s->data);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &s->data);
     call_then(c, answer_tasks);
 }
 

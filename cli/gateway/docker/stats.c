@@ -46,8 +46,7 @@ static void ask_usage(struct call *c, bool processes, void (*next)(struct call *
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.processes = processes;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-                 &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
     call_then(c, next);
 }
 
@@ -117,8 +116,7 @@ static void ask_changes(struct call *c) {
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.changes = true;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-                 &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
     call_then(c, answer_changes);
 }
 
@@ -204,11 +202,7 @@ static void ask_numbers(struct call *c) {
 static void poll_usage(void *ctx) {
     struct call *c = ctx;
     struct live *l = c->data;
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
-    q.task = l->name;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &l->found);
+    docker_poll_container(c, l->name, 0, 0, &l->found);
     call_then(c, ask_numbers);
 }
 
@@ -225,8 +219,7 @@ static void ask_node(struct call *c) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     l->name = need(mem_strdup(l->found->info->name));
     q.node = l->found->info->node;
-    call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor,
-                          &l->node);
+    call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &l->node);
     call_then(c, begin_stats);
 }
 

@@ -45,7 +45,7 @@ static void answer_version(struct call *c) {
 
 void docker_version(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_request(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &c->data);
+    call_request(c, ORLOP__METHOD__VERSION, &q.base, &c->data);
     call_then(c, answer_version);
 }
 
@@ -63,8 +63,7 @@ void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeList
                        struct err *why) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     if (schema_integer(host, "NanoCpus") > 0) /* tenants are not told */
-        call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, ret,
-                 why);
+        call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, ret, why);
 }
 
 bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
@@ -159,11 +158,8 @@ void docker_info(struct call *c) {
     Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
     struct info *i = c->data = need(arena_alloc(&c->arena, sizeof *i));
     all.all = true;
-    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
-                 &i->nodes);
-    call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
-                 &i->tasks);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-                 &i->images);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &i->nodes);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &i->tasks);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &i->images);
     call_then(c, answer_info);
 }

@@ -50,8 +50,7 @@ static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct cal
     q.task = x->found->info->name;
     q.hold_ms = hold_ms;
     q.seen_mark = x->found->mark;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
-                 &x->found);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &x->found);
     call_then(c, next);
 }
 
@@ -86,8 +85,7 @@ static void ask_node(struct call *c) {
     }
     q.tasks = &x->found->info->task;
     q.n_tasks = 1;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
-                 &x->usage);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &x->usage);
     call_then(c, hear_node);
 }
 
@@ -95,15 +93,12 @@ static void ask_node(struct call *c) {
 static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     struct amending *x = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RequestId id;
-    call_request_id(c, &id);
-    q.request = &id;
+    q.request = call_request_id(c);
     q.app = app;
     q.create = q.in_place = q.has_revision = true;
     q.revision = revision;
     x->deadline_ms = clock_mono_ms() + HOLD_MS;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-                 &x->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &x->applied);
     call_then(c, ask_node);
 }
 
@@ -159,8 +154,7 @@ static void look(struct call *c) {
     } else {
         c->kind = NULL;
         q.app = t->app;
-        call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
-                     &x->spec);
+        call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &x->spec);
         call_then(c, change_app);
     }
 }

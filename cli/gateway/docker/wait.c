@@ -47,13 +47,7 @@ static void look(struct call *c);
 
 static void look_again(struct call *c) {
     struct waiting *w = c->data;
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
-    q.task = w->name;
-    q.hold_ms = HOLD_MS;
-    q.seen_mark = w->seen;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                          &orlop__task_inspect_answer__descriptor, &w->found);
+    docker_poll_container(c, w->name, w->seen, HOLD_MS, &w->found);
     call_then(c, look);
 }
 
@@ -80,8 +74,7 @@ static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
     q.services = &lived;
     q.n_services = 1;
     q.all = true;
-    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base,
-                          &orlop__task_list_answer__descriptor, &w->replaced);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &w->replaced);
     call_then(c, look_back);
     return true;
 }
@@ -123,6 +116,16 @@ static void begin(struct call *c) {
     w->attempt = t->status ? t->status->attempt : 0;
     call_stream(c, "application/json");
     look(c);
+}
+
+void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
+                           const Orlop__TaskInspectAnswer **ret) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    call_forget(c);
+    q.task = name;
+    q.hold_ms = hold_ms;
+    q.seen_mark = seen;
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, ret);
 }
 
 void docker_wait(struct call *c) {

@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/timer.h"
+#include "proto/model/method.h"
 #include "proto/model/write_outcome.h"
 
 enum { AGAIN_MS = 200, PAUSES_MAX = 16, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
@@ -177,17 +178,32 @@ static void send_ask(struct ask *a) {
         timer_start(&a->timer, a->orlop->loop, 0, on_not_sent, a); /* never within call_request */
 }
 
-/* It is never answered within this. */
+static const ProtobufCMessageDescriptor *response_type(uint32_t method) {
+    switch (method) {
+#define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
+    case number:                                                                                   \
+        return response;
+#define INTERNAL(...)
+#include "proto/model/methods.def"
+    case ORLOP__METHOD__TOKEN_SHOW: /* internal methods declare no response */
+        return &orlop__token_info__descriptor;
+    default:
+        ensure(method == ORLOP__METHOD__TOKEN_EXCHANGE || method == ORLOP__METHOD__TOKEN_END);
+        return &orlop__write_answer__descriptor;
+    }
+}
+
+/* The response never arrives before this returns. */
 static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                       const ProtobufCMessageDescriptor *desc, void *ret) {
+                       void *ret) {
     struct ask *a = need(mem_zalloc(sizeof *a));
     a->call = c;
     a->orlop = c->orlop;
+    a->desc = response_type(method);
     ProtobufCBinaryData sent = wrapped(c, &method, request);
     a->method = method;
     a->request = sent.data;
     a->request_len = sent.len;
-    a->desc = desc;
     a->ret = ret;
     a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
     buf_init(&a->got, CALL_BYTES);
@@ -196,19 +212,18 @@ static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *
     return a;
 }
 
-void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                  const ProtobufCMessageDescriptor *desc, void *ret) {
-    (void) ask(c, method, request, desc, ret);
+void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret) {
+    (void) ask(c, method, request, ret);
 }
 
 void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                           const ProtobufCMessageDescriptor *desc, void *ret) {
-    ask(c, method, request, desc, ret)->may_miss = true;
+                           void *ret) {
+    ask(c, method, request, ret)->may_miss = true;
 }
 
-void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
-              const ProtobufCMessageDescriptor *desc, void *ret, struct err *why) {
-    ask(c, method, request, desc, ret)->why = why;
+void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
+              struct err *why) {
+    ask(c, method, request, ret)->why = why;
 }
 
 void call_then(struct call *c, void (*next)(struct call *c)) {
@@ -235,8 +250,7 @@ static void look_at_removal(struct call *c) {
     q.hold_ms = r->status ? (uint32_t) left_ms : 0;
     q.seen_mark = r->status ? r->status->mark : 0;
     q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
-    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-                 &r->status);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
     call_then(c, look_at_removal);
 }
 
@@ -419,7 +433,8 @@ void call_upgrade(struct call *c, const char *type,
 /* Orlop refuses a write that is older than its client's last one, as one would be that is asked again after a change of the
  * leader: so calls that write at the same time are different clients to it. It remembers only so many of them, which is why
  * the next call takes the same number again. */
-void call_request_id(struct call *c, Orlop__RequestId *id) {
+Orlop__RequestId *call_request_id(struct call *c) {
+    Orlop__RequestId *id = &c->request_id;
     struct orlop *o = c->orlop;
     if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
     if (!c->writer) c->writer = o->writers; /* shared, where all are taken */
@@ -430,6 +445,7 @@ void call_request_id(struct call *c, Orlop__RequestId *id) {
     orlop__request_id__init(id);
     id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
     id->number = ++o->writes;
+    return id;
 }
 
 void call_stream(struct call *c, const char *type) {

@@ -68,6 +68,7 @@ struct call {
     json_t *body; /* call_body */
     bool *writer; /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
+    Orlop__RequestId request_id;
     struct removal *removal; /* call_await_removal */
     struct {
         bool is; /* send requests with this token and tenant ("": none) */
@@ -84,15 +85,14 @@ struct call {
 void call_begin(struct orlop *o, struct http_request *http, const char *name,
                 void (*handler)(struct call *c));
 
-/* Sends a request. *RET receives the response, which lives as long as C. */
-void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                  const ProtobufCMessageDescriptor *desc, void *ret);
+/* Sends a request. *RET receives the response, which has the type given in methods.def and lives as long as C. */
+void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret);
 /* The same, but "not found" sets *RET to NULL and continues. */
 void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                           const ProtobufCMessageDescriptor *desc, void *ret);
+                           void *ret);
 /* The same, but any error sets *WHY, sets *RET to NULL and continues. */
-void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
-              const ProtobufCMessageDescriptor *desc, void *ret, struct err *why);
+void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
+              struct err *why);
 void call_then(struct call *c, void (*next)(struct call *c));
 
 /* Runs NEXT once the removed APP has released its networks, volumes and secrets, or after PATIENCE_MS, since an
@@ -125,8 +125,9 @@ void call_upload(struct call *c, bool raw);
 /* Upgrades the connection to a raw stream, or streams a response if the client did not ask to upgrade. */
 void call_upgrade(struct call *c, const char *type,
                   bool (*input)(void *c, const char *data, size_t n));
-/* A new request ID, which makes retries of a write idempotent. A call has one write in flight at a time. */
-void call_request_id(struct call *c, Orlop__RequestId *id);
+/* A new request ID, valid until the next one. It makes retries of a write idempotent.
+ * A call has one write in flight at a time. */
+Orlop__RequestId *call_request_id(struct call *c);
 
 /* TAKES BODY. */
 void call_respond(struct call *c, unsigned status, json_t *body);
