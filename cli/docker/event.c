@@ -34,7 +34,7 @@ static const struct kind {
 };
 
 static void set_number(json_t *to, const char *key, int n) {
-    ensure(json_object_set_new(to, key, json_sprintf("%d", n)) == 0);
+    create_set(to, key, json_sprintf("%d", n));
 }
 
 static json_t *event(const Orlop__Event *e, const char *action) {
@@ -42,8 +42,8 @@ static json_t *event(const Orlop__Event *e, const char *action) {
     json_t *more = need(json_object());
     duration_stamp(e->time_unix_ms * 1000000, stamp);
     if (str_eq(action, "die") && e->exited) set_number(more, "exitCode", e->exit_code);
-    ensure(json_object_set_new(more, "image", json_string(e->image)) == 0);
-    ensure(json_object_set_new(more, "name", json_string(e->name)) == 0);
+    create_set(more, "image", json_string(e->image));
+    create_set(more, "name", json_string(e->name));
     if (str_eq(action, "kill") && e->signal) set_number(more, "signal", e->signal);
     return need(json_pack("{s:s, s:o, s:s, s:s, s:s, s:s}", "action", action, "attributes", more,
                           "id", container_id(e->container, e->task), "service", e->service, "time",
@@ -55,9 +55,8 @@ json_t *docker_events(const Orlop__Event *e) {
     for (size_t i = 0; i < array_len(kinds); i++) {
         const struct kind *k = &kinds[i];
         if (!str_eq(k->kind, e->kind)) continue;
-        ensure(json_array_append_new(list, event(e, k->action)) == 0);
-        if (k->then && e->signal != KILLED)
-            ensure(json_array_append_new(list, event(e, k->then)) == 0);
+        create_push(list, event(e, k->action));
+        if (k->then && e->signal != KILLED) create_push(list, event(e, k->then));
     }
     return list;
 }

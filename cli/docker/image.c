@@ -49,8 +49,7 @@ static json_t *config_of(const json_t *doc) {
 
 static json_t *tags_of(const Orlop__ImageInfo *m) {
     json_t *list = need(json_array());
-    for (size_t i = 0; i < m->n_names; i++)
-        ensure(json_array_append_new(list, json_string(m->names[i])) == 0);
+    for (size_t i = 0; i < m->n_names; i++) create_push(list, json_string(m->names[i]));
     return list;
 }
 
@@ -73,8 +72,7 @@ static json_t *digests_of(const Orlop__ImageInfo *m) {
 json_t *docker_image(const Orlop__ImageInfo *m) {
     json_t *image = need(json_object()), *layers = need(json_array()),
            *doc = json_loads(m->config_json, 0, NULL);
-    for (size_t i = 0; i < m->n_layers; i++)
-        ensure(json_array_append_new(layers, json_string(m->layers[i])) == 0);
+    for (size_t i = 0; i < m->n_layers; i++) create_push(layers, json_string(m->layers[i]));
     create_set(image, "Id", json_string(m->digest));
     create_set(image, "RepoTags", tags_of(m));
     create_set(image, "RepoDigests", digests_of(m));
@@ -142,7 +140,7 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
         uint64_t bytes = u ? u->own_bytes + u->shared_bytes : m->size_bytes;
         create_set(j, "Size", json_integer((json_int_t) bytes));
         if (u) create_set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
-        ensure(json_array_append_new(list, j) == 0);
+        create_push(list, j);
     }
     map_fini(&by_digest);
     return list;
@@ -168,7 +166,7 @@ json_t *docker_image_history(const Orlop__ImageInfo *m) {
     size_t n =
         json_array_size(steps) ? json_array_size(steps) : m->n_layers; /* it need not tell any */
     for (size_t i = n; i-- > 0;)
-        ensure(json_array_append_new(list, step_of(m, json_array_get(steps, i), i == n - 1)) == 0);
+        create_push(list, step_of(m, json_array_get(steps, i), i == n - 1));
     json_decref(doc);
     return list;
 }

@@ -17,7 +17,7 @@
 
 json_t *docker_texts(char *const *v, size_t n) {
     json_t *list = need(json_array());
-    for (size_t i = 0; i < n; i++) ensure(json_array_append_new(list, json_string(v[i])) == 0);
+    for (size_t i = 0; i < n; i++) create_push(list, json_string(v[i]));
     return list;
 }
 
@@ -48,8 +48,7 @@ static json_t *state(const Orlop__TaskInfo *t) {
         "FinishedAt", docker_stamp(s->ended_unix_ms)));
     if (s->health) {
         json_t *log = need(json_array());
-        if (*s->health_output)
-            ensure(json_array_append_new(log, json_pack("{s:s}", "Output", s->health_output)) == 0);
+        if (*s->health_output) create_push(log, json_pack("{s:s}", "Output", s->health_output));
         create_set(j, "Health",
                    json_pack("{s:s, s:o}", "Status", render_health(s->health), "Log", log));
     } else {
@@ -77,10 +76,9 @@ static json_t *ports(Orlop__Port *const *v, size_t n, uint32_t slot) {
             create_set(all, key, list);
         }
         if (p->published)
-            ensure(json_array_append_new(list,
-                                         json_pack("{s:s, s:s}", "HostIp",
-                                                   str_empty(p->host_ip) ? "0.0.0.0" : p->host_ip,
-                                                   "HostPort", number)) == 0);
+            create_push(list, json_pack("{s:s, s:s}", "HostIp",
+                                        str_empty(p->host_ip) ? "0.0.0.0" : p->host_ip, "HostPort",
+                                        number));
     }
     return all;
 }
@@ -143,7 +141,7 @@ static json_t *mounts(const Orlop__Service *s, const char *node, const struct do
             need(json_pack("{s:s, s:s, s:s, s:b}", "Type", docker_mount_type(m), "Source",
                            volume ? "" : m->source, "Destination", m->target, "RW", !m->read_only));
         if (volume) set_volume(one, m->source, node, x);
-        ensure(json_array_append_new(list, one) == 0);
+        create_push(list, one);
     }
     return list;
 }
@@ -151,8 +149,7 @@ static json_t *mounts(const Orlop__Service *s, const char *node, const struct do
 static json_t *environment(const Orlop__Service *s) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_environment; i++)
-        ensure(json_array_append_new(list, json_sprintf("%s=%s", s->environment[i]->key,
-                                                        s->environment[i]->value)) == 0);
+        create_push(list, json_sprintf("%s=%s", s->environment[i]->key, s->environment[i]->value));
     return list;
 }
 
@@ -294,8 +291,7 @@ json_t *docker_node(const Orlop__NodeInfo *n) {
                   (json_int_t) inv->memory_bytes, "Engine", "EngineVersion", inv->version, "Status",
                   "State", str_eq(n->state, "up") ? "ready" : "down"));
     if (inv->n_addresses)
-        ensure(json_object_set_new(json_object_get(j, "Status"), "Addr",
-                                   json_string(inv->addresses[0])) == 0);
+        create_set(json_object_get(j, "Status"), "Addr", json_string(inv->addresses[0]));
     if (*n->scheduler)
         create_set(j, "ManagerStatus",
                    json_pack("{s:b, s:s}", "Leader", str_eq(n->scheduler, "leader"), "Reachability",

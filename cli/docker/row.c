@@ -5,6 +5,7 @@
 
 #include "cli/core/cli.h"
 #include "cli/output/render.h"
+#include "create_parts.h"
 #include "inspect.h"
 #include "proto/base/mem.h"
 
@@ -34,19 +35,17 @@ static void set_places(json_t *row, const Orlop__App *app, const Orlop__Service 
     json_t *networks = need(json_array()), *mounts = need(json_array());
     json_int_t volumes = 0;
     for (size_t i = 0; i < s->n_networks; i++)
-        ensure(json_array_append_new(networks,
-                                     json_string(network_name(app, s->networks[i]->network))) == 0);
+        create_push(networks, json_string(network_name(app, s->networks[i]->network)));
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
         volumes += volume;
         if (str_empty(m->source)) continue;
-        ensure(json_array_append_new(
-                   mounts, json_string(volume ? volume_name(app, m->source) : m->source)) == 0);
+        create_push(mounts, json_string(volume ? volume_name(app, m->source) : m->source));
     }
-    ensure(json_object_set_new(row, "networks", networks) == 0);
-    ensure(json_object_set_new(row, "mounts", mounts) == 0);
-    ensure(json_object_set_new(row, "volumes", json_integer(volumes)) == 0);
+    create_set(row, "networks", networks);
+    create_set(row, "mounts", mounts);
+    create_set(row, "volumes", json_integer(volumes));
 }
 
 json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app) {

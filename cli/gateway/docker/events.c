@@ -64,18 +64,15 @@ static bool is_meant(const json_t *f, const json_t *m) {
            is_of_image(f, m) && endpoint_allows_labels(f, more);
 }
 
-static void write_message(const struct events *ev, const json_t *m) {
-    if (!is_meant(ev->filters, m)) return;
-    auto_free char *text = need(json_dumps(m, JSON_COMPACT));
-    http_write(ev->call->http, text, strlen(text));
-    http_write(ev->call->http, "\n", 1);
+static void write_message(const struct events *ev, json_t *m) {
+    if (is_meant(ev->filters, m)) call_write_json(ev->call, json_incref(m), "\n");
 }
 
 static void write_own(struct events *ev, int64_t before_ns) {
     const struct orlop *o = ev->call->orlop;
     uint64_t first = o->n_told - json_array_size(o->told);
     for (ev->next = ev->next > first ? ev->next : first; ev->next < o->n_told; ev->next++) {
-        const json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
+        json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
         int64_t ns = schema_integer(m, "timeNano");
         if (ns >= before_ns) return;
         if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns)) write_message(ev, m);
@@ -100,7 +97,7 @@ static void write_event(struct call *c, const Orlop__Event *e) {
     json_t *all = docker_event_messages(e), *each;
     json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
     size_t i;
-    if (draining) ensure(json_array_append_new(all, draining) == 0);
+    if (draining) create_push(all, draining);
     write_own(ev, e->time_unix_ms * 1000000);
     json_array_foreach(all, i, each) {
         write_message(ev, each);

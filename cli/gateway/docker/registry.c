@@ -127,10 +127,7 @@ void docker_query_registry(struct call *c) {
 /* --- pull and push ----------------------------------------------------------------------------- */
 
 void docker_write_progress(struct call *c, json_t *line) {
-    auto_free char *text = json_dumps(need(line), JSON_COMPACT);
-    http_write(c->http, need(text), strlen(text));
-    http_write(c->http, "\r\n", 2);
-    json_decref(line);
+    call_write_json(c, line, "\r\n");
 }
 
 static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {

@@ -188,10 +188,10 @@ void docker_list_services(struct call *c) {
 /* What Orlop does where nothing is said. */
 static void insert_defaults(json_t *spec) {
     static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
-    json_auto_t *usual = json_object_get(spec, "UpdateConfig");
-    usual = need(usual ? json_copy(usual)
-                       : json_pack("{s:i, s:i, s:s}", "Parallelism", 1, "MaxFailureRatio", 0,
-                                   "Order", "start-first"));
+    json_t *own = json_object_get(spec, "UpdateConfig");
+    json_auto_t *usual = need(own ? json_copy(own)
+                                  : json_pack("{s:i, s:i, s:s}", "Parallelism", 1,
+                                              "MaxFailureRatio", 0, "Order", "start-first"));
     create_set(usual, "FailureAction", json_string("pause"));
     for (size_t i = 0; i < array_len(members); i++)
         if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(usual));

@@ -162,15 +162,6 @@ static json_t *stats_of(const struct live *l) {
 
 static void poll_usage(void *ctx);
 
-static void write_stats(struct call *c) {
-    const struct live *l = c->data;
-    json_auto_t *j = stats_of(l);
-    char *text = need(json_dumps(j, JSON_COMPACT));
-    http_write(c->http, text, strlen(text));
-    http_write(c->http, "\n", 1);
-    free(text);
-}
-
 static void take(struct call *c) {
     static const Orlop__TaskUsage none = ORLOP__TASK_USAGE__INIT;
     struct live *l = c->data;
@@ -182,7 +173,8 @@ static void take(struct call *c) {
     l->now_ms = clock_unix_ms();
     if (l->now.cpu_usec < l->before.cpu_usec) l->before = none; /* it was started again */
     if (l->stream || !first || l->once) {
-        if (http_waiting(c->http) <= CALL_AHEAD) write_stats(c); /* who reads slowly misses some */
+        if (http_waiting(c->http) <= CALL_AHEAD) /* a slow client misses samples */
+            call_write_json(c, stats_of(l), "\n");
         if (!l->stream) {
             http_end(c->http);
             return;

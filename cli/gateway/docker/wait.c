@@ -34,12 +34,10 @@ static void fini(struct call *c) {
 
 static void answer(struct call *c) {
     const struct waiting *w = c->data;
-    json_auto_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
-                              : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
-                                          "the container was removed; its exit code is unknown");
-    auto_free char *text = json_dumps(need(j), JSON_COMPACT);
-    http_write(c->http, need(text), strlen(text));
-    http_write(c->http, "\n", 1);
+    json_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
+                         : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
+                                     "the container was removed; its exit code is unknown");
+    call_write_json(c, j, "\n");
     http_end(c->http);
 }
 

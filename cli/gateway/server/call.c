@@ -452,6 +452,13 @@ void call_stream(struct call *c, const char *type) {
     http_stream(c->http, 200, type, call_drained);
 }
 
+void call_write_json(struct call *c, json_t *value, const char *newline) {
+    auto_free char *text = need(json_dumps(need(value), JSON_COMPACT));
+    http_write(c->http, text, strlen(text));
+    http_write(c->http, newline, strlen(newline));
+    json_decref(value);
+}
+
 /* --- bodies ------------------------------------------------------------------------------------ */
 
 static int send_piece(struct call *c) {

@@ -106,6 +106,8 @@ void call_forget(struct call *c);
 
 /* Starts a streamed response. Continue with http_write(c->http, ...) and http_end. */
 void call_stream(struct call *c, const char *type);
+/* Writes VALUE, which it takes, and then NEWLINE to that response. */
+void call_write_json(struct call *c, json_t *value, const char *newline);
 /* Opens a scheduler stream; one at a time. MESSAGE gets each message, with backpressure from the client. OVER gets
  * the end, unless call_feed_stop comes first. */
 void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
