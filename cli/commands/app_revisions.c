@@ -12,6 +12,7 @@
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/deploy.h"
+#include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"
 #include "cli/output/rows.h"
 #include "proto/base/mem.h"
@@ -45,56 +46,25 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
     return r;
 }
 
-/* --- what differs ---------------------------------------------------------------------------- */
-
-static const Orlop__Service *service_of(const Orlop__App *app, const char *name) {
-    for (size_t i = 0; i < app->n_services; i++)
-        if (str_eq(app->services[i]->name, name)) return app->services[i];
-    return NULL;
-}
-
-static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
-    if (!a || !b) return a == b;
-    Orlop__Service x = *a; /* shallow: packed and dropped */
-    x.replicas = b->replicas;
-    return app_changes_equal(&x.base, &b->base);
-}
-
-static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
-    Orlop__App x = *a, y = *b;
-    x.n_services = y.n_services = 0;
-    return app_changes_equal(&x.base, &y.base);
-}
-
-bool app_revisions_differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
-    for (int i = 0; i < names->n; i++)
-        if (!same_service(service_of(a, names->operands[i]), service_of(b, names->operands[i])))
-            return true;
-    if (names->n) return false;
-    for (size_t i = 0; i < a->n_services; i++)
-        if (!same_service(a->services[i], service_of(b, a->services[i]->name))) return true;
-    return a->n_services != b->n_services || !same_rest(a, b);
-}
-
 /* --- history --------------------------------------------------------------------------------- */
 
 /* "web changed, api=3, db new": from OLD (NULL: not known) to NEW. */
 static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
     for (size_t i = 0; old && i < new->n_services; i++) {
-        const Orlop__Service *s = new->services[i], *was = service_of(old, s->name);
+        const Orlop__Service *s = new->services[i], *was = revisions_service(old, s->name);
         const char *comma = out->len ? ", " : "";
         if (!was)
             buf_printf(out, "%s%s new", comma, s->name);
-        else if (!same_service(was, s))
+        else if (!revisions_same_service(was, s))
             buf_printf(out, "%s%s changed", comma, s->name);
         else if (was->replicas != s->replicas)
             buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
     }
     for (size_t i = 0; old && i < old->n_services; i++)
-        if (!service_of(new, old->services[i]->name))
+        if (!revisions_service(new, old->services[i]->name))
             buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
     if (old) app_changes_describe(old, new, out);
-    if (old && !out->len && !same_rest(old, new)) buf_puts(out, "app settings changed");
+    if (old && !out->len && !revisions_same_rest(old, new)) buf_puts(out, "app settings changed");
 }
 
 static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
@@ -153,20 +123,6 @@ int app_history(struct cli *cli, int argc, char **argv) {
 
 /* --- rollback -------------------------------------------------------------------------------- */
 
-uint64_t app_revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
-                            const struct args *names) {
-    uint64_t good = 0;
-    for (size_t i = 0; i < now->n_services; i++) {
-        const Orlop__ServiceStatus *s = now->services[i];
-        bool meant = !names->n || up_is_named(names, s->service);
-        if (s->good_revision && meant && (!good || s->good_revision < good))
-            good = s->good_revision;
-    }
-    for (size_t i = 0; i < newest->n_kept; i++)
-        if (newest->kept[i] == good) return good;
-    return 0;
-}
-
 static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
                               const struct args *names, struct arena *a) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
@@ -174,7 +130,7 @@ static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecA
     q.app = app;
     int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
                        a, &answer, NULL);
-    return r < 0 ? 0 : app_revisions_good(answer, newest, names);
+    return r < 0 ? 0 : revisions_good(answer, newest, names);
 }
 
 static int find(struct client *c, char *app, const struct args *names, struct arena *a,
@@ -185,11 +141,11 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
-        if (!r && app_revisions_differ(newest->app, (*ret)->app, names)) return 0;
+        if (!r && revisions_differ(newest->app, (*ret)->app, names)) return 0;
     }
     if (r) return r;
     for (int i = 0; i < names->n; i++)
-        if (!service_of(newest->app, names->operands[i]))
+        if (!revisions_service(newest->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
     return cli_fail(EXIT_NOT_FOUND,
                     "no retained revision of %s differs in %s; see 'orlop app history'", app,
@@ -206,14 +162,14 @@ static bool begins_with_app(struct cli *cli, struct client *c, const struct args
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
     const Orlop__App *here = own ? app_changes_fetch(c, own, 0, a) : NULL;
-    return !here || !service_of(here, names->operands[0]);
+    return !here || !revisions_service(here, names->operands[0]);
 }
 
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
                  struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     for (int i = 0; i < names->n; i++)
-        if (!service_of(old->app, names->operands[i]))
+        if (!revisions_service(old->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
                             (unsigned long long) old->revision, names->operands[i]);
     q.app = old->app;

@@ -3,8 +3,8 @@
 #include <errno.h>
 
 #include "bus.pb-c.h"
-#include "cli/commands/app_revisions.h"
 #include "cli/core/args.h"
+#include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"
 #include "handlers.h"
 #include "reply.h"
@@ -60,7 +60,7 @@ static void apply_old(struct call *c) {
 
 static void try_older(struct call *c) {
     struct rollback *r = c->data;
-    if (r->old && app_revisions_differ(r->newest->app, r->old->app, &r->names))
+    if (r->old && revisions_differ(r->newest->app, r->old->app, &r->names))
         apply_old(c);
     else if (++r->tried < r->newest->n_kept)
         ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);
@@ -71,7 +71,7 @@ static void try_older(struct call *c) {
 
 static void choose_revision(struct call *c) {
     struct rollback *r = c->data;
-    uint64_t good = app_revisions_good(r->status, r->newest, &r->names);
+    uint64_t good = revisions_good(r->status, r->newest, &r->names);
     if (good)
         ask_revision(c, good, &r->old, apply_old);
     else
