@@ -13,11 +13,12 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/mountinfo.h"
 #include "proto/platform/sys.h"
 
 enum { NAME_LEN_MAX = CGROUP_PLACE_MAX - 2 };
 
-/* --- mountinfo: id parent maj:min root mountpoint options [tags...] - fstype source super --- */
+/* --- discovery --- */
 
 static const char *const v1_controllers[] = {
     "cpu",     "cpuacct", "cpuset",   "memory",     "devices", "freezer", "blkio",
@@ -48,56 +49,22 @@ static void copy_controllers(const char *super, size_t len,
     }
 }
 
-struct words {
-    const char *p[6];
-    size_t n[6];
-};
-
-/* The first COUNT words of LINE (which ends at END); returns behind them, NULL = too few. */
-static const char *take_words(const char *line, const char *end, struct words *w, size_t count) {
-    for (size_t i = 0; i < count; i++) {
-        if (line >= end) return NULL;
-        const char *stop = memchr(line, ' ', (size_t) (end - line));
-        if (!stop) stop = end;
-        w->p[i] = line;
-        w->n[i] = (size_t) (stop - line);
-        line = stop < end ? stop + 1 : end;
-    }
-    return line;
-}
-
-static bool word_is(const struct words *w, size_t i, const char *s) {
-    return w->n[i] == strlen(s) && memcmp(w->p[i], s, w->n[i]) == 0;
-}
-
-static void add_tree(struct cgroup_forest *f, const struct words *head, const struct words *tail) {
-    bool v2 = word_is(tail, 0, "cgroup2");
-    if (!v2 && !word_is(tail, 0, "cgroup")) return;
-    /* A bind of some part of a tree, or a path with escapes in it, is not one of the usual places.
-     */
-    const char *path = head->p[4];
-    size_t n = head->n[4];
-    if (!word_is(head, 3, "/") || n >= CGROUP_PATH_MAX || memchr(path, '\\', n)) return;
+static void add_tree(const struct mountinfo *m, void *ctx) {
+    struct cgroup_forest *f = ctx;
+    bool v2 = str_eq(m->type, "cgroup2");
+    if (!v2 && !str_eq(m->type, "cgroup")) return;
+    /* A bind mount of a subtree, or a path with unusual characters, is not a standard mount point. */
+    size_t n = strcspn(m->point, " \t\n\\");
+    if (!str_eq(m->root, "/") || m->point[n] || n >= CGROUP_PATH_MAX) return;
     if (v2 ? f->has_v2 : f->n_v1 == CGROUP_JOIN_MAX) return;
     struct cgroup_tree t = {.path = ""};
-    if (!v2) copy_controllers(tail->p[2], tail->n[2], t.controllers);
+    if (!v2) copy_controllers(m->super_options, strlen(m->super_options), t.controllers);
     if (!v2 && !t.controllers[0]) return;
     for (size_t i = 0; !v2 && i < f->n_v1; i++)
         if (str_eq(f->v1[i].controllers, t.controllers)) return; /* mounted twice */
-    memcpy(t.path, path, n);
+    memcpy(t.path, m->point, n);
     *(v2 ? &f->v2 : &f->v1[f->n_v1++]) = t;
     f->has_v2 = f->has_v2 || v2;
-}
-
-static void parse_line(struct cgroup_forest *f, const char *line, const char *end) {
-    struct words head, tail;
-    const char *rest = take_words(line, end, &head, 6);
-    if (!rest) return;
-    while (rest && rest < end && !(rest[0] == '-' && rest + 1 < end && rest[1] == ' ')) {
-        struct words tag;
-        rest = take_words(rest, end, &tag, 1);
-    }
-    if (rest && rest + 2 < end && take_words(rest + 2, end, &tail, 3)) add_tree(f, &head, &tail);
 }
 
 static enum cgroup_mode mode_of(const struct cgroup_forest *f) {
@@ -114,23 +81,16 @@ static void set_mode(struct cgroup_forest *f) {
 }
 
 void cgroup__parse_mountinfo(const char *text, struct cgroup_forest *ret) {
-    struct cgroup_forest f = {.mode = CGROUP_MODE_NONE};
-    while (*text) {
-        const char *end = text + strcspn(text, "\n");
-        parse_line(&f, text, end);
-        text = *end ? end + 1 : end;
-    }
-    set_mode(&f);
-    *ret = f;
-}
-
-static void take_line(const char *line, void *f) {
-    parse_line(f, line, line + strlen(line));
+    auto_free char *copy = mem_strdup(text);
+    struct mountinfo m;
+    *ret = (struct cgroup_forest){.error = copy ? 0 : -ENOMEM};
+    for (char *rest = copy; mountinfo_next(&rest, &m);) add_tree(&m, ret);
+    set_mode(ret);
 }
 
 void cgroup__read_mountinfo(const char *path, struct cgroup_forest *ret) {
     *ret = (struct cgroup_forest){.mode = CGROUP_MODE_NONE};
-    ret->error = fd_each_line(path, take_line, ret);
+    ret->error = mountinfo_each(path, add_tree, ret);
     set_mode(ret);
 }
 

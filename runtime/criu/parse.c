@@ -5,39 +5,26 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
-
-/* A blank is \040. */
-static void unescape(char *s) {
-    for (const char *from = s; (*s = *from) != 0; s++, from++) {
-        if (*from != '\\' || strspn(from + 1, "01234567") < 3) continue;
-        *s = (char) ((from[1] - '0') << 6 | (from[2] - '0') << 3 | (from[3] - '0'));
-        from += 3;
-    }
-}
+#include "proto/platform/mountinfo.h"
 
 static bool is_own(const char *device, const char *type, const char *host) {
-    static const char *const types[] = {"proc ", "sysfs ", "devpts ", "mqueue ", "tmpfs "};
+    static const char *const types[] = {"proc", "sysfs", "devpts", "mqueue", "tmpfs"};
     char field[32];
     snprintf(field, sizeof field, " %.24s /", device);
     for (size_t i = 0; i < array_len(types); i++)
-        if (str_starts(type, types[i])) return !strstr(host, field);
+        if (str_eq(type, types[i])) return !strstr(host, field);
     return false;
 }
 
-/* proc(5): ID PARENT DEVICE ROOT TARGET OPTIONS... - TYPE ... */
 int criu_parse_mounts(char *container, const char *host, struct strv *ret, struct err *err) {
-    enum { DEVICE = 2, TARGET = 4 };
     for (char *line; (line = strsep(&container, "\n")) != NULL && *line;) {
-        char *field[TARGET + 1];
-        for (size_t i = 0; i <= TARGET; i++) field[i] = strsep(&line, " ");
-        const char *type = line ? strstr(line, " - ") : NULL;
-        if (!type) return err_say(err, -EBADMSG, "cannot parse the container's mount table");
-        char *target = field[TARGET];
-        if (str_eq(target, "/") || is_own(field[DEVICE], type + 3, host)) continue;
-        unescape(target);
-        if (strchr(target, ']'))
+        struct mountinfo m;
+        if (!mountinfo_parse(line, &m))
+            return err_say(err, -EBADMSG, "cannot parse the container's mount table");
+        if (str_eq(m.point, "/") || is_own(m.device, m.type, host)) continue;
+        if (strchr(m.point, ']'))
             return err_say(err, -EINVAL, "criu does not support mount paths that contain ]");
-        if (strv_add(ret, target) < 0) return err_set(err, -ENOMEM, "its mounts");
+        if (strv_add(ret, m.point) < 0) return err_set(err, -ENOMEM, "its mounts");
     }
     return 0;
 }

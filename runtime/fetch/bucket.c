@@ -8,6 +8,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/helper.h"
 #include "runtime/image/digest.h"
 
 #define TAG_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789\"-_.=+/"
@@ -112,7 +113,7 @@ static int complete_upload(struct upload *u, struct err *err) {
 static int take_order(struct upload *u, int control, struct err *err) {
     struct fetch_blob b;
     auto_fd int fd = -1;
-    if (fetch_receive(control, &b, sizeof b, &fd) <= 0)
+    if (helper_recv(control, &b, sizeof b, &fd) <= 0)
         return err_say(err, -ECANCELED, "the upload was cancelled");
     if (b.size) return put_part(u, &b, fd, err);
     int r = complete_upload(u, err);
@@ -127,7 +128,7 @@ void bucket_serve(int control, struct registry *r) {
     (void) snprintf(u->line.options.host, sizeof u->line.options.host, "%s", r->image->registry);
     buf_init(&u->parts, (size_t) FETCH_PARTS_MAX * 256);
     int e = begin_upload(u, &a.err);
-    for (; e == 0 && fetch_send(control, &a, sizeof a, -1) == 0; a.kind = FETCH_LOADED)
+    for (; e == 0 && helper_send(control, &a, sizeof a, -1) == 0; a.kind = FETCH_LOADED)
         e = take_order(u, control, &a.err);
     u->line.options.patience.tries = 0;
     if (e <= 0 && u->id) { /* or its parts stay, and are paid for */
@@ -137,7 +138,7 @@ void bucket_serve(int control, struct registry *r) {
     }
     a.kind = e > 0 ? FETCH_LOADED : FETCH_FAILED;
     a.err.code = e > 0 ? 0 : e;
-    if (fetch_send(control, &a, sizeof a, -1) < 0) {
+    if (helper_send(control, &a, sizeof a, -1) < 0) {
         /* the agent has hung up */
     }
     mem_free(u->id);

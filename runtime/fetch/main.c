@@ -14,6 +14,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/ipc/webhook_protocol.h"
+#include "proto/platform/helper.h"
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/acme.h"
 #include "runtime/fetch/bucket.h"
@@ -23,7 +24,7 @@
 
 static bool agent_is_there(void) {
     char c;
-    return recv(FETCH_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) > 0 || errno == EAGAIN;
+    return recv(HELPER_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) > 0 || errno == EAGAIN;
 }
 
 struct hosts {
@@ -83,15 +84,14 @@ static int serve_acme(void) {
     static struct acme_result result;
     struct fetch_trust trust;
     struct err err = {0};
-    if (recv(ACME_CONTROL, &order, sizeof order, 0) != sizeof order) return 2;
+    if (recv(HELPER_CONTROL, &order, sizeof order, 0) != sizeof order) return 2;
     int r = confine(NULL, 0, &trust, &err);
     if (r == 0)
         acme_get(&order, &result);
     else
         (void) snprintf(result.refusal, sizeof result.refusal, "%s", err.text);
-    _exit(send(ACME_CONTROL, &result, sizeof result, MSG_NOSIGNAL) < 0);
+    _exit(send(HELPER_CONTROL, &result, sizeof result, MSG_NOSIGNAL) < 0);
 }
-_Static_assert((int) ACME_CONTROL == (int) FETCH_CONTROL, "agent_is_there looks at either");
 
 int main(int argc, char *argv[]) {
     static struct fetch_image image;
@@ -107,18 +107,18 @@ int main(int argc, char *argv[]) {
         return 2;
     }
     mem_tune_daemon();
-    if (webhook) _exit(webhook_serve(WEBHOOK_CONTROL, confine));
+    if (webhook) _exit(webhook_serve(HELPER_CONTROL, confine));
     if (acme) return serve_acme();
-    if (fetch_receive(FETCH_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
+    if (helper_recv(HELPER_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
     int r = prepare(&registry, &image, &err);
     if (r < 0) {
         struct fetch_reply a = {.kind = FETCH_FAILED, .err = err};
         a.err.code = r;
-        return fetch_send(FETCH_CONTROL, &a, sizeof a, -1) < 0;
+        return helper_send(HELPER_CONTROL, &a, sizeof a, -1) < 0;
     }
     if (image.mode == FETCH_BUCKET)
-        bucket_serve(FETCH_CONTROL, &registry);
+        bucket_serve(HELPER_CONTROL, &registry);
     else
-        fetch_serve(FETCH_CONTROL, &registry, manifest, true);
+        fetch_serve(HELPER_CONTROL, &registry, manifest, true);
     _exit(0); /* threads go with it */
 }

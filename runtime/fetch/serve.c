@@ -8,6 +8,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/helper.h"
 #include "runtime/fetch/blob.h"
 #include "runtime/fetch/manifest.h"
 #include "runtime/fetch/push.h"
@@ -29,7 +30,7 @@ struct job {
 
 /* The agent may have hung up: then nobody needs it any more. */
 static void say(const struct server *s, const struct fetch_reply *a) {
-    (void) !fetch_send(s->control, a, sizeof *a, -1);
+    (void) !helper_send(s->control, a, sizeof *a, -1);
 }
 
 static void say_failed(const struct server *s, const char *hex, int code, const struct err *err) {
@@ -105,7 +106,7 @@ static void take_orders(struct server *s) {
     struct fetch_blob b;
     struct err err = {0};
     int fd;
-    while (fetch_receive(s->control, &b, sizeof b, &fd) > 0) {
+    while (helper_recv(s->control, &b, sizeof b, &fd) > 0) {
         int r = fd < 0 ? -EPROTO : begin(s, &b, fd);
         if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "load a layer"), &err));
     }

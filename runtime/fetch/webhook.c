@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/ipc/webhook_protocol.h"
+#include "proto/platform/helper.h"
 #include "runtime/fetch/http.h"
 
 static void post_once(struct http *h, const struct webhook_post *p, struct webhook_result *ret) {
@@ -43,11 +44,11 @@ int webhook_serve(int control, webhook_confine confine) {
     static struct webhook_post post;
     struct http *h = NULL;
     int none, r = 0;
-    while (r == 0 && fetch_receive(control, &post, sizeof post, &none) > 0) {
+    while (r == 0 && helper_recv(control, &post, sizeof post, &none) > 0) {
         struct webhook_result result = {0};
         if (!h) r = open_way(post.url, confine, &h, &result.err);
         if (r == 0) post_once(h, &post, &result);
-        if (fetch_send(control, &result, sizeof result, -1) < 0) r = -EPIPE;
+        if (helper_send(control, &result, sizeof result, -1) < 0) r = -EPIPE;
     }
     http_free(h);
     return r < 0;

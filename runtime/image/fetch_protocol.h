@@ -14,7 +14,6 @@
 #include "proto/base/image_name.h"
 
 enum {
-    FETCH_CONTROL = 3,
     FETCH_AT_ONCE = 3,           /* blobs; as many as Docker takes */
     FETCH_PROGRESS_MS = 200,     /* minimum interval of BYTES per blob */
     FETCH_SILENT_MS = 420000,    /* maximum interval between messages */

@@ -3,15 +3,12 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/platform/program.h"
 
-static char program_name[] = "orlop-fetch";
+static const char program_name[] = "orlop-fetch";
 
 static int copy(char *to, size_t size, const char *from, const char *what, struct err *err) {
     size_t n = from ? strlen(from) : 0;
@@ -48,33 +45,19 @@ int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *
     return r;
 }
 
-int image__fetcher_start(const struct fetch_image *i, int manifest, struct image_fetcher *ret,
+int image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
                          struct err *err) {
-    char *const argv[] = {program_name, NULL};
-    char path[PROGRAM_PATH_MAX];
-    int pair[2];
-    *ret = (struct image_fetcher){.control = -1};
-    int r = program_find(program_name, "../runtime/fetch", path, err);
+    int r = helper_start(ret, (const char *[]){program_name, NULL}, -1, err);
     if (r < 0) return r;
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "start %s", program_name);
-    const struct program_fd fds[] = {{pair[1], FETCH_CONTROL}};
-    r = program_spawn(path, argv, fds, array_len(fds), false, &ret->pid);
-    fd_close(&pair[1]);
-    if (r < 0) {
-        fd_close(&pair[0]);
-        return err_set(err, r, "start %s", path);
-    }
-    ret->control = pair[0];
-    r = fetch_send(ret->control, i, sizeof *i, manifest);
+    r = helper_send(ret->control, i, sizeof *i, manifest);
     if (r == 0) return 0;
-    image__fetcher_end(ret);
+    (void) helper_stop(ret, SIGTERM);
     return err_set(err, r, "send to %s", program_name);
 }
 
-int image__fetcher_load(const struct image_fetcher *f, const struct fetch_blob *b, int fd,
+int image__fetcher_load(const struct helper *f, const struct fetch_blob *b, int fd,
                         struct err *err) {
-    int r = fetch_send(f->control, b, sizeof *b, fd);
+    int r = helper_send(f->control, b, sizeof *b, fd);
     return r < 0 ? err_set(err, r, "send to %s", program_name) : 0;
 }
 
@@ -82,9 +65,9 @@ static bool is_digest(const char *hex) {
     return strnlen(hex, IMAGE_HEX_MAX) == IMAGE_HEX_LEN && image_is_hex(hex, IMAGE_HEX_LEN);
 }
 
-int image__fetcher_recv(const struct image_fetcher *f, struct fetch_reply *ret, struct err *err) {
+int image__fetcher_recv(const struct helper *f, struct fetch_reply *ret, struct err *err) {
     int fd;
-    int r = fetch_receive(f->control, ret, sizeof *ret, &fd);
+    int r = helper_recv(f->control, ret, sizeof *ret, &fd);
     fd_close(&fd); /* it has none to give */
     if (r < 0) return err_set(err, r, "receive from %s", program_name);
     if (r == 0)
@@ -95,11 +78,4 @@ int image__fetcher_recv(const struct image_fetcher *f, struct fetch_reply *ret, 
     if (!is_digest(ret->hex)) *ret->hex = 0;
     if (ret->kind != FETCH_FAILED) return 0;
     return err_say(err, ret->err.code < 0 ? ret->err.code : -EIO, "%s", ret->err.text);
-}
-
-void image__fetcher_end(struct image_fetcher *f) {
-    if (f->control < 0) return;
-    fd_close(&f->control);
-    (void) kill(f->pid, SIGTERM);
-    (void) program_wait(f->pid); /* however it ends */
 }

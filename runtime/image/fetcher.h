@@ -4,27 +4,19 @@
 #ifndef ORLOP_IMAGE_FETCHER_H
 #define ORLOP_IMAGE_FETCHER_H
 
-#include <sys/types.h>
-
+#include "proto/platform/helper.h"
 #include "runtime/image/fetch_protocol.h"
 #include "runtime/image/image.h"
-
-struct image_fetcher {
-    int control; /* readable on a message or exit */
-    pid_t pid;
-};
 
 /* Q's name in its parts; -EINVAL. *ret_full (mem_free): with its tag. */
 must_use int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
                                  char **ret_full, struct err *err);
 /* MANIFEST is a borrowed output file. The caller must wipe the credentials in I. */
-must_use int image__fetcher_start(const struct fetch_image *i, int manifest,
-                                  struct image_fetcher *ret, struct err *err);
-must_use int image__fetcher_load(const struct image_fetcher *f, const struct fetch_blob *b, int fd,
+must_use int image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
+                                  struct err *err);
+must_use int image__fetcher_load(const struct helper *f, const struct fetch_blob *b, int fd,
                                  struct err *err);
 /* Waits. FETCH_FAILED is an error here, too, with *ret filled. */
-must_use int image__fetcher_recv(const struct image_fetcher *f, struct fetch_reply *ret,
-                                 struct err *err);
-void image__fetcher_end(struct image_fetcher *f); /* a control of -1 is allowed */
+must_use int image__fetcher_recv(const struct helper *f, struct fetch_reply *ret, struct err *err);
 
 #endif

@@ -3,22 +3,15 @@
 #ifndef ORLOP_IMAGE_PROCESS_H
 #define ORLOP_IMAGE_PROCESS_H
 
-#include <sys/types.h>
-
 #include "runtime/image/stage.h"
 #include "runtime/image/worker.h"
 
-struct image_process {
-    int control; /* readable on a message or exit */
-    pid_t pid;
-};
-
 /* IN: its standard input. */
 must_use int image__process_start(struct image_stage *g, const char *verb, const char *what, int in,
-                                  struct image_process *ret, struct err *err);
+                                  struct helper *ret, struct err *err);
 /* 1: a message. 0: it has hung up, and image__process_end says how it ended. */
-must_use int image__process_recv(const struct image_process *p, struct image_worker_message *ret);
+must_use int image__process_recv(const struct helper *p, struct image_worker_message *ret);
 /* Ends the process. A negative R overrides its status; DONE means that R is its reported result. */
-int image__process_end(struct image_process *p, int r, bool done, struct err *err);
+int image__process_end(struct helper *p, int r, bool done, struct err *err);
 
 #endif

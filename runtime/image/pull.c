@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -101,7 +102,7 @@ static int wait_for(const struct image_pull_request *q, struct pollfd *fds, nfds
     return r < 0 && errno != EINTR ? err_set(err, -errno, "poll") : r > 0;
 }
 
-static int hear_found(const struct image_pull_request *q, const struct image_fetcher *f,
+static int hear_found(const struct image_pull_request *q, const struct helper *f,
                       struct fetch_reply *ret, struct err *err) {
     struct pollfd p = {.fd = f->control, .events = POLLIN};
     int64_t end = clock_mono_ms() + FETCH_SILENT_MS;
@@ -118,8 +119,8 @@ static int hear_found(const struct image_pull_request *q, const struct image_fet
 }
 
 /* Starts F. RET's text is NULL when the name means what it did: KNOWN. */
-static int find(const struct image_pull_request *q, const struct fetch_image *i,
-                struct image_fetcher *f, struct found *ret, struct err *err) {
+static int find(const struct image_pull_request *q, const struct fetch_image *i, struct helper *f,
+                struct found *ret, struct err *err) {
     struct fetch_reply a = {0};
     auto_fd int fd = memfd_create("manifest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "make a file");
@@ -398,7 +399,8 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
     if (r == 0 && p->request->all_platforms && f->index) r = begin_index(p, f, err);
     if (r == 0) r = bring_and_commit(p, x, ret, err);
-    image__fetcher_end(&p->fetcher); /* it can write the parts that others may have from here on */
+    (void) helper_stop(&p->fetcher,
+                       SIGTERM); /* it can write the parts that others may have from here on */
     for (size_t i = 0; i < p->n; i++) pull__stop(p, &p->blobs[i], true);
     image__stage_discard(&p->stage);
     return r;
@@ -476,7 +478,7 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     explicit_bzero(&i->login, sizeof i->login);
     if (r == 0) r = bring(&p, i, full, &f, ret, err);
     if (r == 0) ret->all_platforms = q->all_platforms;
-    image__fetcher_end(&p.fetcher);
+    (void) helper_stop(&p.fetcher, SIGTERM);
     image__manifest_fini(&p.manifest);
     mem_free(p.blobs);
     strv_fini(&p.own_layers);
@@ -512,7 +514,7 @@ static int move_name(struct image_store *s, const struct image_pull_request *q,
 
 int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
                          char ret[static IMAGE_DIGEST_MAX], struct err *err) {
-    struct image_fetcher fetcher = {.control = -1};
+    struct helper fetcher = {.control = -1};
     struct found f = {0};
     char here[IMAGE_HEX_MAX] = "";
     auto_free char *full = NULL;
@@ -522,7 +524,7 @@ int image_resolve_remote(struct image_store *s, const struct image_pull_request 
     if (r == 0) look_up(s, full, i, here);
     if (r == 0) r = find(q, i, &fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
-    image__fetcher_end(&fetcher);
+    (void) helper_stop(&fetcher, SIGTERM);
     if (r == 0 && !f.text) memcpy(f.hex, here, sizeof f.hex);
     if (r == 0 && f.text) r = move_name(s, q, i, full, &f, err);
     if (r == 0) (void) snprintf(ret, IMAGE_DIGEST_MAX, "sha256:%s", f.hex);

@@ -21,16 +21,16 @@ struct pull_blob {
     uint64_t size;
     char type[128]; /* of a document */
     enum image_layer_state state;
-    bool new;                     /* downloaded, not yet verified */
-    int part;                     /* while LOADING */
-    struct image_process process; /* while UNPACKING */
+    bool new;              /* downloaded, not yet verified */
+    int part;              /* while LOADING */
+    struct helper process; /* while UNPACKING */
 };
 
 struct pull {
     struct image_store *store;
     const struct image_pull_request *request;
     struct image_stage stage;
-    struct image_fetcher fetcher;
+    struct helper fetcher;
     char source[IMAGE_SOURCE_MAX];
     struct pull_blob *blobs;
     size_t n;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -19,7 +20,7 @@ enum { TICK_MS = 200 };
 struct push {
     struct image_store *store;
     const struct image_pull_request *request;
-    struct image_fetcher fetcher;
+    struct helper fetcher;
     struct image_pieces pieces;
 };
 
@@ -193,7 +194,7 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
         image_release(s, digest);
     }
     explicit_bzero(&i->login, sizeof i->login);
-    image__fetcher_end(&p.fetcher);
+    (void) helper_stop(&p.fetcher, SIGTERM);
     image__blobs_fini(&p.pieces);
     return r;
 }
@@ -207,6 +208,6 @@ int image_try_login(const struct image_pull_request *q, struct err *err) {
     *i->repository = 0;
     if (r == 0) r = greet(&p, i, FETCH_LOGIN, err);
     explicit_bzero(&i->login, sizeof i->login);
-    image__fetcher_end(&p.fetcher);
+    (void) helper_stop(&p.fetcher, SIGTERM);
     return r;
 }

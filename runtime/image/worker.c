@@ -28,13 +28,13 @@ static int await(struct image_store *s, int control, int minutes, struct err *er
 }
 
 /* 1: all of a message. 0: it has hung up. */
-static int receive(struct image_store *s, const struct image_process *p, int minutes,
+static int receive(struct image_store *s, const struct helper *p, int minutes,
                    struct image_worker_message *m, struct err *err) {
     int r = await(s, p->control, minutes, err);
     return r < 0 ? r : image__process_recv(p, m);
 }
 
-static int converse(struct image_store *s, const struct image_process *p,
+static int converse(struct image_store *s, const struct helper *p,
                     int (*arrived)(void *ctx, struct err *err), void *ctx, bool *ret_done,
                     struct err *err) {
     struct image_worker_message m;
@@ -54,7 +54,7 @@ static int converse(struct image_store *s, const struct image_process *p,
 
 static int run(struct image_stage *g, const char *verb, const char *what, int in,
                int (*arrived)(void *ctx, struct err *err), void *ctx, struct err *err) {
-    struct image_process p;
+    struct helper p;
     bool done = false;
     int r = image__process_start(g, verb, what, in, &p, err);
     if (r < 0) return r;

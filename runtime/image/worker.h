@@ -13,8 +13,7 @@
 #include <stdbool.h>
 
 #include "proto/base/err.h"
-
-enum { IMAGE_WORKER_CONTROL = 3 };
+#include "proto/platform/helper.h"
 
 struct image_worker_message {
     bool done; /* else: arrived */

@@ -9,69 +9,26 @@
 
 #include "outq.h"
 #include "proto/base/fd.h"
+#include "proto/platform/fd_pass.h"
 
 enum { PACKET_SNDBUF = 512 * 1024 };
 
-union control {
-    struct cmsghdr align;
-    char space[CMSG_SPACE(sizeof(int) * LIMIT_PACKET_FDS)];
-};
-
+/* Both directions retry on ECONNRESET. The kernel reports it once, ahead of the peer's last packets, if the peer
+ * closed without reading all of ours. */
 int packet_send(int socket, const void *data, size_t len, const int *fds, size_t n_fds) {
-    union {
-        const void *in;
-        void *out;
-    } base = {.in = data}; /* iovec has no const */
-    struct iovec iov = {base.out, len};
-    struct msghdr m = {.msg_iov = &iov, .msg_iovlen = 1};
-    union control control;
     if (n_fds > LIMIT_PACKET_FDS) return -EINVAL;
-    if (n_fds) {
-        m.msg_control = &control;
-        m.msg_controllen = CMSG_SPACE(sizeof(int) * n_fds);
-        memset(&control, 0, m.msg_controllen);
-        struct cmsghdr *c = CMSG_FIRSTHDR(&m);
-        c->cmsg_level = SOL_SOCKET;
-        c->cmsg_type = SCM_RIGHTS;
-        c->cmsg_len = CMSG_LEN(sizeof(int) * n_fds);
-        memcpy(CMSG_DATA(c), fds, sizeof(int) * n_fds);
+    for (;;) {
+        ssize_t n = fd_send(socket, data, len, fds, n_fds, MSG_DONTWAIT);
+        if (n != -ECONNRESET) return n < 0 ? (int) n : 0;
     }
-    while (sendmsg(socket, &m, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-        if (errno != EINTR && errno != ECONNRESET) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
-    return 0;
-}
-
-static size_t take_fds(struct msghdr *m, int *fds) {
-    size_t n = 0;
-    for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c; c = CMSG_NXTHDR(m, c)) {
-        if (c->cmsg_level != SOL_SOCKET || c->cmsg_type != SCM_RIGHTS) continue;
-        size_t some = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
-        memcpy(fds + n, CMSG_DATA(c), some * sizeof(int)); /* all fit: control holds no more */
-        n += some;
-    }
-    return n;
 }
 
 int packet_receive(int socket, void *data, size_t cap, int *fds, size_t *ret_n_fds) {
-    struct iovec iov = {data, cap};
-    union control control;
-    struct msghdr m = {.msg_iov = &iov,
-                       .msg_iovlen = 1,
-                       .msg_control = &control,
-                       .msg_controllen = sizeof control};
-    *ret_n_fds = 0;
-    ssize_t n;
-    /* ECONNRESET is told once, before what the peer had sent: it closed without reading all of
-     * ours. */
-    while ((n = recvmsg(socket, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC)) < 0)
-        if (errno != EINTR && errno != ECONNRESET) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
-    size_t got = take_fds(&m, fds);
-    if (m.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) {
-        for (size_t i = 0; i < got; i++) fd_close(&fds[i]);
-        return -EMSGSIZE;
+    for (;;) {
+        *ret_n_fds = LIMIT_PACKET_FDS;
+        ssize_t n = fd_recv(socket, data, cap, fds, ret_n_fds, MSG_DONTWAIT);
+        if (n != -ECONNRESET) return (int) n;
     }
-    *ret_n_fds = got;
-    return (int) n;
 }
 
 static int address(const char *path, struct sockaddr_un *ret) {

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "proto/base/fd.h"
-#include "runtime/image/fetch_protocol.h"
+#include "proto/platform/helper.h"
 #include "runtime/mount/mount.h"
 
 int main(void) {
@@ -15,7 +15,7 @@ int main(void) {
     struct mount_how how;
     int root = -1;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
-        fetch_receive(MOUNT_CONTROL, &q, sizeof q, &root) <= 0) {
+        helper_recv(HELPER_CONTROL, &q, sizeof q, &root) <= 0) {
         (void) fputs("orlop-mount is started by `orlop agent`\n", stderr);
         return 2;
     }
@@ -23,5 +23,5 @@ int main(void) {
     mount_unpack(&q, &how);
     int fd = mount_make(&how, root, &a.file, &a.err);
     a.err.code = fd < 0 ? fd : 0;
-    return fetch_send(MOUNT_CONTROL, &a, sizeof a, fd) < 0;
+    return helper_send(HELPER_CONTROL, &a, sizeof a, fd) < 0;
 }

@@ -1,35 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
+#include "proto/platform/mountinfo.h"
 #include "runtime/container/prepare.h"
 #include "runtime/fs/copy_tree.h"
 #include "runtime/mount/mount.h"
 
-struct sought {
-    char begin[24]; /* of its line */
-    bool takes_part;
+struct propagation_query {
+    uint64_t mount_id;
+    bool propagates;
 };
 
-static void look_at_mount(const char *line, void *ctx) {
-    struct sought *s = ctx;
-    if (str_starts(line, s->begin))
-        s->takes_part = strstr(line, " shared:") || strstr(line, " master:");
+static void check_mount(const struct mountinfo *m, void *ctx) {
+    struct propagation_query *q = ctx;
+    if (m->id == q->mount_id) q->propagates = m->shared || m->slave;
 }
 
-/* Is the mount that PATH is on shared, or the slave of one that is? */
-static bool takes_part(const char *path) {
+static bool is_shared_or_slave(const char *path) {
     struct statx sx;
-    struct sought s = {.takes_part = false};
     if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &sx) < 0) return false;
-    snprintf(s.begin, sizeof s.begin, "%llu ", (unsigned long long) sx.stx_mnt_id);
-    return fd_each_line("/proc/self/mountinfo", look_at_mount, &s) == 0 && s.takes_part;
+    struct propagation_query q = {.mount_id = sx.stx_mnt_id};
+    return mountinfo_each("/proc/self/mountinfo", check_mount, &q) == 0 && q.propagates;
 }
 
 static int propagation_of(const struct mount_how *how, unsigned long *ret, struct err *err) {
@@ -37,11 +34,12 @@ static int propagation_of(const struct mount_how *how, unsigned long *ret, struc
     *ret = 0;
     if (str_empty(s) || str_eq(s, "rprivate") || str_eq(s, "private")) return 0;
     *ret = str_eq(s, "rslave") || str_eq(s, "slave") ? MS_SLAVE : MS_SHARED;
-    return takes_part(how->source) ? 0
-                                   : err_say(err, -EINVAL,
-                                             "bind mount of %s: propagation '%s' has no effect: "
-                                             "the source mount is private",
-                                             how->source, s);
+    return is_shared_or_slave(how->source)
+               ? 0
+               : err_say(err, -EINVAL,
+                         "bind mount of %s: propagation '%s' has no effect: "
+                         "the source mount is private",
+                         how->source, s);
 }
 
 static int find_folder(const struct mount_how *how, struct err *err) {

@@ -12,6 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
+#include "proto/platform/fd_pass.h"
 #include "qmp.h"
 
 enum { ANSWER_MS = 20000, SLICE_MS = 1000, AGAIN_MS = 2, PIECES_AT_ONCE = 64 };
@@ -32,24 +33,9 @@ static const char query_status[] = "{\"execute\":\"query-status\"}";
 
 /* COMMAND in one piece, with FD beside it unless that is -1. */
 static int send_command(int socket, const char *command, int fd) {
-    union {
-        struct cmsghdr align;
-        char space[CMSG_SPACE(sizeof(int))];
-    } control = {.space = {0}};
     char text[256];
     int n = snprintf(text, sizeof text, "%s\n", command);
-    struct iovec iov = {text, (size_t) n};
-    struct msghdr m = {.msg_iov = &iov, .msg_iovlen = 1};
-    if (fd >= 0) {
-        m.msg_control = &control;
-        m.msg_controllen = sizeof control.space;
-        struct cmsghdr *c = CMSG_FIRSTHDR(&m);
-        c->cmsg_level = SOL_SOCKET;
-        c->cmsg_type = SCM_RIGHTS;
-        c->cmsg_len = CMSG_LEN(sizeof fd);
-        memcpy(CMSG_DATA(c), &fd, sizeof fd);
-    }
-    return sendmsg(socket, &m, MSG_NOSIGNAL) == n ? 0 : -EPIPE;
+    return fd_send(socket, text, (size_t) n, &fd, fd >= 0, 0) == n ? 0 : -EPIPE;
 }
 
 /* --- the state on its way --- */

@@ -19,12 +19,12 @@
 
 static int say(bool done, const struct err *err) {
     struct image_worker_message m = {.done = done, .err = *err};
-    return send(IMAGE_WORKER_CONTROL, &m, sizeof m, MSG_NOSIGNAL) == sizeof m ? 0 : -errno;
+    return send(HELPER_CONTROL, &m, sizeof m, MSG_NOSIGNAL) == sizeof m ? 0 : -errno;
 }
 
 static bool agent_is_there(void) {
     char c;
-    return recv(IMAGE_WORKER_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == EAGAIN;
+    return recv(HELPER_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == EAGAIN;
 }
 
 /* The agent takes its store's lock, or hangs up. */
@@ -32,7 +32,7 @@ static int on_arrived(void *ctx, struct err *err) {
     struct image_worker_message m;
     (void) ctx;
     int r = say(false, err);
-    if (r == 0 && recv(IMAGE_WORKER_CONTROL, &m, sizeof m, 0) != sizeof m) r = -ECANCELED;
+    if (r == 0 && recv(HELPER_CONTROL, &m, sizeof m, 0) != sizeof m) r = -ECANCELED;
     return r < 0 ? err_set(err, r, "the agent has disconnected") : 0;
 }
 

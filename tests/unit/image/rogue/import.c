@@ -9,7 +9,7 @@
 
 static void say(bool done) {
     struct image_worker_message m = {.done = done};
-    (void) send(IMAGE_WORKER_CONTROL, &m, sizeof m, MSG_NOSIGNAL);
+    (void) send(HELPER_CONTROL, &m, sizeof m, MSG_NOSIGNAL);
 }
 
 int main(int argc, char *argv[]) {
@@ -17,7 +17,7 @@ int main(int argc, char *argv[]) {
     if (argc != 5 || prctl(PR_SET_PDEATHSIG, 9 /* SIGKILL */) < 0) return 2;
     if (!strstr(argv[4], "silent")) say(false);
     if (strstr(argv[4], "twice")) {
-        (void) recv(IMAGE_WORKER_CONTROL, &m, sizeof m, 0);
+        (void) recv(HELPER_CONTROL, &m, sizeof m, 0);
         say(false);
     }
     for (;;) (void) pause();
