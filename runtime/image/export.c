@@ -11,9 +11,10 @@
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "runtime/fs/tar.h"
 #include "runtime/image/blob_list.h"
 
-enum { BLOCK = 512, TEXT_MAX = 8 << 20, OCTAL_MAX_BITS = 33, DOCUMENTS = 3 };
+enum { TEXT_MAX = 8 << 20, DOCUMENTS = 3 };
 
 static const char *const document_names[DOCUMENTS] = {"oci-layout", "index.json", "manifest.json"};
 
@@ -30,47 +31,8 @@ struct image_export {
     size_t n_documents, n, at;
     uint64_t done; /* of the part, with header and padding */
     int fd;        /* of the blob */
-    uint8_t header[BLOCK];
+    uint8_t header[TAR_BLOCK];
 };
-
-/* ---- headers ---- */
-
-/* Large sizes as GNU and libarchive write them: binary, with the first bit set. */
-static void put_size(uint8_t field[static 12], uint64_t size) {
-    if (size < UINT64_C(1) << OCTAL_MAX_BITS) {
-        char text[13];
-        snprintf(text, sizeof text, "%011llo", (unsigned long long) size);
-        memcpy(field, text, 12);
-        return;
-    }
-    memset(field, 0, 12);
-    field[0] = 0x80;
-    for (int i = 11; size; i--, size >>= 8) field[i] = (uint8_t) size;
-}
-
-static void make_header(struct image_export *e) {
-    uint8_t *h = e->header;
-    const struct part *p = &e->parts[e->at];
-    char name[100], sum[8];
-    memset(h, 0, BLOCK);
-    if (e->at < e->n_documents)
-        snprintf(name, sizeof name, "%s", document_names[e->at]);
-    else
-        snprintf(name, sizeof name, "blobs/sha256/%s", p->hex);
-    memcpy(h, name, strlen(name));
-    memcpy(h + 100, "0000644", 7);
-    memcpy(h + 108, "0000000", 7);
-    memcpy(h + 116, "0000000", 7);
-    put_size(h + 124, p->size);
-    memcpy(h + 136, "00000000000", 11);
-    memset(h + 148, ' ', 8);
-    h[156] = '0';
-    memcpy(h + 257, "ustar\00000", 8);
-    unsigned total = 0;
-    for (size_t i = 0; i < BLOCK; i++) total += h[i];
-    snprintf(sum, sizeof sum, "%06o", total & 0777777);
-    memcpy(h + 148, sum, 7);
-}
 
 /* ---- reading ---- */
 
@@ -79,9 +41,12 @@ static const char *text_of(const struct image_export *e) {
 }
 
 static int open_part(struct image_export *e, struct err *err) {
-    make_header(e);
+    const struct part *p = &e->parts[e->at];
+    char blob[sizeof "blobs/sha256/" + IMAGE_HEX_MAX];
+    snprintf(blob, sizeof blob, "blobs/sha256/%s", p->hex);
+    tar_file_header(e->header, text_of(e) ? document_names[e->at] : blob, p->size);
     if (text_of(e)) return 0;
-    e->fd = image__blob_open(e->store, e->parts[e->at].hex, err);
+    e->fd = image__blob_open(e->store, p->hex, err);
     return e->fd < 0 ? e->fd : 0;
 }
 
@@ -101,19 +66,21 @@ static ssize_t read_content(const struct image_export *e, void *buf, size_t n, u
 
 /* With header and padding. */
 static uint64_t part_end(const struct part *p) {
-    return BLOCK + (p->size + BLOCK - 1) / BLOCK * BLOCK;
+    return TAR_BLOCK + p->size + tar_padding(p->size);
 }
 
 /* The next piece of the present part: header, content or padding. */
 static ssize_t read_part(struct image_export *e, uint8_t *buf, size_t n, struct err *err) {
     uint64_t size = e->parts[e->at].size, end = part_end(&e->parts[e->at]);
-    uint64_t at = e->done, to = at < BLOCK ? BLOCK : at < BLOCK + size ? BLOCK + size : end;
+    uint64_t at = e->done, to = at < TAR_BLOCK          ? TAR_BLOCK
+                                : at < TAR_BLOCK + size ? TAR_BLOCK + size
+                                                        : end;
     if (n > to - at) n = (size_t) (to - at);
     ssize_t got = (ssize_t) n;
-    if (at < BLOCK)
+    if (at < TAR_BLOCK)
         memcpy(buf, e->header + at, n);
-    else if (at < BLOCK + size)
-        got = read_content(e, buf, n, at - BLOCK, err);
+    else if (at < TAR_BLOCK + size)
+        got = read_content(e, buf, n, at - TAR_BLOCK, err);
     else
         memset(buf, 0, n);
     if (got < 0) return got;
@@ -127,7 +94,7 @@ static ssize_t read_part(struct image_export *e, uint8_t *buf, size_t n, struct 
 
 /* Behind the last part: the end marker, two empty blocks. */
 static ssize_t read_end(struct image_export *e, uint8_t *buf, size_t n) {
-    if (n > 2 * BLOCK - e->done) n = 2 * BLOCK - (size_t) e->done;
+    if (n > 2 * TAR_BLOCK - e->done) n = 2 * TAR_BLOCK - (size_t) e->done;
     memset(buf, 0, n);
     e->done += n;
     return (ssize_t) n;
@@ -264,7 +231,7 @@ static int open_all(struct image_store *s, char *const *names, size_t n, bool na
 static int go_to(struct image_export *e, uint64_t from, struct err *err) {
     for (; e->at < e->n && from >= part_end(&e->parts[e->at]); e->at++)
         from -= part_end(&e->parts[e->at]);
-    if (e->at == e->n && from > 2 * BLOCK)
+    if (e->at == e->n && from > 2 * TAR_BLOCK)
         return err_set(err, -ERANGE, "the resume offset is beyond the end of the image");
     int r = from && e->at < e->n ? open_part(e, err) : 0;
     e->done = from;
