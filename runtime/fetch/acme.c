@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/mem.h"
 #include "proto/identity/openssl.h"
 #include "proto/identity/route_cert.h"
@@ -19,10 +20,8 @@ static bool status_is(const struct acme_client *t, const char *status) {
 
 /* Until what is at URL is BUSY no more. It is the last answer then. */
 static bool await_change(struct acme_client *t, const char *url, const char *busy) {
-    int pause_ms = ACME_FIRST_PAUSE_MS;
-    for (int i = 0; i < ACME_LOOKS; i++) {
-        (void) poll(NULL, 0, pause_ms);
-        pause_ms = pause_ms < ACME_PAUSE_MS / 2 ? 2 * pause_ms : ACME_PAUSE_MS;
+    for (unsigned i = 0; i < ACME_LOOKS; i++) {
+        (void) poll(NULL, 0, (int) backoff_nth(i, ACME_FIRST_PAUSE_MS, ACME_PAUSE_MS));
         if (!acme_post(t, url, NULL)) return false;
         if (!status_is(t, busy)) return true;
     }

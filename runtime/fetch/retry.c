@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "proto/base/backoff.h"
+
 const struct fetch_retry fetch_retry_default = {
     .pause_ms = 2000,
     .wait_ms = 300000,
@@ -23,7 +25,5 @@ int64_t fetch_pause_ms(const struct fetch_retry *p, unsigned tries, int code, lo
     if (!may_pass(code, status) || tries >= p->tries) return -1;
     if (retry_after_s > p->wait_ms / 1000) return -1;
     if (retry_after_s > 0) return retry_after_s * 1000;
-    int64_t pause = p->pause_ms;
-    for (unsigned i = 1; i < tries; i++) pause *= 2;
-    return pause < p->wait_ms ? pause : p->wait_ms;
+    return backoff_nth(tries ? tries - 1 : 0, p->pause_ms, p->wait_ms);
 }

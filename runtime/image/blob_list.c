@@ -7,6 +7,7 @@
 
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 
 struct walk {
     struct image_store *store;
@@ -19,11 +20,7 @@ static int add(struct walk *w, const struct image_piece *p, struct err *err) {
     if (all->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
                        IMAGE_PIECES_MAX);
-    struct image_piece *v = mem_resize(all->v, all->n + 1, sizeof *v);
-    if (!v) return err_set(err, -ENOMEM, "list an image");
-    all->v = v;
-    v[all->n++] = *p;
-    return 0;
+    return vec_push(all, *p) < 0 ? err_set(err, -ENOMEM, "list an image") : 0;
 }
 
 /* 1: it is new. */

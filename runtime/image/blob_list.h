@@ -15,7 +15,7 @@ struct image_piece { /* a blob */
 };
 struct image_pieces { /* unique, in dependency order; the root is last */
     struct image_piece *v;
-    size_t n;
+    size_t n, cap;
 };
 
 /* Walks the manifest or index HEX, without following missing documents. -EBADMSG if one is corrupt. */

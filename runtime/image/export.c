@@ -11,6 +11,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "runtime/fs/tar.h"
 #include "runtime/image/blob_list.h"
 
@@ -28,7 +29,7 @@ struct image_export {
     struct strv held; /* digests */
     struct buf documents[DOCUMENTS];
     struct part *parts; /* the documents first, as many as there are */
-    size_t n_documents, n, at;
+    size_t n_documents, n, cap, at;
     uint64_t done; /* of the part, with header and padding */
     int fd;        /* of the blob */
     uint8_t header[TAR_BLOCK];
@@ -122,9 +123,7 @@ ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct er
 static int add_blob(struct image_export *e, const char *hex, uint64_t size) {
     for (size_t i = e->n_documents; i < e->n; i++)
         if (str_eq(e->parts[i].hex, hex)) return 0;
-    struct part *grown = mem_resize(e->parts, e->n + 1, sizeof *grown);
-    if (!grown) return -ENOMEM;
-    e->parts = grown;
+    if (array_grow(&e->parts, &e->cap, e->n + 1) < 0) return -ENOMEM;
     e->parts[e->n] = (struct part){.size = size};
     snprintf(e->parts[e->n++].hex, IMAGE_HEX_MAX, "%s", hex);
     return 0;

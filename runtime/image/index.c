@@ -6,6 +6,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/json.h"
 #include "runtime/image/limits.h"
@@ -52,9 +53,7 @@ void image__index_fini(struct image_index *x) {
 /* A copy of E under NAME (NULL: none). */
 static int append(struct image_index *x, const struct image_entry *e, const char *name) {
     struct image_entry copy = *e;
-    struct image_entry *v = mem_resize(x->v, x->n + 1, sizeof *v);
-    if (!v) return -ENOMEM;
-    x->v = v;
+    if (vec_reserve(x, 1) < 0) return -ENOMEM;
     copy.name = NULL;
     if (name && !(copy.name = mem_strdup(name))) return -ENOMEM;
     x->v[x->n++] = copy;

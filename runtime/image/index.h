@@ -28,7 +28,7 @@ struct image_entry {
 
 struct image_index {
     struct image_entry *v;
-    size_t n;
+    size_t n, cap;
 };
 
 void image__index_fini(struct image_index *x);

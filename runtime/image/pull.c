@@ -17,6 +17,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/blob_list.h"
 #include "runtime/image/commit.h"
@@ -152,10 +153,8 @@ int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind k
     if (p->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
                        IMAGE_PIECES_MAX);
-    struct pull_blob *b = mem_resize(p->blobs, p->n + 1, sizeof *b);
-    if (!b) return err_set(err, -ENOMEM, "pull");
-    p->blobs = b;
-    b += p->n++;
+    if (array_grow(&p->blobs, &p->cap, p->n + 1) < 0) return err_set(err, -ENOMEM, "pull");
+    struct pull_blob *b = &p->blobs[p->n++];
     *b =
         (struct pull_blob){.kind = kind, .size = d->size, .state = IMAGE_LAYER_WAITING, .part = -1};
     memcpy(b->hex, d->hex, sizeof b->hex);

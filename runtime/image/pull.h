@@ -33,7 +33,7 @@ struct pull {
     struct helper fetcher;
     char source[IMAGE_SOURCE_MAX];
     struct pull_blob *blobs;
-    size_t n;
+    size_t n, cap;
     bool configured; /* every layer has its diff */
     struct image_manifest manifest;
     struct image_platform platform;

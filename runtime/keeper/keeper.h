@@ -19,6 +19,7 @@
 #include "proto/base/list.h"
 #include "proto/base/map.h"
 #include "proto/base/paths.h"
+#include "proto/base/ratelimit.h"
 #include "proto/model/fair_share.h"
 #include "records.h"
 #include "request.h"
@@ -56,10 +57,9 @@ struct stream {
     struct loop_source source; /* the FIFO's read end */
     struct tap tap;
     struct attempt *owner;
-    unsigned number;   /* enum log_stream */
-    struct list queue; /* in pump.ready or pump.waiting, or in none: idle */
-    int64_t tokens;
-    int64_t refilled_ms;
+    unsigned number;       /* enum log_stream */
+    struct list queue;     /* in pump.ready or pump.waiting, or in none: idle */
+    struct ratelimit rate; /* its unit is the time of one byte at STREAM_RATE */
     int64_t wait_until_ms;
     bool stalled; /* the disk is full, and this was logged */
 };

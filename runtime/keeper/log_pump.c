@@ -163,8 +163,7 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     if (r < 0) return err_set(err, r, "watch %s", path);
     fd = -1; /* the loop's */
     if (s->owner->start.flags & RECORD_START_RELAYED) greet(path);
-    s->tokens = STREAM_BURST;
-    s->refilled_ms = k->now_ms;
+    s->rate = (struct ratelimit){0};
     make_ready(k, s); /* pump once at least: what is in it already wakes nobody */
     return 0;
 }
@@ -182,13 +181,6 @@ static void wait_until(struct keeper *k, struct stream *s, int64_t ms) {
     list_del(&s->queue);
     s->wait_until_ms = ms;
     list_add_tail(&k->pump.waiting, &s->queue);
-}
-
-static void refill(struct keeper *k, struct stream *s) {
-    int64_t elapsed = k->now_ms - s->refilled_ms;
-    s->refilled_ms = k->now_ms;
-    s->tokens = elapsed > 1000 ? STREAM_BURST : s->tokens + elapsed * (STREAM_RATE / 1000);
-    if (s->tokens > STREAM_BURST) s->tokens = STREAM_BURST;
 }
 
 /* Bytes in the FIFO, with those that its terminal had for it. */
@@ -231,8 +223,8 @@ static void step(struct keeper *k, struct stream *s) {
     keeper__check_relay(k, s->owner);
     int64_t have = waiting_bytes(s);
     if (have <= 0) return; /* idle; the next byte wakes it */
-    refill(k, s);
-    if (s->tokens <= 0 && has_rate(s)) {
+    int64_t now = k->now_ms * (STREAM_RATE / 1000);
+    if (ratelimit_left(&s->rate, STREAM_BURST, now) <= 0 && has_rate(s)) {
         wait_until(k, s, k->now_ms + STREAM_STEP / (STREAM_RATE / 1000));
         return;
     }
@@ -243,7 +235,7 @@ static void step(struct keeper *k, struct stream *s) {
         return;
     }
     s->stalled = false;
-    if (has_rate(s)) s->tokens -= n;
+    if (has_rate(s)) ratelimit_charge(&s->rate, n, now);
     /* Idle only when empty: a write that fills a pipe which was not empty, and waits, is no edge.
      * Nor is what a terminal still has. */
     if (n < have || s->owner->terminal.master.ready || waiting_bytes(s) > 0) make_ready(k, s);

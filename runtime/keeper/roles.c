@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "anchor_int.h"
+#include "proto/base/backoff.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -162,8 +163,8 @@ void anchor__role_ended(struct anchor *a, struct role *r, int wait_status) {
     /* Who was killed is not broken: no growing pause, containers wait when their pipes are full. */
     bool killed = WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL;
     r->next_start_ms = a->now_ms + (lived > ROLE_BACKOFF_MIN_MS ? 0 : r->backoff_ms);
-    if (lived <= ROLE_STEADY_MS && !killed) r->backoff_ms *= 2;
-    if (r->backoff_ms > ROLE_BACKOFF_MAX_MS) r->backoff_ms = ROLE_BACKOFF_MAX_MS;
+    if (lived <= ROLE_STEADY_MS && !killed)
+        r->backoff_ms = backoff_next(r->backoff_ms, ROLE_BACKOFF_MIN_MS, ROLE_BACKOFF_MAX_MS);
     r->pid = 0;
     r->child = false;
     r->restarts++;

@@ -14,6 +14,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "proto/model/value.h"
 
 /* --- datagrams that ended at the host --- */
@@ -124,14 +125,8 @@ static bool has_target(const struct net__forward *f, uint32_t address) {
 }
 
 static void note_left(struct ct_flush *f, uint32_t address) {
-    if (f->n_left == f->room && f->room < CT_FLUSH_LEFT_MAX) {
-        size_t room = f->room ? f->room * 2 : 64;
-        uint32_t *v = mem_resize(f->left, room, sizeof *v);
-        if (!v) return;
-        f->left = v;
-        f->room = room;
-    }
-    if (f->n_left < f->room) f->left[f->n_left++] = address;
+    if (f->n_left < CT_FLUSH_LEFT_MAX && array_grow(&f->left, &f->cap_left, f->n_left + 1) == 0)
+        f->left[f->n_left++] = address;
 }
 
 void ct_flush_note(struct ct_flush *f, const struct net__state *old, const struct net__state *new) {

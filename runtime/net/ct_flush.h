@@ -14,7 +14,7 @@ struct ct_flush {
     struct net__remote *remotes; /* remote blocks at the last scan; NULL = unchanged */
     size_t n_remotes;
     uint32_t *left; /* addresses removed from load balancing */
-    size_t n_left, room;
+    size_t n_left, cap_left;
     int64_t after_mono_ms; /* no look before */
 };
 void ct_flush_fini(struct ct_flush *f);

@@ -18,6 +18,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 #include "proto/model/value.h"
 #include "reinject.h"
 #include "uplink.h"
@@ -31,22 +32,9 @@ struct snapshot { /* of the kernel */
     size_t n_addresses, cap_addresses, n_neighbours, cap_neighbours;
 };
 
-/* Room for one more item of SIZE in *ARRAY. */
-static int grow(void *array, size_t n, size_t *cap, size_t size) {
-    if (n < *cap) return 0;
-    if (n >= LINKS_MAX) return -E2BIG;
-    size_t want = *cap ? *cap * 2 : 32;
-    void **p = array;
-    void *more = mem_resize(*p, want, size);
-    if (!more) return -ENOMEM;
-    *p = more;
-    *cap = want;
-    return 0;
-}
-
 static int on_link(const struct nlmsghdr *h, void *arg) {
     struct snapshot *s = arg;
-    int r = grow(&s->links, s->n_links, &s->cap_links, sizeof *s->links);
+    int r = s->n_links < LINKS_MAX ? array_grow(&s->links, &s->cap_links, s->n_links + 1) : -E2BIG;
     if (r < 0) return r;
     if (netlink_parse_link(h, &s->links[s->n_links]) == 0) s->n_links++;
     return 0;
@@ -54,7 +42,9 @@ static int on_link(const struct nlmsghdr *h, void *arg) {
 
 static int on_address(const struct nlmsghdr *h, void *arg) {
     struct snapshot *s = arg;
-    int r = grow(&s->addresses, s->n_addresses, &s->cap_addresses, sizeof *s->addresses);
+    int r = s->n_addresses < LINKS_MAX
+                ? array_grow(&s->addresses, &s->cap_addresses, s->n_addresses + 1)
+                : -E2BIG;
     if (r < 0) return r;
     if (netlink_parse_address(h, &s->addresses[s->n_addresses]) == 0) s->n_addresses++;
     return 0;
@@ -62,7 +52,9 @@ static int on_address(const struct nlmsghdr *h, void *arg) {
 
 static int on_neighbour(const struct nlmsghdr *h, void *arg) {
     struct snapshot *s = arg;
-    int r = grow(&s->neighbours, s->n_neighbours, &s->cap_neighbours, sizeof *s->neighbours);
+    int r = s->n_neighbours < LINKS_MAX
+                ? array_grow(&s->neighbours, &s->cap_neighbours, s->n_neighbours + 1)
+                : -E2BIG;
     if (r < 0) return r;
     if (netlink_parse_neighbour(h, &s->neighbours[s->n_neighbours]) == 0) s->n_neighbours++;
     return 0;

@@ -19,6 +19,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 
 enum { LINKS_MAX = 65536 };
 
@@ -72,20 +73,14 @@ struct links {
         uint32_t index;
         enum fastpath_link kind;
     } * v;
-    size_t n, room;
+    size_t n, cap;
 };
 
 static int on_link(const struct nlmsghdr *h, void *arg) {
     struct links *s = arg;
     struct netlink_link l;
     if (netlink_parse_link(h, &l) < 0 || !fastpath_kind(&l)) return 0;
-    if (s->n == s->room) {
-        size_t room = s->room ? s->room * 2 : 64;
-        void *more = room <= LINKS_MAX ? mem_resize(s->v, room, sizeof *s->v) : NULL;
-        if (!more) return -ENOMEM;
-        s->v = more;
-        s->room = room;
-    }
+    if (s->n == LINKS_MAX || vec_reserve(s, 1) < 0) return -ENOMEM;
     s->v[s->n].index = l.index;
     s->v[s->n++].kind = fastpath_kind(&l);
     return 0;

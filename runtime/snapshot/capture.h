@@ -49,7 +49,8 @@ struct source {
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
     struct found *found;
-    uint32_t n_found, room;
+    uint32_t n_found;
+    size_t cap_found;
     uint64_t bytes, listed_bytes;      /* of this pass: in the files, and in their listing */
     uint64_t names_bytes, extra_bytes; /* memory: for `found`; for the inodes' `extra` */
     uint64_t memory_bytes;             /* as the capture has counted it */

@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/vec.h"
 
 void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h) {
     buf_putc(b, (char) depth);
@@ -117,7 +118,7 @@ static bool body_is_sound(struct listing *l, const struct listing_head *h) {
 struct parser {
     struct listing *l;
     size_t at;
-    uint32_t room;
+    size_t cap;
     unsigned depth;                         /* of the last entry */
     uint32_t last[SNAPSTORE_DEPTH_MAX + 2]; /* the way to it */
 };
@@ -136,12 +137,8 @@ static void end_from(struct parser *p, unsigned depth) {
 }
 
 static int make_room(struct parser *p) {
-    if (p->l->n < p->room) return 0;
-    if (p->room == LISTING_ENTRIES_MAX) return -EBADMSG;
-    p->room = p->room ? 2 * p->room : 64;
-    struct listing_entry *more = mem_resize(p->l->entries, p->room, sizeof *more);
-    if (more) p->l->entries = more;
-    return more ? 0 : -ENOMEM;
+    if (p->l->n == LISTING_ENTRIES_MAX) return -EBADMSG;
+    return array_grow(&p->l->entries, &p->cap, p->l->n + 1);
 }
 
 static int parse_entry(struct parser *p) {

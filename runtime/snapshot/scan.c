@@ -11,6 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "proto/platform/sys.h"
 #include "runtime/linux/reopen.h"
 #include "runtime/snapshot/capture.h"
@@ -108,12 +109,7 @@ static int add_name(struct scan *w, const char *name, unsigned depth, struct ino
         i->entry = s->n_found;
     }
     if (s->n_found == LISTING_ENTRIES_MAX || s->listed_bytes > LISTING_MAX) return too_much(w);
-    if (s->n_found == s->room) {
-        struct found *more = mem_resize(s->found, 2 * (size_t) s->room + 64, sizeof *more);
-        if (!more) return fail_at(w, -ENOMEM, name);
-        s->found = more;
-        s->room = 2 * s->room + 64;
-    }
+    if (array_grow(&s->found, &s->cap_found, s->n_found + 1) < 0) return fail_at(w, -ENOMEM, name);
     char *own = mem_strdup(name);
     if (!own) return fail_at(w, -ENOMEM, name);
     s->found[s->n_found++] = (struct found){.name = own, .inode = i, .depth = depth};

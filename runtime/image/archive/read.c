@@ -9,6 +9,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "runtime/image/archive/nested.h"
 #include "runtime/image/archive/stream.h"
 #include "runtime/image/archive/tar.h"
@@ -179,10 +180,9 @@ static int add_imported(struct image_import *im, const struct image_manifest *m,
         if (str_eq(im->images[i].hex, hex)) return merge_names(&im->images[i], names, err);
     if (im->name && im->n_images)
         return err_set(err, -EINVAL, "the archive has several images: they cannot share one name");
-    struct image_imported *v = mem_resize(im->images, im->n_images + 1, sizeof *v);
-    if (!v) return err_set(err, -ENOMEM, "import");
-    im->images = v;
-    struct image_imported *i = &v[im->n_images++];
+    if (array_grow(&im->images, &im->cap_images, im->n_images + 1) < 0)
+        return err_set(err, -ENOMEM, "import");
+    struct image_imported *i = &im->images[im->n_images++];
     *i = (struct image_imported){.size = size, .names = *names};
     *names = (struct strv){0};
     (void) snprintf(i->hex, sizeof i->hex, "%s", hex);

@@ -29,7 +29,7 @@ struct image_import {
     struct image_bundle bundle;
     char platforms[IMAGE_PLATFORMS_MAX]; /* of the current index; "" if none */
     struct image_imported *images;
-    size_t n_images;
+    size_t n_images, cap_images;
 };
 
 must_use int image__import_oci(struct image_import *im, struct err *err);
