@@ -428,6 +428,17 @@ static void test_numbers_and_names_survive(void **state) {
     buf_fini(&b);
 }
 
+static void test_file_header_holds_any_size(void **state) {
+    static struct tar_member m;
+    uint8_t block[TAR_BLOCK];
+    (void) state;
+    for (uint64_t size = 1; size < UINT64_C(1) << 50; size *= 2) {
+        tar_file_header(block, "layer.tar", size);
+        assert_int_equal(tar_get(block, &m, NULL), 1);
+        assert_true(m.size == size && m.type == '0' && m.mode == 0644);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_goes_where_cp_puts_it, set_up, tear_down),
@@ -443,6 +454,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_sparse_files_are_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_takes_away, set_up, tear_down),
         cmocka_unit_test(test_numbers_and_names_survive),
+        cmocka_unit_test(test_file_header_holds_any_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

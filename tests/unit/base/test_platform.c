@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Descriptor passing, helper processes and the mountinfo parser. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "proto/base/fd.h"
+#include "proto/platform/fd_pass.h"
+#include "proto/platform/helper.h"
+#include "proto/platform/mountinfo.h"
+
+static void test_rejected_messages_leak_no_descriptors(void **state) {
+    int pair[2], ends[2], fd;
+    char data[2];
+    (void) state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair), 0);
+    assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
+    assert_int_equal(fd_send(pair[0], "ab", 2, (int[]){ends[1], ends[1]}, 2, 0), 2);
+    assert_int_equal(helper_send(pair[0], "a", 1, ends[1]), 0);
+    assert_int_equal(helper_send(pair[0], "abc", 3, ends[1]), 0);
+    assert_int_equal(helper_send(pair[0], "ab", 2, ends[0]), 0);
+    fd_close(&ends[0]);
+    fd_close(&ends[1]);
+    fd_close(&pair[0]);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(helper_recv(pair[1], data, 2, &fd), -EPROTO);
+        assert_int_equal(fd, -1);
+    }
+    assert_int_equal(helper_recv(pair[1], data, 2, &fd), 2);
+    assert_int_equal(fcntl(fd, F_GETFD), FD_CLOEXEC);
+    assert_int_equal(read(fd, data, 1), 0); /* no write end is open */
+    fd_close(&fd);
+    assert_int_equal(helper_recv(pair[1], data, 2, &fd), 0);
+    assert_int_equal(helper_send(pair[1], "a", 1, -1), -EPIPE);
+    fd_close(&pair[1]);
+}
+
+static void test_missing_helper_can_be_stopped(void **state) {
+    struct helper h;
+    (void) state;
+    assert_int_equal(helper_start(&h, (const char *[]){"orlop-missing", NULL}, -1, NULL), -ENOENT);
+    assert_int_equal(helper_stop(&h, 0), 0);
+}
+
+static void store_status(void *ctx, int wait_status) {
+    *(int *) ctx = wait_status;
+}
+
+static void test_watch_reaps_the_child(void **state) {
+    uv_loop_t loop;
+    int status = 0;
+    (void) state;
+    pid_t pid = fork();
+    if (pid == 0) _exit(7);
+    assert_true(pid > 0);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(helper_watch(&loop, pid, store_status, &status, NULL), 0);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(WEXITSTATUS(status), 7);
+    assert_int_equal(program_wait(pid), -ECHILD);
+}
+
+static void test_mountinfo_fields(void **state) {
+    char text[] = "36 35 98:0 /a\\134 /b\\040c rw master:1 - nfs host:/x rw,hard\n"
+                  "37 35 98:0 / /truncated rw shared:2\n"
+                  "38 35 0:9 / /t rw shared:2 - tmpfs  rw\n";
+    char *rest = text;
+    struct mountinfo m;
+    (void) state;
+    assert_true(mountinfo_next(&rest, &m));
+    assert_true(m.id == 36 && m.slave && !m.shared);
+    assert_string_equal(m.root, "/a\\");
+    assert_string_equal(m.point, "/b c");
+    assert_string_equal(m.source, "host:/x");
+    assert_string_equal(m.super_options, "rw,hard");
+    assert_true(mountinfo_next(&rest, &m));
+    assert_true(m.id == 38 && m.shared && !*m.source);
+    assert_false(mountinfo_next(&rest, &m));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_rejected_messages_leak_no_descriptors),
+        cmocka_unit_test(test_missing_helper_can_be_stopped),
+        cmocka_unit_test(test_watch_reaps_the_child),
+        cmocka_unit_test(test_mountinfo_fields),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
