@@ -14,7 +14,7 @@
 #include "port.h"
 #include "vec.h"
 
-enum { TREE_DEPTH_MAX = 512 };
+enum { REMOVE_OPEN_LEVELS = 512 };
 
 void fd_close(int *fd) {
     int e = errno;
@@ -181,7 +181,7 @@ static int remove_entry(struct removal *t, int dirfd, const char *name, dev_t de
     struct stat st;
     if (fstat(fd, &st) < 0) return -errno;
     if (dev && st.st_dev != dev) return -EXDEV;
-    if (depth >= TREE_DEPTH_MAX) return move_up(t, dirfd, name);
+    if (depth >= REMOVE_OPEN_LEVELS) return move_up(t, dirfd, name);
     struct removal top = {.top = fd};
     if (!t) t = &top;
     int r;
@@ -203,17 +203,24 @@ DIR *fd_entries(int dirfd) {
     return NULL;
 }
 
+struct dirent *fd_next_entry(DIR *d) {
+    for (struct dirent *e; d && (errno = 0, e = readdir(d));)
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) return e;
+    return NULL;
+}
+
+bool fd_is_empty_dir(int dirfd) {
+    auto_dir DIR *d = fd_entries(dirfd);
+    return !fd_next_entry(d) && errno == 0;
+}
+
 static int remove_children(struct removal *t, int fd, dev_t dev, int depth) {
-    DIR *d = fd_entries(fd);
-    if (!d) return -errno;
-    int r = 0;
-    struct dirent *e;
-    while (r == 0 && (errno = 0, e = readdir(d)) != NULL)
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
-            r = remove_entry(t, fd, e->d_name, dev, depth);
-    if (r == 0 && errno) r = -errno;
-    closedir(d);
-    return r;
+    auto_dir DIR *d = fd_entries(fd);
+    for (const struct dirent *e; (e = fd_next_entry(d));) {
+        int r = remove_entry(t, fd, e->d_name, dev, depth);
+        if (r < 0) return r;
+    }
+    return -errno;
 }
 
 int fd_remove_tree(int dirfd, const char *path) {

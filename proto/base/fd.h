@@ -55,6 +55,15 @@ must_use int fd_mkdirs(int dirfd, const char *path, mode_t mode);
 
 /* Lists DIRFD (borrowed) from its first entry. Free with closedir(). Returns NULL and sets errno on failure. */
 must_use DIR *fd_entries(int dirfd);
+/* The next entry of D other than "." and "..". Returns NULL at the end, with errno 0, or on failure. If D is NULL, errno
+ * is unchanged. */
+struct dirent *fd_next_entry(DIR *d);
+bool fd_is_empty_dir(int dirfd); /* false on failure */
+
+static inline void fd__auto_closedir(DIR **d) {
+    if (*d) (void) closedir(*d);
+}
+#define auto_dir __attribute__((cleanup(fd__auto_closedir)))
 
 /* Delete PATH below DIRFD and all below it, by descriptors, never leaving its file system and never
  * following a symlink. A missing PATH is success. */

@@ -20,6 +20,14 @@
 
 /* Opens the file of FD again, with its own offset and FLAGS, whatever its name is by now. */
 must_use int os_reopen(int fd, int flags);
+/* For untrusted trees. A container can create any device node, and opening one has side effects, such as arming a
+ * watchdog. So the caller opens a HANDLE, checks that it is a regular file or a directory, and then calls this. */
+must_use static inline int os_reopen_to_read(int handle) {
+    return os_reopen(handle, O_RDONLY | O_NONBLOCK);
+}
+/* Whether FD is on a pseudo file system such as /proc; whether it is on one that is stored in memory. True on failure. */
+bool os_is_pseudo_fs(int fd);
+bool os_is_memory_fs(int fd);
 /* A handle of the directory PATH. -ELOOP if any component is a symbolic link. */
 must_use int os_open_dir_no_symlinks(const char *path);
 /* A new read-write file without a name, on the file system of DIR. */

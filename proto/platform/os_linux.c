@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <linux/magic.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -7,6 +8,7 @@
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/vfs.h>
 
 #include "os.h"
 #include "proto/base/fd.h"
@@ -20,6 +22,19 @@ int os_reopen(int fd, int flags) {
     char path[32];
     snprintf(path, sizeof path, OS_FD_PATH, fd);
     return or_errno(open(path, flags | O_NOCTTY | O_CLOEXEC, 0));
+}
+
+bool os_is_pseudo_fs(int fd) {
+    struct statfs fs;
+    return fstatfs(fd, &fs) < 0 || fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC ||
+           fs.f_type == CGROUP_SUPER_MAGIC || fs.f_type == CGROUP2_SUPER_MAGIC ||
+           fs.f_type == DEVPTS_SUPER_MAGIC;
+}
+
+/* A file system without blocks, such as /dev/mqueue, also uses memory. */
+bool os_is_memory_fs(int fd) {
+    struct statfs fs;
+    return fstatfs(fd, &fs) < 0 || fs.f_type == TMPFS_MAGIC || fs.f_blocks == 0;
 }
 
 int os_open_dir_no_symlinks(const char *path) {
