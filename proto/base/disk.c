@@ -2,17 +2,11 @@
 #include "disk.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "fd.h"
-#include "str.h"
-
 enum { LOW_PERCENT = 15, PLENTY_MIB = 2048, PLENTY_INODES = 50000 };
-enum { DEPTH_MAX = 128, INODE_SHARES = 1 << 20 };
 
 int disk_space_read(const char *path, struct disk_space *ret) {
     struct statvfs v;
@@ -58,45 +52,4 @@ const char *disk_describe(const struct disk_space *d, char buf[static DISK_TEXT_
                  d->bytes >> 20);
     snprintf(buf, DISK_TEXT_MAX, "%s%s%s free", bytes, *bytes && *inodes ? " and " : "", inodes);
     return buf;
-}
-
-/* Counting shares of hard-linked files needs no memory, however many a container has created. */
-struct walk {
-    struct disk_usage *sum;
-    uint64_t inode_shares;
-    dev_t dev;
-};
-
-static void walk(struct walk *w, int parent, const char *name, int depth) {
-    struct stat st;
-    if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0) {
-        w->sum->partial |= errno != ENOENT;
-        return;
-    }
-    if (depth == 0) w->dev = st.st_dev;
-    if (S_ISDIR(st.st_mode) && st.st_dev != w->dev) return;
-    uint64_t links = S_ISDIR(st.st_mode) || !st.st_nlink ? 1 : st.st_nlink;
-    w->sum->bytes += (uint64_t) st.st_blocks * 512 / links;
-    w->inode_shares += INODE_SHARES / links;
-    if (!S_ISDIR(st.st_mode)) return;
-    if (depth == DEPTH_MAX) {
-        w->sum->partial = true;
-        return;
-    }
-    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
-    if (!d) {
-        w->sum->partial |= errno != ENOENT;
-        fd_close(&fd);
-        return;
-    }
-    for (const struct dirent *e; (e = readdir(d));)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..")) walk(w, fd, e->d_name, depth + 1);
-    closedir(d);
-}
-
-void disk_usage_add(int dirfd, const char *path, struct disk_usage *sum) {
-    struct walk w = {.sum = sum};
-    walk(&w, dirfd, path, 0);
-    sum->inodes += (w.inode_shares + INODE_SHARES / 2) / INODE_SHARES;
 }

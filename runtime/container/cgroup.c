@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cgroup.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -385,13 +384,11 @@ bool cgroup__pause(int64_t deadline_mono_ms) {
 static int each_child(int dir, int (*visit)(int dir, const char *name, int depth, void *arg),
                       int depth, void *arg) {
     if (depth > DEPTH_MAX) return -ELOOP;
-    DIR *d = fd_entries(dir);
+    auto_dir DIR *d = fd_entries(dir);
     if (!d) return errno == ENOENT ? 0 : -errno;
     int r = 0;
-    for (struct dirent *e; r == 0 && (e = readdir(d));)
-        if (e->d_type == DT_DIR && !str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = visit(dir, e->d_name, depth + 1, arg);
-    (void) closedir(d);
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
+        if (e->d_type == DT_DIR) r = visit(dir, e->d_name, depth + 1, arg);
     return r;
 }
 

@@ -22,11 +22,9 @@ static void note_life(pid_t pid, void *arg) {
     bool *lives = arg;
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/task", pid);
-    DIR *d = *lives ? NULL : opendir(path);
-    if (!d) return;
-    for (struct dirent *e; !*lives && (e = readdir(d));)
+    auto_dir DIR *d = *lives ? NULL : opendir(path);
+    for (struct dirent *e; !*lives && (e = fd_next_entry(d));)
         *lives = *e->d_name != '.' && has_memory(dirfd(d), e->d_name);
-    (void) closedir(d);
 }
 
 /* Some kernels list no process that is in its exit, but all count it. */
@@ -40,9 +38,8 @@ static bool is_ending(int dir) {
 
 static void each_ending(int dir, const char *group, void (*each)(const char *group, void *arg),
                         void *arg) {
-    DIR *d = fd_entries(dir);
-    if (!d) return;
-    for (struct dirent *e; (e = readdir(d));) {
+    auto_dir DIR *d = fd_entries(dir);
+    for (struct dirent *e; (e = fd_next_entry(d));) {
         if (e->d_type != DT_DIR || *e->d_name == '.') continue;
         auto_fd int below = openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
         if (below < 0) continue;
@@ -51,7 +48,6 @@ static void each_ending(int dir, const char *group, void (*each)(const char *gro
         else if (is_ending(below))
             each(group, arg);
     }
-    (void) closedir(d);
 }
 
 void cgroup_each_exiting(const char *parent, void (*each)(const char *group, void *arg),

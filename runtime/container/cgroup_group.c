@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Group cgroups (cgroup.h). A page stays charged to the cgroup that first touched it, and after that cgroup's
  * removal only to its ancestors. A group's limits are derived from its members' files. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -46,11 +45,11 @@ static int read_amount(int dir, const char *file, uint64_t *ret) {
 }
 
 static int sum_of_members(int group, const char *file, uint64_t *ret) {
-    DIR *d = fd_entries(group);
+    auto_dir DIR *d = fd_entries(group);
     if (!d) return -errno;
     int r = 0;
     *ret = 0;
-    for (struct dirent *e; r == 0 && *ret < NO_LIMIT && (e = readdir(d));) {
+    for (struct dirent *e; r == 0 && *ret < NO_LIMIT && (e = fd_next_entry(d));) {
         if (e->d_type != DT_DIR || *e->d_name == '.') continue;
         uint64_t own = 0;
         auto_fd int member = openat(group, e->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -58,7 +57,6 @@ static int sum_of_members(int group, const char *file, uint64_t *ret) {
         if (r == 0) *ret += own;
         if (r == -ENOENT || r == -ENODEV) r = 0; /* it is being removed */
     }
-    (void) closedir(d);
     return r;
 }
 

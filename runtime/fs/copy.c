@@ -6,6 +6,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
 #include "tree.h"
 
@@ -23,7 +24,7 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
     char name[TREE_NAME_MAX];
     bool itself = !c->follow && !str_ends(c->path, "/");
     auto_fd int top =
-        sys_open_in_root(root, c->path, O_PATH | O_CLOEXEC | (itself ? O_NOFOLLOW : 0), 0);
+        sys_open_in_root(root, c->path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0), 0);
     if (top < 0) return err_set(err, top, "open %s", c->path);
     const struct tree_pack how = {.top = top,
                                   .name = c->name ? c->name : tree_name_of(c->path, name),

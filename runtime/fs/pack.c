@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/base/str.h"
-#include "runtime/linux/reopen.h"
+#include "proto/platform/os.h"
 #include "tar.h"
 #include "tree.h"
+#include "walk.h"
 
 enum { CHUNK = 128 << 10 };
 
@@ -62,7 +59,7 @@ static int put_content(struct packer *p, int fd, uint64_t size) {
 }
 
 static int put_file(struct packer *p, int top, const struct stat *st) {
-    auto_fd int fd = reopen_to_read(top);
+    auto_fd int fd = os_reopen_to_read(top);
     if (fd < 0) return say(p, fd, "open");
     int r = put_header(p, st, '0', (uint64_t) st->st_size);
     return r < 0 ? r : put_content(p, fd, (uint64_t) st->st_size);
@@ -77,60 +74,49 @@ static int put_symlink(struct packer *p, int top, const struct stat *st) {
     return r;
 }
 
-/* The kernel's own views have no end, and are nobody's files. */
-static bool is_kernels(int fd) {
-    static const long magic[] = {PROC_SUPER_MAGIC, SYSFS_MAGIC, CGROUP_SUPER_MAGIC,
-                                 CGROUP2_SUPER_MAGIC, DEVPTS_SUPER_MAGIC};
-    struct statfs fs;
-    if (fstatfs(fd, &fs) < 0) return true;
-    for (size_t i = 0; i < array_len(magic); i++)
-        if (fs.f_type == magic[i]) return true;
-    return false;
-}
+/* The directory whose entries are being packed. */
+struct level {
+    struct packer *packer;
+    size_t path_len;
+    dev_t dev;
+    int result; /* of the last entry, which has set the error message */
+};
 
-static int put_one(struct packer *p, int top, size_t len, dev_t mount, unsigned depth);
+static walk_fn put_child;
 
-static int put_entries(struct packer *p, DIR *d, size_t len, dev_t mount, unsigned depth) {
-    for (struct dirent *e; (errno = 0, e = readdir(d)) != NULL;) {
-        size_t n = strlen(e->d_name);
-        if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..")) continue;
-        if (len + n + 2 > TAR_PATH_MAX) return err_say(p->err, -ENAMETOOLONG, "a path is too long");
-        auto_fd int fd = openat(dirfd(d), e->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-        if (fd < 0 && errno == ENOENT) continue; /* gone meanwhile */
-        memcpy(p->m.path + len, e->d_name, n + 1);
-        int r = fd < 0 ? say(p, -errno, "open") : put_one(p, fd, len + n, mount, depth);
-        p->m.path[len] = 0;
-        if (r < 0) return r;
-    }
-    return errno ? say(p, -errno, "read") : 0;
-}
-
-static int put_folder(struct packer *p, int top, const struct stat *st, size_t len, dev_t mount,
-                      unsigned depth) {
-    if (depth > TREE_DEPTH_MAX)
+static int put_directory(const struct level *parent, const struct walk_entry *e) {
+    struct packer *p = parent->packer;
+    struct level l = {.packer = p, .path_len = strlen(p->m.path) + 1, .dev = e->st.st_dev};
+    if (e->depth > WALK_DEPTH_MAX)
         return err_say(p->err, -ELOOP, "%s: directories are nested more than %d deep", p->m.path,
-                       TREE_DEPTH_MAX);
-    p->m.path[len++] = '/';
-    p->m.path[len] = 0;
-    int r = put_header(p, st, '5', 0);
-    if (r < 0 || (st->st_dev != mount && (p->how->one_mount || is_kernels(top)))) return r;
-    auto_fd int fd = openat(top, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
-    if (!d) return say(p, -errno, "open");
-    (void) steal_fd(&fd);
-    r = put_entries(p, d, len, st->st_dev, depth + 1);
-    closedir(d);
-    return r;
+                       WALK_DEPTH_MAX);
+    memcpy(p->m.path + l.path_len - 1, "/", 2);
+    int r = put_header(p, &e->st, '5', 0);
+    if (r < 0 || (l.dev != parent->dev && (p->how->one_mount || os_is_pseudo_fs(e->handle))))
+        return r;
+    r = walk_children(e, WALK_HANDLES, put_child, &l);
+    return r < 0 && !l.result ? say(p, r, "open") : r;
 }
 
-static int put_one(struct packer *p, int top, size_t len, dev_t mount, unsigned depth) {
-    struct stat st;
-    if (fstat(top, &st) < 0) return say(p, -errno, "stat");
-    if (S_ISREG(st.st_mode)) return put_file(p, top, &st);
-    if (S_ISLNK(st.st_mode)) return put_symlink(p, top, &st);
-    if (S_ISDIR(st.st_mode)) return put_folder(p, top, &st, len, mount, depth);
+static int put_entry(const struct level *l, const struct walk_entry *e) {
+    struct packer *p = l->packer;
+    size_t n = strlen(e->name);
+    if (l->path_len + n + 2 > TAR_PATH_MAX)
+        return err_say(p->err, -ENAMETOOLONG, "a path is too long");
+    memcpy(p->m.path + l->path_len, e->name, n + 1);
+    if (e->error) return say(p, e->error, "open");
+    if (S_ISREG(e->st.st_mode)) return put_file(p, e->handle, &e->st);
+    if (S_ISLNK(e->st.st_mode)) return put_symlink(p, e->handle, &e->st);
+    if (S_ISDIR(e->st.st_mode)) return put_directory(l, e);
     p->left_out++;
     return 0;
+}
+
+static int put_child(const struct walk_entry *e, void *ctx) {
+    struct level *l = ctx;
+    l->result = put_entry(l, e);
+    l->packer->m.path[l->path_len] = 0;
+    return l->result;
 }
 
 void tree_warn_skipped(size_t n, int fd) {
@@ -148,7 +134,7 @@ int tree_pack(const struct tree_pack *how, size_t *ret_left_out, struct err *err
     if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode) && !S_ISDIR(st.st_mode))
         return err_say(err, -EINVAL, "%s is a device, a pipe or a socket: those are not copied",
                        how->name);
-    if (is_kernels(how->top)) /* whose answer depends on who asks */
+    if (os_is_pseudo_fs(how->top)) /* its content depends on the reader */
         return err_say(err, -EINVAL, "%s is on a kernel pseudo file system: read it with `cat`",
                        how->name);
     struct packer *p = mem_zalloc(sizeof *p);
@@ -156,8 +142,8 @@ int tree_pack(const struct tree_pack *how, size_t *ret_left_out, struct err *err
     p->how = how;
     p->err = err;
     buf_init(&p->header, 4 * TAR_EXTRA_MAX);
-    memcpy(p->m.path, how->name, len + 1);
-    int r = put_one(p, how->top, len, st.st_dev, 0);
+    const struct walk_entry top = {.parent = -1, .name = how->name, .handle = how->top, .st = st};
+    int r = put_entry(&(struct level){.packer = p, .dev = st.st_dev}, &top);
     if (r == 0) r = fd_write_all(how->out, end, sizeof end);
     *ret_left_out = p->left_out;
     buf_fini(&p->header);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Creates and extracts tar archives for `cp` and `export`, up to TREE_DEPTH_MAX directories deep.
+/* Creates and extracts tar archives for `cp` and `export`, up to WALK_DEPTH_MAX directories deep.
  * Files are checked through their descriptors, so a concurrent change is copied as found or rejected, and cannot
  * cause an escape from the tree. Thread-safe; blocks. */
 #ifndef ORLOP_RUNTIME_FS_TREE_H
@@ -9,8 +9,6 @@
 #include <stddef.h>
 
 #include "proto/base/err.h"
-
-enum { TREE_DEPTH_MAX = 200 };
 
 struct tree_pack {
     int top;          /* borrowed O_PATH descriptor of a file, directory or symlink */

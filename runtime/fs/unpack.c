@@ -2,16 +2,15 @@
 /* Extracts entries one at a time. Each parent directory is reopened, because it may have been replaced by a symlink. */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
 #include "tar.h"
 #include "tree.h"
@@ -74,7 +73,7 @@ static int place_as(struct unpacker *u, const char *to) {
     memcpy(u->base, to, at);
     u->base[at] = 0;
     if (!at) memcpy(u->base, ".", 2);
-    u->dir = open_at(u, u->base, O_PATH | O_DIRECTORY);
+    u->dir = open_at(u, u->base, OS_OPEN_HANDLE | O_DIRECTORY);
     return u->dir < 0 ? err_set(u->err, u->dir, "open directory %s", u->base) : 0;
 }
 
@@ -83,7 +82,7 @@ static int place(struct unpacker *u) {
     const char *to = u->how->to;
     bool folder = u->m.type == '5', slash = str_ends(to, "/");
     u->placed = true;
-    auto_fd int fd = open_at(u, to, O_PATH);
+    auto_fd int fd = open_at(u, to, OS_OPEN_HANDLE);
     struct stat st = {0};
     if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "open %s", to);
     if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "stat %s", to);
@@ -122,18 +121,15 @@ static int open_at_place(const struct unpacker *u, const char *path, int len) {
     char folder[2 * TAR_PATH_MAX];
     if (u->how->root >= 0) {
         snprintf(folder, sizeof folder, "%s/%.*s", u->base, len, path);
-        return sys_open_in_root(u->how->root, folder, O_PATH | O_DIRECTORY, 0);
+        return sys_open_in_root(u->how->root, folder, OS_OPEN_HANDLE | O_DIRECTORY, 0);
     }
     snprintf(folder, sizeof folder, "%.*s", len ? len : 1, len ? path : ".");
-    return sys_openat2(u->dir, folder, O_PATH | O_DIRECTORY | O_CLOEXEC, 0,
+    return sys_openat2(u->dir, folder, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC, 0,
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
 }
 
-/* What has no blocks at all is the kernel's memory, too: /dev/mqueue. */
-static bool is_refused(const struct unpacker *u, int folder) {
-    struct statfs fs;
-    return u->how->disks_only &&
-           (fstatfs(folder, &fs) < 0 || fs.f_type == TMPFS_MAGIC || fs.f_blocks == 0);
+static bool is_refused(const struct unpacker *u, int dir) {
+    return u->how->disks_only && os_is_memory_fs(dir);
 }
 
 /* `tar c a/b/file` has no member for a and b. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "machine.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -69,11 +68,10 @@ static int tell_bus(const char *file, const char *text, struct err *err) {
 
 /* DO to each device of the bus. */
 static int each_device(int (*do_it)(const char *name, struct err *err), struct err *err) {
-    DIR *d = opendir("/sys/bus/virtio/devices");
+    auto_dir DIR *d = opendir("/sys/bus/virtio/devices");
     int r = d ? 0 : err_set(err, -errno, "list virtio devices");
-    for (struct dirent *e; d && r == 0 && (e = readdir(d));)
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
         if (e->d_name[0] != '.') r = do_it(e->d_name, err);
-    if (d) (void) closedir(d);
     return r;
 }
 
@@ -167,15 +165,14 @@ static bool says(const char *folder, const char *entry, const char *file, const 
 
 /* The entry of FOLDER whose FILE says WANTED. */
 static int find(const char *folder, const char *file, const char *wanted, char *ret, size_t size) {
-    DIR *d = opendir(folder);
+    auto_dir DIR *d = opendir(folder);
     int r = -ENODEV;
-    for (struct dirent *e; d && r < 0 && (e = readdir(d));)
+    for (struct dirent *e; r < 0 && (e = fd_next_entry(d));)
         if (e->d_name[0] != '.' && strlen(e->d_name) < size &&
             says(folder, e->d_name, file, wanted)) {
             memcpy(ret, e->d_name, strlen(e->d_name) + 1);
             r = 0;
         }
-    if (d) (void) closedir(d);
     return r;
 }
 

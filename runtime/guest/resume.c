@@ -2,7 +2,6 @@
 #include "resume.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
@@ -89,9 +88,9 @@ static int renew_sockets_of(const struct addresses *a, pid_t pid, struct err *er
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/fd", pid);
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
-    DIR *d = pidfd < 0 ? NULL : opendir(path); /* NULL: it has ended */
+    auto_dir DIR *d = pidfd < 0 ? NULL : opendir(path); /* NULL: it has ended */
     int r = 0;
-    for (struct dirent *e; d && r == 0 && (e = readdir(d));) {
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d));) {
         char kind[sizeof "socket:" - 1];
         if (readlinkat(dirfd(d), e->d_name, kind, sizeof kind) != sizeof kind ||
             memcmp(kind, "socket:", sizeof kind) != 0)
@@ -99,18 +98,16 @@ static int renew_sockets_of(const struct addresses *a, pid_t pid, struct err *er
         auto_fd int fd = sys_pidfd_getfd(pidfd, (int) strtol(e->d_name, NULL, 10));
         if (fd >= 0) r = renew_socket(a, fd, err);
     }
-    if (d) (void) closedir(d);
     return r;
 }
 
 static int renew_sockets(const struct addresses *a, struct err *err) {
-    DIR *d = opendir("/proc");
+    auto_dir DIR *d = opendir("/proc");
     int r = d ? 0 : err_set(err, -errno, "/proc");
-    for (struct dirent *e; d && r == 0 && (e = readdir(d));) {
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d));) {
         pid_t pid = (pid_t) strtol(e->d_name, NULL, 10);
         if (pid > 1) r = renew_sockets_of(a, pid, err);
     }
-    if (d) (void) closedir(d);
     return r;
 }
 

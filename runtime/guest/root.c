@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "root.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -101,32 +100,21 @@ static int clone(int at, const char *path, bool read_only, struct err *err) {
     return r < 0 ? err_set(err, r, "clone a mount") : steal_fd(&m);
 }
 
-/* Nothing but "." and "..". */
-static bool is_empty(int folder) {
-    DIR *d = fd_entries(folder);
-    int n = 0;
-    while (d && readdir(d)) n++;
-    if (d) (void) closedir(d);
-    return n == 2;
-}
-
 /* Until a volume is whole it has a folder of this name; a machine that was cut off there begins again. */
 static const char unfinished[] = ".orlop-unfinished";
 
 static int clear(int folder) {
-    DIR *d = fd_entries(folder);
+    auto_dir DIR *d = fd_entries(folder);
     int r = d ? 0 : -errno;
-    for (struct dirent *e; r == 0 && (e = readdir(d));)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..") && !str_eq(e->d_name, unfinished))
-            r = fd_remove_tree(folder, e->d_name);
-    if (d) (void) closedir(d);
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
+        if (!str_eq(e->d_name, unfinished)) r = fd_remove_tree(folder, e->d_name);
     return r;
 }
 
 /* As Docker does: what the image has there, before the first use. */
 static int fill(int volume, const char *target, int image_root, struct err *err) {
     bool begun = faccessat(volume, unfinished, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
-    if (!begun && !is_empty(volume)) return 0;
+    if (!begun && !fd_is_empty_dir(volume)) return 0;
     int r = begun ? clear(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
     if (r < 0) return err_set(err, r, "initialize the volume at %s", target);
     r = copy_folder(image_root, target, volume, err);

@@ -2,7 +2,6 @@
 /* Mark and sweep: what the index reaches stays, the rest goes. There is no count of references that
  * could be wrong. A removed layer is renamed into tmp/ first, so that layers/HEX is whole or
  * absent. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +12,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "runtime/fs/walk.h"
 #include "runtime/image/blob_list.h"
 
 static int mark(struct map *m, const char *hex) {
@@ -48,35 +48,25 @@ static int mark_index(struct image_store *s, const char *hex, struct map *blobs,
     return r < 0 ? err_set(err, r, "collect garbage") : 0;
 }
 
-/* Each name of a file has its part: all of them are in one layer. */
-static uint64_t entry_bytes(const struct stat *st, uint64_t least) {
-    uint64_t bytes = (uint64_t) st->st_blocks * 512;
-    uint64_t names = S_ISDIR(st->st_mode) || !st->st_nlink ? 1 : st->st_nlink;
-    return ((bytes > least ? bytes : least) + names - 1) / names;
-}
+struct tree_size {
+    uint64_t bytes, entry_min;
+};
 
-static uint64_t tree_bytes(int fd, uint64_t least, int depth) {
-    uint64_t sum = 0;
-    DIR *d = fdopendir(fd); /* takes FD */
-    if (!d) {
-        fd_close(&fd);
-        return 0;
-    }
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        struct stat st;
-        if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..")) continue;
-        if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0) continue;
-        sum += entry_bytes(&st, least);
-        if (!S_ISDIR(st.st_mode) || depth > IMAGE_DEPTH_MAX) continue;
-        int sub = openat(dirfd(d), e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (sub >= 0) sum += tree_bytes(sub, least, depth + 1);
-    }
-    closedir(d);
-    return sum;
+/* Each name of a file adds its share, because all of them are in one layer. */
+static int add_entry(const struct walk_entry *e, void *ctx) {
+    struct tree_size *t = ctx;
+    if (e->error) return 0;
+    uint64_t bytes = (uint64_t) e->st.st_blocks * 512, links = walk_links(e);
+    t->bytes += ((bytes > t->entry_min ? bytes : t->entry_min) + links - 1) / links;
+    if (S_ISDIR(e->st.st_mode)) (void) walk_children(e, 0, add_entry, t);
+    return 0;
 }
 
 uint64_t image__tree_bytes(int fd, uint64_t least) {
-    return tree_bytes(fd, least, 0);
+    struct tree_size t = {.entry_min = least};
+    (void) walk_dir(fd, 0, add_entry, &t);
+    fd_close(&fd);
+    return t.bytes;
 }
 
 static int delete_file(int dir, const char *name, uint64_t *freed) {
@@ -126,13 +116,10 @@ static int delete_layers(struct image_store *s, struct swept *w) {
 static int sweep(struct image_store *s, int dir, const struct map *keep,
                  int (*delete)(struct image_store *, const char *, struct swept *),
                  struct swept *w) {
-    DIR *d = fd_entries(dir);
+    auto_dir DIR *d = fd_entries(dir);
     int r = d ? 0 : -errno;
-    if (!d) return r;
-    for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..") && !map_get(keep, e->d_name))
-            r = delete (s, e->d_name, w);
-    closedir(d);
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
+        if (!map_get(keep, e->d_name)) r = delete (s, e->d_name, w);
     return r;
 }
 

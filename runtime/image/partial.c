@@ -99,17 +99,15 @@ void image__part_drop(struct image_store *s, struct image_part p) {
 static void sweep(struct image_store *s, bool (*goes)(void *ctx, int dir, const char *name),
                   void *ctx) {
     auto_fd int dir = open_dir(s);
-    DIR *d = dir < 0 ? NULL : fd_entries(dir);
+    auto_dir DIR *d = dir < 0 ? NULL : fd_entries(dir);
     if (!d) return; /* there are none */
     pthread_mutex_lock(&s->mutex);
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || strv_has(&s->loading, e->d_name))
-            continue;
+    for (struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
+        if (strv_has(&s->loading, e->d_name)) continue;
         if (goes(ctx, dir, e->d_name)) (void) unlinkat(dir, e->d_name, 0);
     }
     (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
     pthread_mutex_unlock(&s->mutex);
-    closedir(d);
 }
 
 static bool is_expired(void *ctx, int dir, const char *name) {

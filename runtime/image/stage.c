@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/image/stage.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -205,12 +204,10 @@ static int move(struct image_stage *g, const char *name) {
 }
 
 static int move_all(struct image_stage *g) {
-    DIR *d = fd_entries(g->dir);
+    auto_dir DIR *d = fd_entries(g->dir);
     int r = d ? 0 : -errno;
-    if (!d) return r;
-    for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
         if (str_starts(e->d_name, "b.") || str_starts(e->d_name, "l.")) r = move(g, e->d_name);
-    closedir(d);
     return r;
 }
 

@@ -34,13 +34,10 @@ static int open_root(struct image_store *s, struct err *err) {
 /* All but the parts of blobs, with which the next pull goes on. */
 static int clear_tmp(struct image_store *s, struct err *err) {
     int r = open_sub(s, "tmp", &s->tmp, err);
-    DIR *d = r < 0 ? NULL : fd_entries(s->tmp);
+    auto_dir DIR *d = r < 0 ? NULL : fd_entries(s->tmp);
     if (r == 0 && !d) r = -errno;
-    for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..") &&
-            !str_eq(e->d_name, IMAGE_PARTS_NAME))
-            r = fd_remove_tree(s->tmp, e->d_name);
-    if (d) closedir(d);
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
+        if (!str_eq(e->d_name, IMAGE_PARTS_NAME)) r = fd_remove_tree(s->tmp, e->d_name);
     image__parts_expire(s);
     return r < 0 ? err_set(err, r, "clear %s/tmp", s->path) : 0;
 }

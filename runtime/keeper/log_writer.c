@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "log_writer.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -37,14 +36,13 @@ static uint32_t number_of(const char *name) {
 /* The highest number there; with KEEP_FROM != 0 files below it are deleted: what a rotation that
  * was killed half way has left. */
 static int scan(int dir, uint32_t keep_from, uint32_t *ret_highest) {
-    DIR *d = fd_entries(dir);
+    auto_dir DIR *d = fd_entries(dir);
     if (!d) return -errno;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+    for (struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
         uint32_t n = number_of(e->d_name);
         if (n > *ret_highest) *ret_highest = n;
         if (n != 0 && n < keep_from) (void) unlinkat(dir, e->d_name, 0); /* next rotation again */
     }
-    closedir(d);
     return 0;
 }
 

@@ -11,7 +11,6 @@
  */
 #include "logfile_int.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -45,15 +44,14 @@ static uint32_t number_of(const char *name) {
 /* The lowest number above ABOVE, 0 = none; *ret_highest of all. */
 uint32_t logfile__next_number(const struct log_reader *r, uint32_t above, uint32_t *ret_highest) {
     uint32_t found = 0, highest = 0;
-    DIR *d = fd_entries(r->dir);
+    auto_dir DIR *d = fd_entries(r->dir);
     if (!d) return 0;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+    for (struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
         uint32_t n = number_of(e->d_name);
         if (r->stops && n > r->stop_number) continue;
         if (n > above && (found == 0 || n < found)) found = n;
         if (n > highest) highest = n;
     }
-    closedir(d);
     if (ret_highest) *ret_highest = highest;
     return found;
 }

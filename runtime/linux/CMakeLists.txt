@@ -1,5 +1,5 @@
 # The node's half of the base library: libc only.
-file(GLOB sources CONFIGURE_DEPENDS *.c ../fs/copy_tree.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c ../fs/copy_tree.c ../fs/usage.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/work_thread.c)
 target_sources(orlop_base PRIVATE ${sources})
 

@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
-#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "runtime/fs/usage.h"
 
 uint64_t build_cache_bytes(const struct paths *p) {
     char path[PATHS_FULL_MAX];

@@ -12,9 +12,9 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 #include "proto/platform/os_names.h"
 #include "proto/platform/sys.h"
-#include "runtime/linux/reopen.h"
 
 /* --- lines of passwd and group --- */
 
@@ -76,7 +76,7 @@ static int open_lines(int root, const char *path, struct lines *l) {
     struct statfs fs;
     if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) return -EINVAL;
     if (fstatfs(fd, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC) return -EINVAL;
-    l->fd = l->outside ? reopen_to_read(fd) : steal_fd(&fd);
+    l->fd = l->outside ? os_reopen_to_read(fd) : steal_fd(&fd);
     return l->fd < 0 ? l->fd : 1;
 }
 

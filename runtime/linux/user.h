@@ -35,7 +35,7 @@ struct user_identity {
 
 /* ROOT is the container's root directory. -EINVAL: USER is malformed or not found. */
 must_use int user_lookup(int root, const char *user, struct user_identity *ret, struct err *err);
-/* For callers outside the container's cgroup, which must avoid opening devices: see runtime/linux/reopen.h. */
+/* For callers outside the container's cgroup, which must avoid opening devices: see os_reopen_to_read. */
 must_use int user_lookup_outside(int root, const char *user, struct user_identity *ret,
                                  struct err *err);
 

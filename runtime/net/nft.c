@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "nft.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -15,16 +14,17 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
 /* libnftables opens its socket without CLOEXEC. A child that inherited it would own orlop_hold on
  * after our death, and the next agent would find the table taken. */
 static int close_on_exec(struct err *err) {
-    DIR *dir = opendir("/proc/self/fd");
+    auto_dir DIR *dir = opendir("/proc/self/fd");
     if (!dir) return err_set(err, -errno, "list the open descriptors");
     int r = 0;
-    for (struct dirent *e; r == 0 && (e = readdir(dir));) {
+    for (struct dirent *e; r == 0 && (e = fd_next_entry(dir));) {
         uint32_t fd;
         int protocol = -1, domain = -1;
         socklen_t n = sizeof protocol;
@@ -34,7 +34,6 @@ static int close_on_exec(struct err *err) {
         if (domain != AF_NETLINK || protocol != NETLINK_NETFILTER) continue;
         if (fcntl((int) fd, F_SETFD, FD_CLOEXEC) < 0) r = err_set(err, -errno, "close on exec");
     }
-    closedir(dir);
     return r;
 }
 

@@ -12,8 +12,8 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
-#include "runtime/linux/reopen.h"
 #include "runtime/snapshot/capture.h"
 
 enum { KEY_MAX = 40, QUIET_MS = 1000 };
@@ -201,7 +201,7 @@ static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st,
     if (r < 0) return fail_at(w, r, name);
     w->source->extra_bytes += i->head.xattrs_len + i->head.data_len;
     if (!S_ISREG(st->st_mode) || !st->st_size) return 0;
-    auto_fd int file = reopen_to_read(fd);
+    auto_fd int file = os_reopen_to_read(fd);
     if (file >= 0) return content_take(c, w->source, i, file, w->err);
     i->stamp.trusted = false;
     return file == -EWOULDBLOCK && c->step == CAPTURE_WARM ? 0

@@ -13,11 +13,12 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "runtime/fs/walk.h"
 
 enum {
     SNAPSTORE_ID_BYTES = 32,
     SNAPSTORE_HEX_MAX = 2 * SNAPSTORE_ID_BYTES + 1,
-    SNAPSTORE_DEPTH_MAX = 200, /* directory nesting */
+    SNAPSTORE_DEPTH_MAX = WALK_DEPTH_MAX, /* also limits stored listings, so it must not decrease */
 };
 
 struct snapstore_id { /* a SHA-256 */

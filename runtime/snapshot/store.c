@@ -39,20 +39,11 @@ int snapdir_new_name(char ret[static SNAPDIR_NAME_MAX]) {
 }
 
 int snapdir_names(int dir, size_t max, struct strv *ret) {
-    DIR *d = fd_entries(dir);
-    if (!d) return -errno;
+    auto_dir DIR *d = fd_entries(dir);
     int r = 0;
-    while (r == 0) {
-        errno = 0;
-        const struct dirent *e = readdir(d);
-        if (!e) {
-            r = -errno;
-            break;
-        }
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = ret->n < max ? strv_add(ret, e->d_name) : -EFBIG;
-    }
-    closedir(d);
+    for (const struct dirent *e; r == 0 && (e = fd_next_entry(d));)
+        r = ret->n < max ? strv_add(ret, e->d_name) : -EFBIG;
+    if (r == 0) r = -errno;
     strv_sort(ret);
     return r;
 }

@@ -48,11 +48,10 @@ static bool find_newest(const char *folder, char ret[static PATH_SIZE]) {
     static const char prefix[] = "vmlinuz-";
     char best[256] = "";
     auto_fd int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fd_entries(fd);
-    for (struct dirent *e; dir && (e = readdir(dir));)
+    auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);
+    for (struct dirent *e; (e = fd_next_entry(dir));)
         if (str_starts(e->d_name, prefix) && strverscmp(e->d_name, best) > 0)
             snprintf(best, sizeof best, "%s", e->d_name);
-    if (dir) closedir(dir);
     if (*best) snprintf(ret, PATH_SIZE, "%s/%s", folder, best);
     return *best;
 }
@@ -192,13 +191,12 @@ static int write_initrd(struct boot *b, struct err *err) {
 /* A VM that boots from one has it open. */
 static void remove_others(const struct boot *b) {
     auto_fd int fd = open(b->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fd_entries(fd);
-    for (struct dirent *e; dir && (e = readdir(dir));) {
+    auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);
+    for (struct dirent *e; (e = fd_next_entry(dir));) {
         bool ours = str_starts(e->d_name, "kernel-") || str_starts(e->d_name, "initrd-");
         if (ours && !str_eq(e->d_name, b->kernel_name) && !str_eq(e->d_name, b->initrd_name))
             (void) unlinkat(fd, e->d_name, 0); /* it only takes room */
     }
-    if (dir) closedir(dir);
 }
 
 int main(int argc, char **argv) {
