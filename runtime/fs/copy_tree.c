@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "copy_tree.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -12,100 +12,183 @@
 #include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
-#include "runtime/linux/reopen.h"
+#include "walk.h"
 
-enum { NAMES_BYTES = 16384, VALUE_BYTES = 65536, DEPTH_MAX = 128 };
+enum { NAMES_BYTES = 16384, VALUE_BYTES = 65536, CHUNK_BYTES = 1 << 30, KEY_MAX = 40 };
+/* An image controls the number of hard links. Those beyond this much memory become separate files. */
+enum { LINKS_BYTES_MAX = 32 << 20, LINK_OVERHEAD = 128 };
 
-static int copy_xattrs(int from, int to) {
-    auto_free char *names = mem_alloc(NAMES_BYTES);
-    auto_free char *value = mem_alloc(VALUE_BYTES);
-    if (!names || !value) return -ENOMEM;
-    ssize_t n = flistxattr(from, names, NAMES_BYTES);
+struct copier {
+    int top;          /* of the destination */
+    struct map links; /* source device and inode -> path of its first copy, relative to top */
+    size_t links_bytes;
+    char path[(WALK_DEPTH_MAX + 1) * (NAME_MAX + 1)]; /* of the current entry */
+    char names[NAMES_BYTES], value[VALUE_BYTES];
+};
+
+/* The destination directory that is being filled. */
+struct level {
+    struct copier *copier;
+    int dir;
+    size_t path_len;
+};
+
+/* ---- attributes ---- */
+
+/* FROM and TO may be handles, which flistxattr and the like reject. */
+static int copy_xattrs(struct copier *c, int from, int to) {
+    char source[32], target[32];
+    snprintf(source, sizeof source, OS_FD_PATH, from);
+    snprintf(target, sizeof target, OS_FD_PATH, to);
+    ssize_t n = listxattr(source, c->names, sizeof c->names);
     if (n < 0) return errno == ENOTSUP ? 0 : -errno;
-    for (const char *p = names; p < names + n; p += strlen(p) + 1) {
-        if (strncmp(p, "trusted.", 8) == 0)
-            continue; /* overlay's own, or none of a container's business */
-        ssize_t len = fgetxattr(from, p, value, VALUE_BYTES);
+    for (const char *p = c->names; p < c->names + n; p += strlen(p) + 1) {
+        if (str_starts(p, "trusted.")) continue; /* reserved for overlayfs and the host */
+        ssize_t len = getxattr(source, p, c->value, sizeof c->value);
         if (len < 0) return -errno;
-        if (fsetxattr(to, p, value, (size_t) len, 0) < 0 && errno != ENOTSUP) return -errno;
+        if (setxattr(target, p, c->value, (size_t) len, 0) < 0 && errno != ENOTSUP) return -errno;
     }
     return 0;
 }
 
 /* Owner before mode: chown clears the set-id bits. */
-static int copy_attributes(int from, int to, const struct stat *st) {
-    if (fchown(to, st->st_uid, st->st_gid) < 0) return -errno;
-    if (fchmod(to, st->st_mode & 07777) < 0) return -errno;
-    int r = copy_xattrs(from, to);
-    struct timespec times[2] = {st->st_atim, st->st_mtim};
-    if (r == 0 && futimens(to, times) < 0) r = -errno;
+static int copy_attributes(struct copier *c, int from, int to, const struct stat *st) {
+    const struct timespec times[2] = {st->st_atim, st->st_mtim};
+    if (fchown(to, st->st_uid, st->st_gid) < 0 || fchmod(to, st->st_mode & 07777) < 0)
+        return -errno;
+    int r = copy_xattrs(c, from, to);
+    return r == 0 && futimens(to, times) < 0 ? -errno : r;
+}
+
+/* ---- file types ---- */
+
+/* Writes at the current offset of TO. */
+static int copy_range(int from, int to, off_t at, off_t end) {
+    while (at < end) {
+        size_t want = end - at < CHUNK_BYTES ? (size_t) (end - at) : CHUNK_BYTES;
+        ssize_t n = copy_file_range(from, &at, to, NULL, want, 0);
+        if (n < 0 && (errno == EXDEV || errno == EINVAL || errno == EOPNOTSUPP))
+            n = sendfile(to, from, &at, want);
+        if (n < 0 && errno != EINTR) return -errno;
+        if (n == 0) break; /* truncated concurrently */
+    }
+    return 0;
+}
+
+static int copy_content(int from, int to, const struct stat *st) {
+    if (st->st_blocks * 512 >= st->st_size) return copy_range(from, to, 0, st->st_size);
+    for (off_t end = 0; end < st->st_size;) {
+        off_t at = lseek(from, end, SEEK_DATA);
+        if (at < 0 && errno == ENXIO) break; /* the rest is a hole */
+        if (at < 0 || (end = lseek(from, at, SEEK_HOLE)) < 0 || lseek(to, at, SEEK_SET) < 0)
+            return -errno;
+        int r = copy_range(from, to, at, end);
+        if (r < 0) return r;
+    }
+    return ftruncate(to, st->st_size) < 0 ? -errno : 0;
+}
+
+static int copy_file(const struct level *l, const struct walk_entry *e) {
+    auto_fd int from = os_reopen_to_read(e->handle);
+    if (from < 0) return from;
+    auto_fd int to =
+        openat(l->dir, e->name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int r = to < 0 ? -errno : copy_content(from, to, &e->st);
+    return r < 0 ? r : copy_attributes(l->copier, from, to, &e->st);
+}
+
+static int copy_symlink(const struct level *l, const struct walk_entry *e) {
+    char *target = l->copier->value;
+    ssize_t n = readlinkat(e->handle, "", target, PATH_MAX - 1);
+    if (n < 0) return -errno;
+    target[n] = 0;
+    if (symlinkat(target, l->dir, e->name) < 0) return -errno;
+    return fchownat(l->dir, e->name, e->st.st_uid, e->st.st_gid, AT_SYMLINK_NOFOLLOW) < 0 ? -errno
+                                                                                          : 0;
+}
+
+/* Uses only handles, because a container can make the opening of a FIFO block (keeper/fifo_watchdog.h). */
+static int copy_fifo(const struct level *l, const struct walk_entry *e) {
+    const struct timespec times[2] = {e->st.st_atim, e->st.st_mtim};
+    struct stat created;
+    char path[32];
+    if (mkfifoat(l->dir, e->name, 0600) < 0) /* CIFS, for example, has no FIFOs */
+        return errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS ? 0 : -errno;
+    auto_fd int to = openat(l->dir, e->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (to < 0 || fstat(to, &created) < 0) return -errno;
+    if (!S_ISFIFO(created.st_mode)) return -EEXIST; /* replaced concurrently */
+    snprintf(path, sizeof path, OS_FD_PATH, to);
+    if (chown(path, e->st.st_uid, e->st.st_gid) < 0 || chmod(path, e->st.st_mode & 07777) < 0 ||
+        utimensat(AT_FDCWD, path, times, 0) < 0)
+        return -errno;
+    return copy_xattrs(l->copier, e->handle, to);
+}
+
+static int copy_inode(const struct level *l, const struct walk_entry *e) {
+    if (S_ISREG(e->st.st_mode)) return copy_file(l, e);
+    if (S_ISLNK(e->st.st_mode)) return copy_symlink(l, e);
+    return S_ISFIFO(e->st.st_mode) ? copy_fifo(l, e) : 0;
+}
+
+/* ---- hard links ---- */
+
+/* A container that shares the volume may have replaced any component of FIRST. */
+static bool link_to(const struct level *l, const char *first, const char *name) {
+    char path[32];
+    auto_fd int fd = sys_openat2(l->copier->top, first, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0,
+                                 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+    snprintf(path, sizeof path, OS_FD_PATH, fd);
+    return fd >= 0 && linkat(AT_FDCWD, path, l->dir, name, AT_SYMLINK_FOLLOW) == 0;
+}
+
+/* Falls back to a copy, because some file systems limit or lack hard links. */
+static int link_or_copy(const struct level *l, const struct walk_entry *e) {
+    struct copier *c = l->copier;
+    char key[KEY_MAX];
+    snprintf(key, sizeof key, "%jx:%jx", (uintmax_t) e->st.st_dev, (uintmax_t) e->st.st_ino);
+    const char *first = map_get(&c->links, key);
+    if (first && link_to(l, first, e->name)) return 0;
+    int r = copy_inode(l, e);
+    if (r < 0 || first || c->links_bytes > LINKS_BYTES_MAX) return r;
+    c->links_bytes += strlen(c->path) + LINK_OVERHEAD;
+    char *path = mem_strdup(c->path);
+    r = path ? map_set(&c->links, key, path) : -ENOMEM;
+    if (r < 0) mem_free(path);
     return r;
 }
 
-static int copy_bytes(int from, int to) {
-    for (;;) {
-        ssize_t n = copy_file_range(from, NULL, to, NULL, 1 << 30, 0);
-        if (n < 0 && (errno == EXDEV || errno == EINVAL || errno == EOPNOTSUPP))
-            n = sendfile(to, from, NULL, 1 << 30);
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return n < 0 ? -errno : 0;
-    }
-}
+/* ---- the tree ---- */
 
-static int copy_file(int from_dir, int to_dir, const char *name) {
-    auto_fd int seen = openat(from_dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    struct stat st;
-    if (seen < 0 || fstat(seen, &st) < 0) return -errno;
-    if (!S_ISREG(st.st_mode)) return 0; /* swapped meanwhile */
-    auto_fd int from = reopen_to_read(seen);
-    if (from < 0) return from;
-    auto_fd int to =
-        openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+static int copy_entry(const struct walk_entry *e, void *ctx) {
+    const struct level *l = ctx;
+    struct copier *c = l->copier;
+    size_t n = strlen(e->name);
+    if (e->error) return e->error;
+    if (l->path_len + n >= sizeof c->path) return -ENAMETOOLONG;
+    memcpy(c->path + l->path_len, e->name, n + 1);
+    if (!S_ISDIR(e->st.st_mode)) return e->st.st_nlink > 1 ? link_or_copy(l, e) : copy_inode(l, e);
+
+    if (mkdirat(l->dir, e->name, 0700) < 0) return -errno;
+    auto_fd int to = openat(l->dir, e->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (to < 0) return -errno;
-    int r = copy_bytes(from, to);
-    return r < 0 ? r : copy_attributes(from, to, &st);
+    c->path[l->path_len + n] = '/';
+    int r = walk_children(e, WALK_HANDLES, copy_entry, &(struct level){c, to, l->path_len + n + 1});
+    return r < 0 ? r : copy_attributes(c, e->handle, to, &e->st);
 }
 
-static int copy_link(int from_dir, int to_dir, const char *name, const struct stat *st) {
-    char target[PATH_MAX];
-    ssize_t n = readlinkat(from_dir, name, target, sizeof target - 1);
-    if (n < 0) return -errno;
-    target[n] = 0;
-    if (symlinkat(target, to_dir, name) < 0) return -errno;
-    return fchownat(to_dir, name, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
-}
-
-static int copy_dir(int from, int to, int depth);
-
-static int copy_entry(int from, int to, const char *name, int depth) {
-    struct stat st;
-    if (fstatat(from, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return -errno;
-    if (S_ISREG(st.st_mode)) return copy_file(from, to, name);
-    if (S_ISLNK(st.st_mode)) return copy_link(from, to, name, &st);
-    if (!S_ISDIR(st.st_mode)) return 0; /* a device, a socket, a FIFO */
-    auto_fd int sub_from = openat(from, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (sub_from < 0) return -errno;
-    if (mkdirat(to, name, 0700) < 0) return -errno;
-    auto_fd int sub_to = openat(to, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (sub_to < 0) return -errno;
-    int r = copy_dir(sub_from, sub_to, depth + 1);
-    return r < 0 ? r : copy_attributes(sub_from, sub_to, &st);
-}
-
-static int copy_dir(int from, int to, int depth) {
-    if (depth > DEPTH_MAX) return -ELOOP;
-    DIR *d = fd_entries(from);
-    if (!d) return -errno;
-    int r = 0;
-    struct dirent *e;
-    while (r == 0 && (errno = 0, e = readdir(d)) != NULL)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = copy_entry(from, to, e->d_name, depth);
-    if (r == 0 && errno) r = -errno;
-    closedir(d);
+static int copy_entries(struct copier *c, int from, int to) {
+    void *path;
+    c->top = to;
+    c->links = (struct map){0};
+    c->links_bytes = 0;
+    int r = walk_dir(from, WALK_HANDLES, copy_entry, &(struct level){c, to, 0});
+    for (size_t i = 0; map_next(&c->links, &i, NULL, &path);) mem_free(path);
+    map_fini(&c->links);
     return r;
 }
 
@@ -115,27 +198,20 @@ int copy_folder(int root, const char *path, int to, struct err *err) {
     if (from < 0) return err_set(err, from, "open %s of the image", path);
     struct stat st;
     if (fstat(from, &st) < 0) return err_set(err, -errno, "stat %s of the image", path);
-    int r = copy_dir(from, to, 0);
+    auto_free struct copier *c = mem_alloc(sizeof *c);
+    int r = c ? copy_entries(c, from, to) : -ENOMEM;
     if (r < 0) return err_set(err, r, "copy the image's content into a volume");
-    r = copy_attributes(from, to, &st);
+    r = copy_attributes(c, from, to, &st);
     return r < 0 ? err_set(err, r, "owner and mode of %s", path) : 0;
 }
 
 bool copy_is_empty(const char *folder) {
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
-    if (!d) {
-        fd_close(&fd);
-        return false;
-    }
-    int n = 0;
-    while (n <= 2 && readdir(d)) n++;
-    closedir(d);
-    return n == 2;
+    auto_fd int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd >= 0 && fd_is_empty_dir(fd);
 }
 
 int copy_into_empty(int root, const char *path, const char *to, struct err *err) {
     auto_fd int data = open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (data < 0) return err_set(err, -errno, "open volume %s", to);
-    return root >= 0 && copy_is_empty(to) ? copy_folder(root, path, data, err) : 0;
+    return root >= 0 && fd_is_empty_dir(data) ? copy_folder(root, path, data, err) : 0;
 }

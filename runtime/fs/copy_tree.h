@@ -7,8 +7,9 @@
 
 #include "proto/base/err.h"
 
-/* Copies the directory PATH below ROOT into the empty directory TO: files, directories and symlinks with owners,
- * modes, times and xattrs, including those of PATH itself. Never escapes either tree. A missing PATH is success. */
+/* Copies the directory PATH below ROOT into the empty directory TO: files, directories, symlinks and FIFOs, with
+ * hard links, holes, owners, modes, times and xattrs, including those of PATH itself. Skips devices and sockets.
+ * Never escapes either tree. A missing PATH is success. */
 must_use int copy_folder(int root, const char *path, int to, struct err *err);
 
 bool copy_is_empty(const char *folder); /* false if it does not exist */
