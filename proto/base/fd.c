@@ -40,6 +40,16 @@ int fd_write_all(int fd, const void *buf, size_t n) {
     return 0;
 }
 
+int fd_pwrite_all(int fd, const void *buf, size_t n, uint64_t offset) {
+    for (size_t done = 0; done < n;) {
+        ssize_t w = pwrite(fd, (const char *) buf + done, n - done, (off_t) (offset + done));
+        if (w < 0 && errno == EINTR) continue;
+        if (w <= 0) return w < 0 ? -errno : -EIO;
+        done += (size_t) w;
+    }
+    return 0;
+}
+
 ssize_t fd_read_full(int fd, void *buf, size_t n) {
     size_t have = 0;
     while (have < n) {

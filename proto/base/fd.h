@@ -29,6 +29,7 @@ void fd_fill_standard(void);
 
 /* Retries on EINTR and short writes. Returns 0 or a negative errno. */
 must_use int fd_write_all(int fd, const void *buf, size_t n);
+must_use int fd_pwrite_all(int fd, const void *buf, size_t n, uint64_t offset);
 
 /* N bytes or the end of the file. Returns the count read, or negative errno. */
 must_use ssize_t fd_read_full(int fd, void *buf, size_t n);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/image/digest.h"
 
@@ -55,15 +56,8 @@ static int take_up(struct load *l, struct err *err) {
 }
 
 static int write_all(int fd, const char *data, size_t n, uint64_t at, struct err *err) {
-    while (n) {
-        ssize_t k = pwrite(fd, data, n, (off_t) at);
-        if (k < 0 && errno == EINTR) continue;
-        if (k < 0) return err_set(err, -errno, "write to the image store");
-        data += k;
-        n -= (size_t) k;
-        at += (uint64_t) k;
-    }
-    return 0;
+    int r = fd_pwrite_all(fd, data, n, at);
+    return r < 0 ? err_set(err, r, "write to the image store") : 0;
 }
 
 /* Some answer a Range with all of it, some with another part. */

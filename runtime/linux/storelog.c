@@ -107,19 +107,6 @@ static int load(struct storelog *l, const char *file, size_t size, storelog_cb c
                    r == -ENODATA ? "truncated" : "damaged", at);
 }
 
-static int write_at(int fd, const void *data, size_t len, uint64_t at) {
-    const char *p = data;
-    while (len) {
-        ssize_t w = pwrite(fd, p, len, (off_t) at);
-        if (w < 0 && errno == EINTR) continue;
-        if (w < 0) return -errno;
-        p += w;
-        at += (uint64_t) w;
-        len -= (size_t) w;
-    }
-    return 0;
-}
-
 /* Zero again from END on, as if nothing had been written there. The file never gets shorter: who is killed then
  * would leave one that is cut off. */
 static int clear_end(struct storelog *l) {
@@ -128,7 +115,7 @@ static int clear_end(struct storelog *l) {
     for (uint64_t left = l->stale; r == 0 && left;) {
         size_t n = left < sizeof page ? (size_t) left : sizeof page;
         left -= n;
-        r = write_at(l->fd, page, n, l->end + left);
+        r = fd_pwrite_all(l->fd, page, n, l->end + left);
     }
     /* What a full disk has not taken has no room for zeros, either. */
     if (r < 0 && fallocate(l->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) l->end,
@@ -200,7 +187,7 @@ static int write_header_ahead(const struct storelog *l, const struct header *h, 
     n += sizeof *h;
     for (size_t done = 0; done < sizeof *h;) {
         done += TORN_SECTOR - (l->end + done) % TORN_SECTOR;
-        int r = write_at(l->fd, begin, done < n ? done : n, l->end);
+        int r = fd_pwrite_all(l->fd, begin, done < n ? done : n, l->end);
         if (r < 0) return r;
         if (fdatasync(l->fd) < 0) return -errno;
     }
@@ -211,8 +198,8 @@ static int write_header_ahead(const struct storelog *l, const struct header *h, 
 static int write_record(const struct storelog *l, struct header *h, const void *data, size_t len) {
     const struct iovec v[] = {{h, sizeof *h}, {(void *) (uintptr_t) data, len}};
     if (pwritev(l->fd, v, 2, (off_t) l->end) == (ssize_t) (sizeof *h + len)) return 0;
-    int r = write_at(l->fd, h, sizeof *h, l->end);
-    return r < 0 ? r : write_at(l->fd, data, len, l->end + HEADER_BYTES);
+    int r = fd_pwrite_all(l->fd, h, sizeof *h, l->end);
+    return r < 0 ? r : fd_pwrite_all(l->fd, data, len, l->end + HEADER_BYTES);
 }
 
 int storelog_preallocate(struct storelog *l, size_t room) {
@@ -221,7 +208,7 @@ int storelog_preallocate(struct storelog *l, size_t room) {
     if (size > STORELOG_FILE_MAX) size = STORELOG_FILE_MAX; /* a longer one is not opened */
     auto_free char *empty = mem_zalloc(size - l->size);
     if (!empty) return -ENOMEM;
-    int r = write_at(l->fd, empty, size - l->size, l->size);
+    int r = fd_pwrite_all(l->fd, empty, size - l->size, l->size);
     if (r == 0 && fdatasync(l->fd) < 0) r = -errno;
     if (r == 0) l->size = size;
     return r;

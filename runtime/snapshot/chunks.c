@@ -213,7 +213,7 @@ static int write_chunk(const struct chunks *c, const struct chunk_io *h,
     bool crosses = stride != is->at / STRIDE_BYTES;
     int r = crosses ? snapdir_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
     if (r < 0) return r;
-    r = snapdir_pwrite(c->new_fd, h->data, is->len, is->at);
+    r = fd_pwrite_all(c->new_fd, h->data, is->len, is->at);
     if (r < 0) return err_set(err, r, "write to the snapshot store");
     if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
         (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,

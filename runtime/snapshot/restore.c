@@ -58,7 +58,7 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
         uint32_t len = listing_piece_len(head->size, p[k].place);
         int r = chunks_read(t->chunks, h, chunks_find(t->chunks, &p[k].id, len), err);
         if (r < 0) return r;
-        r = snapdir_pwrite(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
+        r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
         if (r < 0) return err_set(err, r, "restore a file");
     }
     if (job->to - job->from < PIECES_A_JOB) return 0;

@@ -59,15 +59,6 @@ ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at) {
     return (ssize_t) done;
 }
 
-int snapdir_pwrite(int fd, const void *data, size_t len, uint64_t at) {
-    for (size_t done = 0; done < len;) {
-        ssize_t n = pwrite(fd, (const char *) data + done, len - done, (off_t) (at + done));
-        if (n < 0 && errno != EINTR) return -errno;
-        if (n > 0) done += (size_t) n;
-    }
-    return 0;
-}
-
 static int put_as(const struct snapdir *s, int dir, const char *name, const void *data, size_t len,
                   unsigned rename_flags) {
     char draft[SNAPDIR_NAME_MAX];

@@ -46,7 +46,6 @@ must_use int snapdir_put(const struct snapdir *s, int dir, const char *name, con
 /* Lists DIR, sorted. -EFBIG: more than MAX names. The caller frees RET, even after a failure. */
 must_use int snapdir_names(int dir, size_t max, struct strv *ret);
 must_use ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at); /* short only at EOF */
-must_use int snapdir_pwrite(int fd, const void *data, size_t len, uint64_t at);
 
 must_use int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id,
                                struct listing *ret, struct err *err);

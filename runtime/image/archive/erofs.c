@@ -77,13 +77,10 @@ static struct inode *inode(const struct writer *w, uint64_t number) {
 /* --- data --- */
 
 static int put(struct writer *w, uint64_t at, const void *data, size_t n, struct err *err) {
-    const char *p = data;
     int r = image__budget_bytes(w->budget, n, err);
     if (r < 0) return r;
-    for (ssize_t put; n > 0; p += put, at += (uint64_t) put, n -= (size_t) put)
-        if ((put = pwrite(w->out, p, n, (off_t) at)) <= 0)
-            return err_set(err, put < 0 ? -errno : -EIO, "write the disk");
-    return 0;
+    r = fd_pwrite_all(w->out, data, n, at);
+    return r < 0 ? err_set(err, r, "write the disk") : 0;
 }
 
 /* The place of SIZE bytes in whole blocks. */

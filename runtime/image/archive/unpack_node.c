@@ -128,18 +128,6 @@ static int set_attributes_at(int dirfd, const char *name, struct archive_entry *
     return 0;
 }
 
-static int write_at(int fd, const char *p, size_t n, uint64_t offset) {
-    while (n) {
-        ssize_t k = pwrite(fd, p, n, (off_t) offset);
-        if (k < 0 && errno == EINTR) continue;
-        if (k < 0) return -errno;
-        p += k;
-        n -= (size_t) k;
-        offset += (uint64_t) k;
-    }
-    return 0;
-}
-
 enum { BLOCK_BYTES = 4096 };
 
 static int write_data(struct image_unpack *u, struct image_tar *t, int fd, uint64_t size,
@@ -155,7 +143,7 @@ static int write_data(struct image_unpack *u, struct image_tar *t, int fd, uint6
         r = image__budget_bytes(u->budget, n + (offset == end ? 0 : BLOCK_BYTES), err);
         end = offset + n;
         if (r < 0) return r;
-        r = write_at(fd, p, n, offset);
+        r = fd_pwrite_all(fd, p, n, offset);
         if (r < 0) return err_set(err, r, "write");
     }
     if (r < 0) return r;
