@@ -152,17 +152,12 @@ void keeper__hold_drop_process(struct keeper *k, struct attempt *a) {
 }
 
 static void tell_all(struct keeper *k) {
-    const char *id;
-    void *value;
-    for (size_t i = 0; map_next(&k->tasks, &i, &id, &value);) {
-        struct task *t = value;
-        list_each (it, &t->attempts) {
-            struct attempt *a = list_entry(it, struct attempt, in_task);
-            keeper__hold_stream(k, &a->out[0]);
-            keeper__hold_stream(k, &a->out[1]);
-            keeper__hold_terminal(k, a);
-            keeper__hold_process(k, a, a->pidfd.ready ? a->pidfd.fd : a->pidfd_awaiting);
-        }
+    struct attempt_cursor cursor = {0};
+    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));) {
+        keeper__hold_stream(k, &a->out[0]);
+        keeper__hold_stream(k, &a->out[1]);
+        keeper__hold_terminal(k, a);
+        keeper__hold_process(k, a, a->pidfd.ready ? a->pidfd.fd : a->pidfd_awaiting);
     }
     bool has = k->hold.names.ready;
     tell(k, has ? FDSTORE_HOLD : FDSTORE_ASK, FDSTORE_NAMES, has ? k->hold.names.fd : -1);

@@ -223,6 +223,12 @@ void keeper__attempt_drop(struct keeper *k, struct attempt *a); /* ended, or nev
 struct attempt *keeper__attempt_find(const struct task *t, uint64_t boot, uint32_t attempt);
 struct attempt *keeper__attempt_newest(const struct task *t);
 struct attempt *keeper__attempt_living(const struct task *t); /* NULL = none */
+/* Iterates over the attempts of all tasks, from a zeroed cursor. The current attempt must not be removed. */
+struct attempt_cursor {
+    size_t task;
+    struct list *head, *at;
+};
+struct attempt *keeper__attempt_next(const struct keeper *k, struct attempt_cursor *c);
 struct attempt *keeper__attempt_of_exit(struct keeper *k, const struct record_exit *r);
 void keeper__attempt_move(struct attempt *a, enum attempt_state to);
 void keeper__attempt_prune(struct keeper *k, struct task *t); /* keeps KEEPER_ENDED_KEPT */

@@ -138,16 +138,12 @@ static bool is_leased(const struct attempt *a) {
 
 /* Those that live under the lease; KILL them. */
 static size_t each_leased(struct keeper *k, bool kill) {
-    void *value;
     size_t n = 0;
-    for (size_t i = 0; map_next(&k->tasks, &i, NULL, &value);) {
-        struct task *t = value;
-        list_each (it, &t->attempts) {
-            struct attempt *a = list_entry(it, struct attempt, in_task);
-            if (!is_leased(a)) continue;
-            n++;
-            if (kill) keeper__kill(a);
-        }
+    struct attempt_cursor cursor = {0};
+    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));) {
+        if (!is_leased(a)) continue;
+        n++;
+        if (kill) keeper__kill(a);
     }
     return n;
 }

@@ -338,14 +338,10 @@ void keeper__streams_finish(struct keeper *k, struct attempt *a) {
 }
 
 void keeper__pump_end(struct keeper *k) {
-    const char *id;
-    void *t;
-    for (size_t i = 0; map_next(&k->tasks, &i, &id, &t);) {
-        list_each (it, &((struct task *) t)->attempts) {
-            struct attempt *a = list_entry(it, struct attempt, in_task);
-            keeper__streams_finish(k, a);
-            keeper__streams_close(k, a);
-        }
+    struct attempt_cursor cursor = {0};
+    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));) {
+        keeper__streams_finish(k, a);
+        keeper__streams_close(k, a);
     }
 }
 

@@ -62,28 +62,17 @@ static void read_start(void *ctx, const struct record_start *r) {
 typedef void (*attempt_cb)(struct recovery *v, struct attempt *a);
 
 static void each_living(struct recovery *v, attempt_cb f) {
-    const char *id;
-    void *value;
-    for (size_t i = 0; map_next(&v->k->tasks, &i, &id, &value);) {
-        struct task *t = value;
-        list_each (it, &t->attempts) {
-            struct attempt *a = list_entry(it, struct attempt, in_task);
-            if (a->state != ATTEMPT_ENDED) f(v, a);
-        }
-    }
+    struct attempt_cursor cursor = {0};
+    for (struct attempt *a; (a = keeper__attempt_next(v->k, &cursor));)
+        if (a->state != ATTEMPT_ENDED) f(v, a);
 }
 
 static bool is_of_a_tenant(const struct keeper *k, const char *cgroups) {
-    void *value;
-    for (size_t i = 0; map_next(&k->tasks, &i, NULL, &value);) {
-        struct task *t = value;
-        list_each (it, &t->attempts) {
-            const struct record_start *r = &list_entry(it, struct attempt, in_task)->start;
-            if (r->flags & RECORD_START_RELAYED &&
-                cgroup_text_is_within(cgroups, k->paths.cgroup, r->cgroup))
-                return true;
-        }
-    }
+    struct attempt_cursor cursor = {0};
+    for (const struct attempt *a; (a = keeper__attempt_next(k, &cursor));)
+        if (a->start.flags & RECORD_START_RELAYED &&
+            cgroup_text_is_within(cgroups, k->paths.cgroup, a->start.cgroup))
+            return true;
     return false;
 }
 

@@ -160,6 +160,15 @@ bool keeper__all_exited(const struct keeper *k) {
     return true;
 }
 
+struct attempt *keeper__attempt_next(const struct keeper *k, struct attempt_cursor *c) {
+    for (void *task; !c->at || c->at->next == c->head;) {
+        if (!map_next(&k->tasks, &c->task, NULL, &task)) return NULL;
+        c->at = c->head = &((struct task *) task)->attempts;
+    }
+    c->at = c->at->next;
+    return list_entry(c->at, struct attempt, in_task);
+}
+
 const char *keeper__attempt_name(const struct attempt *a, char buf[static ATTEMPT_NAME_MAX]) {
     snprintf(buf, ATTEMPT_NAME_MAX, "%s-%llu.%u", a->start.task, (unsigned long long) a->start.boot,
              a->start.attempt);

@@ -76,12 +76,7 @@ void keeper__terminal_given(struct keeper *k, const char *name, int fd) {
 }
 
 void keeper__terminals_answered(struct keeper *k) {
-    const char *id;
-    void *value;
-    for (size_t i = 0; map_next(&k->tasks, &i, &id, &value);) {
-        list_each (it, &((struct task *) value)->attempts) {
-            struct attempt *a = list_entry(it, struct attempt, in_task);
-            if (a->terminal.asked) answered(k, a, -1);
-        }
-    }
+    struct attempt_cursor cursor = {0};
+    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));)
+        if (a->terminal.asked) answered(k, a, -1);
 }
