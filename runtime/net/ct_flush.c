@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "compare.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -113,11 +114,6 @@ void ct_flush_fini(struct ct_flush *f) {
     *f = (struct ct_flush){.after_mono_ms = f->after_mono_ms};
 }
 
-static int by_address(const void *a, const void *b) {
-    const uint32_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static bool has_target(const struct net__forward *f, uint32_t address) {
     for (uint32_t i = 0; f && i < f->n_live; i++)
         if (f->slots[i] >> 16 == address) return true;
@@ -209,7 +205,7 @@ static bool is_over(const void *arg, const struct conntrack_entry *e) {
         return !is_here(a->now, task);
     bool begun = e->protocol == IPPROTO_TCP && e->tcp_state != TCP_CONNTRACK_SYN_SENT &&
                  e->tcp_state != TCP_CONNTRACK_SYN_RECV;
-    return !begun && f->n_left && bsearch(&task, f->left, f->n_left, sizeof task, by_address) &&
+    return !begun && f->n_left && bsearch(&task, f->left, f->n_left, sizeof task, compare_u32) &&
            !is_here(a->now, task);
 }
 
@@ -220,7 +216,7 @@ static void keep_far(struct ct_flush *f, const struct far *a) {
         if (machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, f->left[i]))
             f->left[n++] = f->left[i];
     f->n_left = n;
-    if (n > 1) qsort(f->left, n, sizeof *f->left, by_address);
+    if (n > 1) qsort(f->left, n, sizeof *f->left, compare_u32);
 }
 
 void ct_flush_remote(struct ct_flush *f, struct conntrack *c, const struct net__state *now) {

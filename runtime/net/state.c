@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compare.h"
 #include "proto/base/mem.h"
 
 struct net__state *net__state_new(void) {
@@ -52,11 +53,6 @@ int net__by_open(const void *a, const void *b) {
     return compare_words(a, b, sizeof(struct net__open) / 4);
 }
 
-static int by_target(const void *a, const void *b) {
-    const net__target *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
 const struct net__forward *net__state_find(const struct net__state *s, const struct net__key *key) {
     if (s->n_forwards == 0) return NULL;
     struct net__forward probe = {.key = *key};
@@ -80,7 +76,7 @@ static int settle_forward(struct net__forward *w, const struct net__forward *old
     for (uint32_t i = 0; i < old->n_loaded; i++) {
         slots[i] = old->slots[i];
         if (i >= w->n_live) continue;
-        const net__target *at = bsearch(&slots[i], w->slots, w->n_live, sizeof *at, by_target);
+        const net__target *at = bsearch(&slots[i], w->slots, w->n_live, sizeof *at, compare_u64);
         if (!at || used[at - w->slots]) continue;
         used[at - w->slots] = filled[i] = true;
     }

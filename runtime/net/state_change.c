@@ -5,19 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compare.h"
 #include "proto/base/mem.h"
 #include "state.h"
 #include "state_int.h"
-
-static int by_id(const void *a, const void *b) {
-    const uint64_t *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
-static int by_address(const void *a, const void *b) {
-    const uint32_t *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
 
 /* What is touched, sorted. */
 struct touched {
@@ -35,8 +26,8 @@ static int touched_init(struct touched *t, const struct net_change *c) {
     for (size_t i = 0; i < c->n_services; i++) t->ids[i] = c->services[i]->id;
     for (size_t i = 0; i < c->n_services_gone; i++) t->ids[c->n_services + i] = c->services_gone[i];
     for (size_t i = 0; i < c->n_addresses; i++) t->addresses[i] = c->addresses[i];
-    qsort(t->ids, t->n_ids, sizeof *t->ids, by_id);
-    qsort(t->addresses, t->n_addresses, sizeof *t->addresses, by_address);
+    qsort(t->ids, t->n_ids, sizeof *t->ids, compare_u64);
+    qsort(t->addresses, t->n_addresses, sizeof *t->addresses, compare_u32);
     return 0;
 }
 
@@ -53,13 +44,13 @@ static int cut_forwards(const struct net__state *loaded, const struct touched *t
                         const struct net__state *new, struct net__state *old) {
     size_t room = new->n_forwards;
     for (size_t i = 0; i < loaded->n_forwards; i++)
-        room +=
-            bsearch(&loaded->forwards[i].service, t->ids, t->n_ids, sizeof *t->ids, by_id) != NULL;
+        room += bsearch(&loaded->forwards[i].service, t->ids, t->n_ids, sizeof *t->ids,
+                        compare_u64) != NULL;
     old->forwards = mem_array(room + 1, sizeof *old->forwards);
     if (!old->forwards) return -ENOMEM;
     for (size_t i = 0; i < loaded->n_forwards; i++) {
         const struct net__forward *f = &loaded->forwards[i];
-        if (!bsearch(&f->service, t->ids, t->n_ids, sizeof *t->ids, by_id)) {
+        if (!bsearch(&f->service, t->ids, t->n_ids, sizeof *t->ids, compare_u64)) {
             if (f->n_live > 0) old->chains[f->key.kind][f->n_live] |= NET__CHAIN_BUSY;
             if (!net__state_find(new, &f->key)) continue;
             if (f->n_live > 0) return -EAGAIN;
@@ -82,7 +73,7 @@ static int cut_opens(const struct net__state *loaded, const struct touched *t,
     for (int fill = 0; fill < 2; fill++) {
         for (size_t i = 0; i < loaded->n_opens; i++) {
             uint64_t id = service_of(&loaded->opens[i]);
-            if (!bsearch(&id, t->ids, t->n_ids, sizeof id, by_id)) continue;
+            if (!bsearch(&id, t->ids, t->n_ids, sizeof id, compare_u64)) continue;
             if (fill) old->opens[old->n_opens] = loaded->opens[i];
             *(fill ? &old->n_opens : &n) += 1;
         }
@@ -93,7 +84,7 @@ static int cut_opens(const struct net__state *loaded, const struct touched *t,
 }
 
 static bool is_touched(const struct touched *t, uint32_t source) {
-    return bsearch(&source, t->addresses, t->n_addresses, sizeof source, by_address) != NULL;
+    return bsearch(&source, t->addresses, t->n_addresses, sizeof source, compare_u32) != NULL;
 }
 
 static int cut_local(const struct net__state *loaded, const struct touched *t,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compare.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/value.h"
@@ -49,15 +50,10 @@ static int by_number(const void *a, const void *b) {
 
 /* --- what they are reached by --- */
 
-static int by_address(const void *a, const void *b) {
-    const uint32_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static int by_address_and_doubt(const void *a, const void *b) {
     const struct net__machine *x = a, *y = b;
-    int r = by_address(a, b);
-    return r ? r : by_address(&x->unproven, &y->unproven);
+    int r = compare_u32(a, b);
+    return r ? r : compare_u32(&x->unproven, &y->unproven);
 }
 
 static struct net__machine machine_of(const Orlop__ViewPeer *p, uint32_t address) {
@@ -329,7 +325,7 @@ static void keep_here(struct net__forward *f, const uint32_t *here, size_t n_her
     uint32_t n = 0;
     for (uint32_t i = 0; i < f->n_live; i++) {
         uint32_t address = (uint32_t) (f->slots[i] >> 16);
-        if (bsearch(&address, here, n_here, sizeof address, by_address))
+        if (bsearch(&address, here, n_here, sizeof address, compare_u32))
             f->slots[n++] = f->slots[i];
     }
     f->n_live = f->n_loaded = n;
@@ -341,7 +337,7 @@ int net__state_keep_here(struct net__state *s, const struct net_local *local, si
     size_t n = 0;
     if (!here) return err_set(err, -ENOMEM, "task addresses");
     for (size_t i = 0; i < n_local; i++) here[i] = local[i].address;
-    qsort(here, n_local, sizeof *here, by_address);
+    qsort(here, n_local, sizeof *here, compare_u32);
     for (size_t i = 0; i < s->n_forwards; i++) {
         struct net__forward *f = &s->forwards[i];
         if (f->here) keep_here(f, here, n_local);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compare.h"
 #include "proto/base/log.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
@@ -19,11 +20,6 @@ static uint32_t mask(uint32_t prefix_len) {
 
 static bool inside(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
     return (address & mask(prefix_len)) == subnet;
-}
-
-static int by_id(const void *a, const void *b) {
-    const uint32_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
 }
 
 /* --- networks --- */
@@ -64,8 +60,8 @@ static enum net__refusal refusal_of(const struct net_config *cfg, const Orlop__V
 
 static int by_subnet(const void *a, const void *b) {
     const struct net__network *const *x = a, *const *y = b;
-    int r = by_id(&(*x)->subnet, &(*y)->subnet);
-    return r ? r : by_id(&(*x)->prefix_len, &(*y)->prefix_len);
+    int r = compare_u32(&(*x)->subnet, &(*y)->subnet);
+    return r ? r : compare_u32(&(*x)->prefix_len, &(*y)->prefix_len);
 }
 
 /* Of two that overlap the older one stays, whose number is lower as a rule. Sorted by subnet, one lies in
@@ -108,7 +104,7 @@ static int add_networks(struct net__state *s, const struct net_config *cfg,
             .refused = refusal_of(cfg, v),
         };
     }
-    qsort(s->networks, view->n_networks, sizeof *s->networks, by_id);
+    qsort(s->networks, view->n_networks, sizeof *s->networks, compare_u32);
     size_t wanted = 0;
     for (size_t i = 0; i < view->n_networks; i++) {
         struct net__network w = s->networks[i];
@@ -141,7 +137,7 @@ static int add_shares(struct net__state *s, const struct net_view *view, struct 
         s->shares[s->n_shares++] = (struct net__share){
             .network = v->id, .owner = net_owner(v), .each = part_of(v->connections)};
     }
-    if (s->n_shares) qsort(s->shares, s->n_shares, sizeof *s->shares, by_id);
+    if (s->n_shares) qsort(s->shares, s->n_shares, sizeof *s->shares, compare_u32);
     return 0;
 }
 
@@ -285,11 +281,6 @@ static int weigh(const struct net__state *s, const struct net_config *cfg,
 
 /* --- forwards --- */
 
-static int by_target(const void *a, const void *b) {
-    const net__target *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
 /* Serving endpoints of V, or that of SLOT alone, as targets with PORT; sorted, doubles thrown out. */
 static int collect_targets(const Orlop__ViewService *v, uint16_t port, uint32_t slot,
                            struct net__forward *f) {
@@ -301,7 +292,7 @@ static int collect_targets(const Orlop__ViewService *v, uint16_t port, uint32_t 
         if (e->serving && (!slot || e->slot == slot))
             f->slots[n++] = (net__target) e->address << 16 | port;
     }
-    if (n > 1) qsort(f->slots, n, sizeof *f->slots, by_target);
+    if (n > 1) qsort(f->slots, n, sizeof *f->slots, compare_u64);
     for (uint32_t i = 0; i < n && f->n_live < NET__SLOTS_MAX; i++)
         if (i == 0 || f->slots[i] != f->slots[f->n_live - 1]) f->slots[f->n_live++] = f->slots[i];
     f->n_loaded = f->n_live;
@@ -425,7 +416,7 @@ static void sort_forwards(struct net__state *s) {
 static int by_task(const void *a, const void *b) {
     const struct net_local *const *x = a, *const *y = b;
     int r = strcmp((*x)->task, (*y)->task);
-    return r ? r : by_id(&(*x)->address, &(*y)->address);
+    return r ? r : compare_u32(&(*x)->address, &(*y)->address);
 }
 
 static void add_self(struct net__state *s, uint32_t source, uint32_t destination,
