@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/disk_space.h"
+#include "runtime/fs/usage.h"
 #include "runtime/linux/anonymous_volume.h"
 
 enum type { IMAGES, BUILDS, VOLUMES, SNAPSHOTS, CONTAINERS, LOGS, CLUSTER, OTHER, TYPES };

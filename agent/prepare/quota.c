@@ -15,13 +15,13 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
-#include "runtime/linux/reopen.h"
+#include "runtime/fs/walk.h"
 
 enum {
     BLOCK_BYTES = 1024, /* of a struct if_dqblk, whatever the file system's are */
     FILE_BYTES = 16 << 10,
-    DEPTH_MAX = 200,
     PROJECTS_OF_INODE = 1 << 16,
     FILES_MIN = 1 << 16, /* more than an image writes that has little room */
 };
@@ -149,48 +149,38 @@ struct found {
     uint64_t left; /* links and the like: they cannot be opened, and so stay in their project */
 };
 
-static int move_entry(int dir, const char *name, uint32_t project, int depth, struct found *has);
+struct move {
+    uint32_t project; /* 0: only measure */
+    struct found *found;
+};
 
-/* PROJECT 0: it is only measured. */
-static int move_folder(int dir, uint32_t project, int depth, struct found *has) {
-    if (depth > DEPTH_MAX) return -ELOOP;
-    DIR *d = fd_entries(dir);
-    int r = d ? 0 : -errno;
-    for (struct dirent *e; r == 0 && d && (e = readdir(d)) != NULL;)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = move_entry(dir, e->d_name, project, depth, has);
-    if (d) closedir(d);
-    return r;
-}
-
-/* Another container may have the volume, and remove NAME at any moment. */
-static int move_entry(int dir, const char *name, uint32_t project, int depth, struct found *has) {
-    struct stat st;
+static int move_entry(const struct walk_entry *e, void *ctx) {
+    const struct move *m = ctx;
     struct fsxattr x;
-    auto_fd int seen = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    if (seen < 0 || fstat(seen, &st) < 0) return errno == ENOENT ? 0 : -errno;
-    uint64_t names = S_ISDIR(st.st_mode) || st.st_nlink == 0 ? 1 : st.st_nlink;
-    has->bytes += (uint64_t) st.st_blocks * 512 / names;
-    has->files++;
-    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
-        has->left++;
-        return 0;
-    }
-    if (!project && !S_ISDIR(st.st_mode)) return 0;
-    auto_fd int fd = reopen_to_read(seen);
+    if (e->error) return e->error;
+    bool is_dir = S_ISDIR(e->st.st_mode), movable = is_dir || S_ISREG(e->st.st_mode);
+    m->found->bytes += (uint64_t) e->st.st_blocks * 512 / walk_links(e);
+    m->found->files++;
+    m->found->left += !movable;
+    if (!movable || (!m->project && !is_dir)) return 0;
+    auto_fd int fd = os_reopen_to_read(e->handle);
     if (fd < 0) return fd;
-    if (S_ISDIR(st.st_mode)) {
-        int r = project ? set_project(fd, project) : 0;
-        return r < 0 ? r : move_folder(fd, project, depth + 1, has);
+    if (is_dir) {
+        int r = m->project ? set_project(fd, m->project) : 0;
+        return r < 0 ? r : walk_children(e, WALK_HANDLES, move_entry, ctx);
     }
     if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0) return -errno;
-    x.fsx_projid = project;
+    x.fsx_projid = m->project;
     return ioctl(fd, FS_IOC_FSSETXATTR, &x) < 0 ? -errno : 0;
+}
+
+static int move_tree(int dir, uint32_t project, struct found *found) {
+    return walk_dir(dir, WALK_HANDLES, move_entry, &(struct move){project, found});
 }
 
 int quota_measure(int dir, uint64_t *ret_bytes, uint64_t *ret_files) {
     struct found has = {0};
-    int r = move_folder(dir, 0, 0, &has);
+    int r = move_tree(dir, 0, &has);
     *ret_bytes = has.bytes;
     *ret_files = has.files;
     return r;
@@ -207,7 +197,7 @@ int quota_limit(const struct paths *p, const char *upper, const char *work, uint
     r = project_of(p, u, &project);
     if (r == 0) r = quota_set(u, project, bytes, files);
     /* A swap may have brought a micro-VM's disk, which would grow outside of the project. */
-    if (r == 0 && files && !own_project(u)) r = move_folder(u, project, 0, &(struct found){0});
+    if (r == 0 && files && !own_project(u)) r = move_tree(u, project, &(struct found){0});
     if (r == 0) r = set_project(u, project);
     if (r == 0) r = set_project(w, project);
     return r < 0 ? err_set(err, r, "set a disk quota on %s", upper) : 0;
@@ -225,7 +215,7 @@ int quota_join(const struct paths *p, const char *path, const char *upper, uint6
     if (u < 0 || dir < 0) return err_set(err, -errno, "open %s and %s", upper, path);
     int r = project_of(p, u, &project);
     if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
-    if (r == 0 && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
+    if (r == 0 && x.fsx_projid != project) r = move_tree(dir, project, &has);
     if (r == -EDQUOT || (r == 0 && (has.bytes > bytes || has.left > quota_files(bytes))))
         return err_say(err, -EFBIG,
                        "anonymous volumes exceed the container's disk limit of %llu MiB: raise "
@@ -270,7 +260,7 @@ static int take_in(const struct paths *p, int dir) {
     uint32_t project = 0;
     int r = project_of(p, dir, &project);
     if (r == 0) r = quota_set(dir, project, 0, 0);
-    if (r == 0) r = move_folder(dir, project, 0, &found);
+    if (r == 0) r = move_tree(dir, project, &found);
     if (r == 0) r = quota_read(dir, project, &has);
     if (r < 0) return r;
     snprintf(text, sizeof text, "%llu %llu", (unsigned long long) has.bytes,

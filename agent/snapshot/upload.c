@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -25,7 +26,7 @@ enum {
 
 struct shipment {
     const atomic_bool *cancel;
-    struct image_fetcher fetcher;
+    struct helper fetcher;
     int part;
     struct image_hash hash;
     uint64_t len, part_bytes;
@@ -115,7 +116,7 @@ int snap_upload_run(const struct snapstore *store, const struct snapstore_id *tr
     if (r == 0 && s.len) r = ship_part(&s, err);
     if (r == 0) r = ship_part(&s, err);
     snapstore_cipher_fini(&cipher);
-    image__fetcher_end(&s.fetcher);
+    (void) helper_stop(&s.fetcher, SIGTERM);
     image__hash_fini(&s.hash);
     fd_close(&s.part);
     return r;

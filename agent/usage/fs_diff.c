@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/usage/fs_diff.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -9,10 +8,12 @@
 
 #include "proto/base/fd.h"
 #include "proto/platform/sys.h"
+#include "runtime/fs/walk.h"
 
 struct walk {
     struct fs_diff *w;
     char path[PATH_MAX];
+    size_t len; /* of the current directory in path */
 };
 
 static bool is_whiteout(const struct stat *st) {
@@ -31,42 +32,35 @@ static bool is_below(const struct strv *layers, const char *path) {
     return false;
 }
 
-static void walk(struct walk *k, int parent, const char *name, size_t len, unsigned depth);
-
-static void visit(struct walk *k, int dir, const char *name, size_t len, unsigned depth) {
+static int visit(const struct walk_entry *e, void *ctx) {
+    struct walk *k = ctx;
     struct fs_diff *w = k->w;
-    struct stat st;
-    size_t n = strlen(name);
-    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
-    if (len + n + 2 > sizeof k->path || depth > FS_DIFF_DEPTH_MAX) {
+    size_t len = k->len, n = strlen(e->name);
+    if (w->unwanted && *w->unwanted) return 1;
+    if (e->error) return 0;
+    if (len + n + 2 > sizeof k->path) {
         w->unseen++;
-        return;
+        return 0;
     }
     k->path[len] = '/';
-    memcpy(k->path + len + 1, name, n + 1);
+    memcpy(k->path + len + 1, e->name, n + 1);
     if (w->each)
-        w->each(w->ctx, is_whiteout(&st) ? 'D' : is_below(w->layers, k->path) ? 'C' : 'A', k->path);
-    if (S_ISDIR(st.st_mode))
-        walk(k, dir, name, len + 1 + n, depth + 1);
-    else
-        w->bytes += (uint64_t) st.st_size;
-}
-
-static void walk(struct walk *k, int parent, const char *name, size_t len, unsigned depth) {
-    auto_fd int dir = sys_openat2(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0,
-                                  depth ? RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV : 0);
-    DIR *d = dir < 0 ? NULL : fd_entries(dir);
-    if (!d) {
-        k->w->unseen += dir != -ENOENT;
-        return;
-    }
-    for (struct dirent *e; !(k->w->unwanted && *k->w->unwanted) && (e = readdir(d));)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            visit(k, dir, e->d_name, len, depth);
-    (void) closedir(d);
+        w->each(w->ctx,
+                is_whiteout(&e->st)            ? 'D'
+                : is_below(w->layers, k->path) ? 'C'
+                                               : 'A',
+                k->path);
+    k->len = len + 1 + n;
+    if (!S_ISDIR(e->st.st_mode))
+        w->bytes += (uint64_t) e->st.st_size;
+    else if (walk_children(e, WALK_ONE_MOUNT, visit, k) < 0)
+        w->unseen++;
+    k->len = len;
+    return 0;
 }
 
 void fs_diff_scan(const char *folder, struct fs_diff *w) {
-    struct walk k = {.w = w};
-    walk(&k, AT_FDCWD, folder, 0, 0);
+    auto_fd int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int r = dir < 0 ? -errno : walk_dir(dir, 0, visit, &(struct walk){.w = w});
+    if (r < 0 && r != -ENOENT) w->unseen++;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Measures and lists the changes in a container's writable layer or a volume. Runs in the thread pool.
- * It follows no symlinks, crosses no mounts and is not atomic. Entries beyond FS_DIFF_DEPTH_MAX or PATH_MAX count as
+ * It follows no symlinks, crosses no mounts and is not atomic. Entries beyond WALK_DEPTH_MAX or PATH_MAX count as
  * `unseen`. */
 #ifndef ORLOP_AGENT_USAGE_FS_DIFF_H
 #define ORLOP_AGENT_USAGE_FS_DIFF_H
@@ -9,8 +9,6 @@
 #include <stdint.h>
 
 #include "proto/base/str.h"
-
-enum { FS_DIFF_DEPTH_MAX = 128 };
 
 struct fs_diff {
     const struct strv *layers; /* lower layers, top first; needed for `each` */

@@ -38,8 +38,4 @@ struct disk_usage {
     bool partial; /* some directories could not be read, or were nested too deeply */
 };
 
-/* Adds to *SUM what PATH below DIRFD occupies. Follows no symlink and stays on PATH's file system.
- * Each name of a hard-linked file adds its share of the bytes. A missing PATH adds nothing. Blocks. */
-void disk_usage_add(int dirfd, const char *path, struct disk_usage *sum);
-
 #endif
