@@ -85,7 +85,7 @@ int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_
     return 0;
 }
 
-int fd_each_line(const char *path, void (*each)(const char *line, void *ctx), void *ctx) {
+int fd_each_line(const char *path, void (*each)(char *line, void *ctx), void *ctx) {
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0) return -errno;
     char block[4096], line[FD_LINE_MAX + 1];

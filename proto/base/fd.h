@@ -42,7 +42,7 @@ must_use int fd_read_file(int dirfd, const char *path, size_t max, char **ret_da
 /* Calls EACH for every line, without the newline and truncated to FD_LINE_MAX. Meant for files whose size untrusted
  * users control, such as mountinfo. */
 enum { FD_LINE_MAX = 8192 };
-must_use int fd_each_line(const char *path, void (*each)(const char *line, void *ctx), void *ctx);
+must_use int fd_each_line(const char *path, void (*each)(char *line, void *ctx), void *ctx);
 
 /* Write an existing control file (cgroup, proc) in one write(2). */
 must_use int fd_write_file(int dirfd, const char *path, const char *text);

@@ -8,7 +8,6 @@
 #include "proto/validate/route.h"
 
 enum {
-    ACME_CONTROL = 3,
     ACME_URL_MAX = 1024, /* sizes include the NUL */
     ACME_ROOT_MAX = 16 << 10,
     ACME_EMAIL_MAX = 256,

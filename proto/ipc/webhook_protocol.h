@@ -13,7 +13,6 @@
 #include "proto/base/err.h"
 
 enum {
-    WEBHOOK_CONTROL = 3,
     WEBHOOK_URL_MAX = 2048,
     WEBHOOK_BODY_MAX = 8192,
     WEBHOOK_HEADERS = 3,

@@ -43,11 +43,10 @@ struct visitor {
     void *ctx;
 };
 
-static void visit_line(const char *line, void *ctx) {
+static void visit_line(char *line, void *ctx) {
     const struct visitor *v = ctx;
-    char copy[FD_LINE_MAX + 1];
     struct mountinfo m;
-    if (mountinfo_parse(memcpy(copy, line, strlen(line) + 1), &m)) v->fn(&m, v->ctx);
+    if (mountinfo_parse(line, &m)) v->fn(&m, v->ctx);
 }
 
 int mountinfo_each(const char *path, mountinfo_fn *fn, void *ctx) {

@@ -1,7 +1,7 @@
 # Everything but main: tests link it.
 add_library(orlop_fetch_core STATIC address.c auth.c blob.c bucket.c registry_error.c certificate.c chain.c challenge.c endpoint.c http.c manifest.c
   proxy.c push.c registry.c retry.c serve.c settings.c trust.c webhook.c)
-target_link_libraries(orlop_fetch_core PUBLIC orlop_fetch_protocol orlop_image orlop_base
+target_link_libraries(orlop_fetch_core PUBLIC orlop_image orlop_base
   PRIVATE orlop_identity PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto PkgConfig::libssl)
 
 add_executable(orlop-fetch acme.c acme_client.c main.c)

@@ -71,9 +71,4 @@ struct fetch_reply {
     struct err err;
 };
 
-/* One message with a descriptor, FD -1: without. Waits for room. */
-must_use int fetch_send(int control, const void *m, size_t n, int fd);
-/* Receives exactly N bytes and an optional descriptor (else -1). Returns 0 on disconnect. */
-must_use int fetch_receive(int control, void *m, size_t n, int *ret_fd);
-
 #endif

@@ -10,7 +10,7 @@
 
 #include "proto/base/err.h"
 
-enum { MOUNT_CONTROL = 3, MOUNT_WORD_MAX = 4096 };
+enum { MOUNT_WORD_MAX = 4096 };
 
 /* What is to be mounted; strings are never NULL. */
 struct mount_how {
