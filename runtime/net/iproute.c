@@ -14,7 +14,6 @@
 enum {
     METRIC = 0x4f52, /* behind everybody's */
     STRAYS_MAX = 64, /* at a time: the rest goes with the next look */
-    TRIES = 8,
 };
 
 /* --- requests --- */
@@ -49,19 +48,6 @@ int iproute_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32
     mnl_attr_put_u32(h, RTA_OIF, link);
     if (gateway) mnl_attr_put_u32(h, RTA_PREFSRC, htonl(gateway)); /* see attach.c */
     return netlink_talk(rt, h);
-}
-
-/* Every table's routes. A change while they are read begins it anew: EACH has to bear that. */
-static int dump(struct netlink *rt, netlink_each_cb each, void *arg) {
-    int r = -EINTR;
-    for (int i = 0; r == -EINTR && i < TRIES; i++) {
-        _Alignas(struct nlmsghdr) char buf[256];
-        struct rtmsg *m;
-        struct nlmsghdr *h = netlink_begin(buf, RTM_GETROUTE, 0, sizeof *m, &m);
-        m->rtm_family = AF_INET;
-        r = netlink_dump(rt, h, each, arg);
-    }
-    return r == -EINTR ? 0 : r;
 }
 
 /* --- ours --- */
@@ -171,7 +157,7 @@ static int settle(struct netlink *rt, const struct place *p, struct buf *log, st
 static int survey_take(struct netlink *rt, const struct net__state *want, struct survey *ret,
                        struct err *err) {
     int r = survey_init(ret, want);
-    if (r == 0) r = dump(rt, survey_route, ret);
+    if (r == 0) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), survey_route, ret);
     return r < 0 ? err_set(err, r, "list the routes") : 0;
 }
 
@@ -250,7 +236,7 @@ static int by_subnet(const void *a, const void *b) {
 int iproute_find_reached(struct netlink *rt, const struct net_config *cfg, struct net_reached *ret,
                          struct err *err) {
     struct near f = {.cfg = cfg};
-    int r = dump(rt, find_reached, &f);
+    int r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_reached, &f);
     if (r < 0) return err_set(err, r, "list the routes");
     if (f.found.n > 1) qsort(f.found.parts, f.found.n, sizeof *f.found.parts, by_subnet);
     *ret = f.found;
@@ -285,7 +271,7 @@ static int find_meeting(const struct nlmsghdr *h, void *arg) {
 int iproute_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len, uint32_t widest,
                        struct err *err) {
     struct look l = {.subnet = subnet, .prefix_len = prefix_len, .least = widest};
-    int r = dump(rt, find_meeting, &l);
+    int r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_meeting, &l);
     if (r < 0) return err_set(err, r, "list the routes");
     if (!l.any) return 0;
     char ip[STR_IPV4_MAX], there[STR_IPV4_MAX], name[IF_NAMESIZE] = "a route";

@@ -256,3 +256,29 @@ int netlink_parse_route(const struct nlmsghdr *h, struct netlink_route *ret) {
     *ret = v;
     return 0;
 }
+
+int netlink_list(struct netlink *n, uint16_t type, size_t size, netlink_each_cb each, void *arg) {
+    enum { TRIES = 8 };
+    int r = -EINTR;
+    for (int i = 0; r == -EINTR && i < TRIES; i++) {
+        _Alignas(struct nlmsghdr) char buf[256];
+        unsigned char *family; /* the first member of every rtnetlink header */
+        struct nlmsghdr *h = netlink_begin(buf, type, 0, size, &family);
+        *family = AF_INET;
+        r = netlink_dump(n, h, each, arg);
+    }
+    return r == -EINTR ? 0 : r;
+}
+
+int netlink_add_address(struct netlink *n, uint32_t index, uint32_t address) {
+    _Alignas(struct nlmsghdr) char buf[256];
+    struct ifaddrmsg *ifa;
+    struct nlmsghdr *h =
+        netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
+    ifa->ifa_family = AF_INET;
+    ifa->ifa_prefixlen = 32;
+    ifa->ifa_scope = RT_SCOPE_LINK;
+    ifa->ifa_index = index;
+    mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
+    return netlink_talk(n, h);
+}

@@ -38,6 +38,13 @@ must_use int netlink_get(struct netlink *n, struct nlmsghdr *request, netlink_ea
 struct nlmsghdr *netlink_begin(void *buf, uint16_t type, uint16_t flags, size_t size,
                                void *ret_extra);
 
+/* Dumps the IPv4 objects of TYPE, whose header has SIZE bytes. Retries a few times if the list changes meanwhile, so
+ * EACH may see duplicates. */
+must_use int netlink_list(struct netlink *n, uint16_t type, size_t size, netlink_each_cb each,
+                          void *arg);
+/* Adds ADDRESS/32 with link scope to the link INDEX. -EEXIST. */
+must_use int netlink_add_address(struct netlink *n, uint32_t index, uint32_t address);
+
 struct netlink_link {
     uint32_t index;
     uint32_t group;

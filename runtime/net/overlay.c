@@ -21,7 +21,6 @@
 
 enum {
     STRAYS_MAX = 256, /* at a time */
-    TRIES = 8,
     ETHERNET_MTU = 1500,
 };
 
@@ -292,18 +291,6 @@ static int find_rule(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-static int list(struct netlink *rt, uint16_t type, size_t extra, netlink_each_cb each, void *arg) {
-    int r = -EINTR;
-    for (int i = 0; r == -EINTR && i < TRIES; i++) {
-        _Alignas(struct nlmsghdr) char buf[256];
-        unsigned char *family; /* the first member of both headers */
-        struct nlmsghdr *h = netlink_begin(buf, type, 0, extra, &family);
-        *family = AF_INET;
-        r = netlink_dump(rt, h, each, arg);
-    }
-    return r == -EINTR ? 0 : r;
-}
-
 /* One may be listed twice, or gone already. */
 static int remove_strays(struct netlink *rt, const struct net__state *want) {
     auto_free struct strays *s = mem_alloc(sizeof *s);
@@ -313,8 +300,8 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
     do {
         s->want = want;
         s->n_routes = s->n_rules = 0;
-        r = list(rt, RTM_GETRULE, sizeof(struct fib_rule_hdr), find_rule, s);
-        if (r == 0 && link) r = list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_route, s);
+        r = netlink_list(rt, RTM_GETRULE, sizeof(struct fib_rule_hdr), find_rule, s);
+        if (r == 0 && link) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_route, s);
         for (size_t i = 0; r == 0 && i < s->n_rules; i++)
             r = gone(overlay__rule(rt, false, &s->rules[i]));
         for (size_t i = 0; r == 0 && i < s->n_routes; i++)

@@ -70,16 +70,7 @@ static int set_up(struct netlink *rt, uint32_t link, uint32_t group, uint32_t mt
 }
 
 int overlay__add_address(struct netlink *rt, const char *name, uint32_t address) {
-    _Alignas(struct nlmsghdr) char buf[256];
-    struct ifaddrmsg *ifa;
-    struct nlmsghdr *h =
-        netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
-    ifa->ifa_family = AF_INET;
-    ifa->ifa_prefixlen = 32;
-    ifa->ifa_scope = RT_SCOPE_LINK;
-    ifa->ifa_index = ifname_index(name);
-    mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
-    int r = netlink_talk(rt, h);
+    int r = netlink_add_address(rt, ifname_index(name), address);
     return r == -EEXIST ? 0 : r;
 }
 

@@ -87,16 +87,9 @@ static int keep_ipv6_off(struct netlink *rt, const char *name) {
 }
 
 static int add_address(struct netlink *rt, bool *ret_new) {
-    _Alignas(struct nlmsghdr) char buf[256];
-    struct ifaddrmsg *ifa;
-    struct nlmsghdr *h =
-        netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
-    ifa->ifa_family = AF_INET;
-    ifa->ifa_prefixlen = 32;
-    ifa->ifa_scope = RT_SCOPE_LINK;
-    ifa->ifa_index = ifname_index(REINJECT_IN);
-    mnl_attr_put_u32(h, IFA_LOCAL, htonl(ADDRESS));
-    return talk(rt, h, ret_new);
+    int r = netlink_add_address(rt, ifname_index(REINJECT_IN), ADDRESS);
+    if (r == 0) *ret_new = true;
+    return r == -EEXIST ? 0 : r;
 }
 
 static int add_neighbour(struct netlink *rt, bool *ret_new) {
