@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/operations/up/revisions.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -42,13 +43,6 @@ static const void *find_item(const Orlop__App *app, const struct kind *k, const 
     return NULL;
 }
 
-bool app_changes_equal(const ProtobufCMessage *a, const ProtobufCMessage *b) {
-    size_t n, m;
-    auto_free uint8_t *x = need(pb_pack(a, &n));
-    auto_free uint8_t *y = need(pb_pack(b, &m));
-    return n == m && memcmp(x, y, n) == 0;
-}
-
 static void add_change(struct buf *out, const struct kind *k, const ProtobufCMessage *item,
                        const char *change) {
     buf_printf(out, "%s%s %s %s", out->len ? ", " : "", k->noun, name_of(item, k), change);
@@ -59,7 +53,7 @@ void app_changes_describe(const Orlop__App *before, const Orlop__App *after, str
         const ProtobufCMessage *item;
         for (size_t i = 0; (item = item_at(after, k, i)); i++) {
             const ProtobufCMessage *old = find_item(before, k, name_of(item, k));
-            if (!old || !app_changes_equal(old, item))
+            if (!old || !revisions_equal(old, item))
                 add_change(out, k, item, old ? "changed" : "new");
         }
         for (size_t i = 0; (item = item_at(before, k, i)); i++)
@@ -73,7 +67,7 @@ void app_changes_warn(const Orlop__App *before, const Orlop__App *after) {
         const Orlop__Content *item;
         for (size_t i = 0; k->is_content && (item = item_at(after, k, i)); i++) {
             const Orlop__Content *old = find_item(before, k, item->name);
-            if (old && !app_changes_equal(&old->base, &item->base))
+            if (old && !revisions_equal(&old->base, &item->base))
                 fprintf(stderr,
                         "orlop: warning: the rollback restores an earlier value of %s %s; if that "
                         "value is no longer valid, deploy the current one with 'orlop up'\n",

@@ -9,7 +9,6 @@
 /* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
                                     struct arena *a);
-bool app_changes_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
 /* Appends to the comma-separated list in OUT: "secret password changed, volume data new". */
 void app_changes_describe(const Orlop__App *before, const Orlop__App *after, struct buf *out);
 /* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL. */
