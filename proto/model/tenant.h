@@ -14,8 +14,8 @@ enum { TENANT_NAME_MAX = 64, TENANT_FULL_MAX = 384 };
 /* The tenant that owns an object. It is parsed once, where a qualified name comes in, and stored with the object. */
 struct tenant_id {
     bool set; /* false: the object belongs to no tenant, and the name is empty */
-    char name[TENANT_NAME_MAX +
-              1]; /* one spare byte, so that a truncated name never equals a valid one */
+    /* One spare byte, so that a truncated name never equals a valid one. */
+    char name[TENANT_NAME_MAX + 1];
 };
 
 static inline struct tenant_id tenant_of(const char *qualified) {
@@ -41,14 +41,10 @@ static inline const char *tenant_bare(const char *full) {
     return at ? at + 1 : full;
 }
 
-/* Length of "<tenant>@"; 0 without a tenant. */
-static inline size_t tenant_len(const char *full) {
-    return (size_t) (tenant_bare(full) - full);
-}
-
 /* True if both names have the same tenant, or neither has one. */
 static inline bool tenant_same(const char *a, const char *b) {
-    return tenant_len(a) == tenant_len(b) && memcmp(a, b, tenant_len(a)) == 0;
+    size_t prefix = (size_t) (tenant_bare(a) - a);
+    return prefix ? strncmp(a, b, prefix) == 0 : tenant_bare(b) == b;
 }
 
 /* Qualifies NAME with TENANT, which may be "". */
@@ -61,7 +57,7 @@ static inline const char *tenant_full(const char *tenant, const char *name,
 /* Qualifies NAME with the tenant of OTHER. */
 static inline const char *tenant_beside(const char *other, const char *name,
                                         char buf[static TENANT_FULL_MAX]) {
-    snprintf(buf, TENANT_FULL_MAX, "%.*s%s", (int) tenant_len(other), other, name);
+    snprintf(buf, TENANT_FULL_MAX, "%.*s%s", (int) (tenant_bare(other) - other), other, name);
     return buf;
 }
 

@@ -7,15 +7,13 @@
 #include "proto/model/tenant.h"
 #include "scheduler/state/policy.h"
 
-#define tenants_find state_tenant
-#define tenants_app_key state_app_key
 /* Prefixes P's volume names with the tenant, since all volumes on a node share one namespace. */
 must_use int tenants_name_volumes(const struct state *s, struct spec *p);
 
 /* Admission: defaults each service's isolation to the tenant's (borrowed from S), and ensures that no mount names a
  * node's docker.sock. Strips unknown fields, which would reach nodes unchecked. -EPERM: conflicting isolation. */
 must_use int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why);
-/* Checks D, which replaces OLD (may be NULL), at apply, as the tenant's isolation may have changed since admission.
+/* Checks D, which replaces OLD (may be NULL), as the tenant's isolation may have changed since tenants_isolate().
  * An existing service keeps its isolation until it is redeployed. -EPERM. */
 must_use int tenants_check_isolation(const struct state *s, const char *tenant,
                                      const Orlop__Service *d, const Orlop__Service *old,
