@@ -20,7 +20,7 @@ copy() { # FROM TO
 
 copy 4 5
 machine_boot 5
-refused() { grep -q 'ev=session.refused .*copied' 5/run/logs/agent.log; }
+refused() { grep -q 'ev=session.refused .*cloned' 5/run/logs/agent.log; }
 wait_until 30 refused || fail "the copy is not refused: $(on 1 orlop node ls)"
 expect "sessions of the original" "$before" "$(sessions)"
 expect "its processes" "$ran" "$(as 4 node_processes)"
@@ -33,7 +33,7 @@ wait_until 30 cluster_is 5 3 || fail "it does not come: $(on 1 orlop node ls)"
 copy 2 6
 on 6 orlop dev >out 2>&1 &
 dev=$!
-told() { grep -q 'ev=cluster.hello .*copied' 6/run/logs/scheduler.log; }
+told() { grep -q 'ev=cluster.hello .*cloned' 6/run/logs/scheduler.log; }
 wait_until 30 told || fail "the copy of a scheduler is not refused: $(on 1 orlop node ls)"
 on 1 orlop scale web=5 >out 2>&1 || fail "scale beside the copy: $(cat out)"
 expect "schedulers that take it for the original" 0 "$(cat {1,3}/state/cluster/members | grep -ac "$(address 6)")"

@@ -48,7 +48,7 @@ SECONDS=0
 wait_until 30 elsewhere || fail "m3 is dead: $(on 1 orlop ps)"
 echo "elsewhere after $SECONDS s"
 on 1 orlop why db | grep -q "its node m3 is down, and volume a_data is there" || fail "why db: $(on 1 orlop why db)"
-expect_match "the way on" 'If its disk is lost: .*orlop node rm --force m3' "$(on 1 orlop why db)"
+expect_match "the way on" 'If its disk is lost, .*orlop node rm --force m3' "$(on 1 orlop why db)"
 for list in "volume ls" volumes; do
     expect_code 0 on 1 orlop $list
     expect_match "$list" "node m3 is down, so the list may be incomplete" "$out"
