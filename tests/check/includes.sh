@@ -1,20 +1,25 @@
 #!/bin/bash
-# The direction of dependencies (CONTRIBUTING.md), read off the #include lines.
+# The direction of dependencies (ARCHITECTURE.md), read off the #include lines.
 set -u
 bad=0
-# forbid FOLDER PATTERN: no file of FOLDER includes a header whose path matches PATTERN
+# forbid DIRECTORY PATTERN [EXEMPT]: no file in DIRECTORY, except those that match EXEMPT, includes a header that matches the
+# Perl-style PATTERN.
 forbid() {
-    if grep -rnE --include='*.[ch]' "^#include \"($2)" "$1" | grep -v '^cli/libexec/'; then
+    if grep -rnP --include='*.[ch]' "^#include \"($2)" "$1" | grep -vE "^$1/(${3:-:})"; then
         echo "  ^ $1 must not include $2"
         bad=1
     fi
 }
-forbid proto/base '(agent|cli|runtime|scheduler)/|[a-z]+\.pb-c'
-forbid proto '(agent|cli|scheduler|runtime/(container|keeper|image|net))/'
-forbid runtime '(agent|cli|scheduler)/'
-forbid scheduler '(agent|cli|runtime/(container|keeper|image|net))/'
-forbid agent '(cli|scheduler)/'
-forbid cli '(agent|scheduler|runtime/(container|keeper|image|net))/'
+# Each top-level directory includes only those before it, so they have no cycle. client.sh checks the portable client.
+forbid proto '(runtime|scheduler|agent|cli)/'
+forbid runtime '(scheduler|agent|cli)/'
+forbid scheduler '(agent|cli)/|runtime/(?!linux/)'
+forbid agent '(scheduler|cli)/'
+forbid cli '(scheduler|agent)/|runtime/(?!(confine|fs|linux)/)' libexec/
+forbid proto/base 'proto/(?!(base|platform)/)|[a-z_]+\.pb-c'
+forbid scheduler '(scheduler/)?features/' features/
+forbid cli '(cli/)?commands/' 'commands/|libexec/|main.c|client_only.c'
+for top in proto runtime scheduler agent cli; do forbid $top '\.\./'; done
 if grep -rnE --include='*.[ch]' '^#include <nng/' . | grep -v '^./proto/bus/\|^./build'; then
     echo "  ^ only proto/bus knows nng"
     bad=1
