@@ -11,6 +11,7 @@
 #include "cli/core/duration.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/model/task_role.h"
 
 /* --- tables --------------------------------------------------------------------------------- */
 
@@ -398,7 +399,7 @@ void render_status(const Orlop__TaskInfo *t, struct buf *out) {
         if (!str_empty(s->reason)) buf_printf(out, ": %s", s->reason);
     }
     if (s->restarts) buf_printf(out, ", %u restart%s", s->restarts, s->restarts == 1 ? "" : "s");
-    if (!str_empty(t->role)) buf_printf(out, ", %s", t->role);
+    if (!str_empty(t->role)) buf_printf(out, ", %s", task_role_text(t->role));
 }
 
 static void port(const Orlop__Port *p, struct buf *out) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/str.h"
+#include "proto/model/task_role.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 
@@ -150,8 +151,7 @@ const struct task *task_report_container(const struct service *svc, uint32_t slo
 const char *task_report_role(const struct task *t) {
     const struct task *other = rule_final(t) ? NULL : rule_beside(t->service, t->slot, t);
     if (!other) return "";
-    if (t->want != ORLOP__WANT__WANT_RUN) return "stopping";
-    return rule_newest(t->service->app->state, t->service, t->slot) != t
-               ? "serving until its replacement is ready"
-               : "replacing the serving container";
+    if (t->want != ORLOP__WANT__WANT_RUN) return TASK_ROLE_STOPPING;
+    return rule_newest(t->service->app->state, t->service, t->slot) != t ? TASK_ROLE_OLD
+                                                                         : TASK_ROLE_NEW;
 }

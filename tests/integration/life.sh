@@ -128,7 +128,7 @@ V=1 orlop -f deaf.yaml up >"$test_dir/out" 2>&1 || fail "up: $(cat "$test_dir/ou
 old=$(orlop -f deaf.yaml ps -q)
 V=2 orlop -f deaf.yaml up >"$test_dir/out" 2>&1 &
 update=$!
-leaves() { orlop -f deaf.yaml ps -a | grep -q ", stopping"; }
+leaves() { orlop -f deaf.yaml ps -a | grep -q ", replaced"; }
 wait_until 30 leaves || fail "the old one does not leave: $(orlop -f deaf.yaml ps -a)"
 orlop kill "$old" >/dev/null 2>&1 || fail "kill of what was replaced"
 wait $update || fail "the update: $(cat "$test_dir/out")"
