@@ -30,16 +30,6 @@ bool cluster_leader_checks_callers(const struct cluster *c) {
     return false;
 }
 
-/* Machines have no images here. */
-bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
-                        char text[static ERR_TEXT_MAX]) {
-    (void) svc;
-    (void) c;
-    (void) digest;
-    (void) text;
-    return false;
-}
-
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     (void) req;
     cluster_forward(s->cluster, stream, 0, NULL, 0);
