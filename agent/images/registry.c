@@ -9,7 +9,6 @@
 #include "proto/model/tenant.h"
 
 struct call {
-    struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
     struct pull *pull;         /* NULL: over */
 };
@@ -94,7 +93,6 @@ static void begin(struct agent_images *a, struct bus_stream *s, const struct pul
         bus_fail(s, -r, "%s", err.text);
         return;
     }
-    c->owner = a;
     c->stream = s;
     bus_stream_accept(s, &stream_ops, c);
 }
