@@ -119,7 +119,10 @@ static bool is_sent_to_https(struct traefik *t, const struct cf_node *n) {
     for (const char *list = n ? n->s : "", *name; (name = next_name(t, &list)); any = true) {
         const struct cf_node *to = label_of(t, MIDDLEWARES, name, "redirectscheme.scheme");
         if (!to || !str_eq(to->s, "https"))
-            traefik_fails(t, n, "Orlop has no middlewares, and serves nothing without %.60s", name);
+            traefik_fails(
+                t, n,
+                "Orlop does not support middlewares, and will not serve the route without %.60s",
+                name);
     }
     return any;
 }
@@ -137,7 +140,7 @@ static const char *service_of_router(struct traefik *t, const char *router) {
         found = name;
     }
     if (wanted && !*found)
-        traefik_fails(t, named, "router %.60s leads to %.60s, which these labels do not have",
+        traefik_fails(t, named, "router %.60s leads to %.60s, which these labels do not define",
                       router, wanted);
     return found;
 }
@@ -148,12 +151,12 @@ static void read_target(struct traefik *t, const char *router, Orlop__Route *r) 
     const struct cf_node *scheme = label_of(t, SERVICES, service, "loadbalancer.server.scheme");
     r->port = port ? 0 : cf_m_default_port(t->s);
     if (port && str_to_u32(port->s, UINT16_MAX, &r->port) < 0)
-        traefik_fails(t, port, "\"%.40s\" is no port", port->s);
+        traefik_fails(t, port, "invalid port \"%.40s\"", port->s);
     if (!port && !r->port)
         traefik_fails(t, NULL, "it has several ports, and no label loadbalancer.server.port");
     r->h2c = scheme && str_eq(scheme->s, "h2c");
     if (scheme && !r->h2c && !str_eq(scheme->s, "http"))
-        traefik_fails(t, scheme, "containers are asked by http or h2c, not by %.40s", scheme->s);
+        traefik_fails(t, scheme, "the backend scheme must be http or h2c, not %.40s", scheme->s);
 }
 
 /* Two routers for one place, as for HTTP and for HTTPS, are one route. */
@@ -199,7 +202,7 @@ static void read_labels(struct traefik *t) {
         const struct cf_entry *e = &t->labels->entries[i];
         const char *name, *rest = split_label(t, e->key, ROUTERS, &name);
         if (!is_known_label(t, e))
-            traefik_fails(t, e->value, "Orlop cannot do what traefik.%.150s says", e->key);
+            traefik_fails(t, e->value, "traefik.%.150s is not supported", e->key);
         else if (rest && str_eq(rest, "rule"))
             read_router(t, name, e->value);
     }

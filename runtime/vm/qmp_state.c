@@ -95,7 +95,7 @@ static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct
     while (greeting ? !m->greeted : m->answer == 0) {
         struct pollfd p[] = {{m->fd, POLLIN, 0}, flow_poll(f)};
         int64_t before = clock_mono_ms();
-        if (left <= 0) return err_say(err, -ETIMEDOUT, "QEMU's monitor does not answer");
+        if (left <= 0) return err_say(err, -ETIMEDOUT, "QEMU's monitor does not respond");
         (void) poll(p, 2, SLICE_MS); /* else nothing has happened */
         int64_t took = clock_mono_ms() - before;
         if (!p[1].revents) left -= took < SLICE_MS ? took : SLICE_MS;

@@ -196,7 +196,7 @@ services:
       traefik.http.routers.admin.middlewares: auth
 EOF
 expect_code 0 orlop -f labels.yaml up
-expect_match "up" "guarded: cannot convert its Traefik labels to a route: .*serves nothing without auth" "$out"
+expect_match "up" "guarded: cannot convert its Traefik labels to a route: .*will not serve the route without auth" "$out"
 expect "labels" "200 404" "$(status_of http://label.test) $(status_of http://guarded.test/admin)"
 ! is_well -p labels guarded || fail "why says that all is well"
 
