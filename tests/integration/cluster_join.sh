@@ -60,7 +60,7 @@ printf '%s\n' 'name: roles' 'x-each: &each {image: busybox, stop_signal: SIGKILL
     '  a: {<<: *each, deploy: {mode: global, placement: {constraints: [node.role == manager]}}}' \
     '  b: {<<: *each, deploy: {placement: {constraints: [node.role == worker, node.id != m2]}}}' >roles.yaml
 on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail "import"
-on 1 orlop -f roles.yaml up -d >out 2>&1 || fail "up by roles: $(cat out)"
+on 1 orlop -f roles.yaml up --wait >out 2>&1 || fail "up by roles: $(cat out)"
 expect "by roles" "a:m1 b:m2-2" "$(on 1 orlop ps -p roles --format '{{.Service}}:{{.Node}}' | xargs)"
 says "is still m1 of its cluster" 1 on 1 orlop join "$(address 1)" --token "$token" --again # not: `orlop down`
 on 1 orlop down -p roles >/dev/null 2>&1 || fail "down"

@@ -170,7 +170,7 @@ on 1 orlop context create onlooker --host "$(address 1)" --token "$token" >/dev/
 printf 'name: keys\nservices: {a: {image: busybox, environment: {KEY: hidden1}, command: [sleep, inf, hidden2], init: true,
   healthcheck: {test: [CMD, test, hidden3, "!=", x]}, deploy: {resources: {limits: {cpus: "0.1", memory: 8m}}}}}\n' >keys.yaml
 for t in acme default; do
-    as_tenant $t -f keys.yaml up -d >out 2>&1 || fail "up of keys for $t: $(cat out)"
+    as_tenant $t -f keys.yaml up -d >out 2>&1 && wait_until 30 as_tenant $t -p keys exec -T a true || fail "up of keys for $t: $(cat out)"
     viewer=$([ $t = acme ] && echo reader || echo onlooker)
     sees() { as_tenant "$1" task inspect keys-a-1 && as_tenant "$1" inspect keys-a-1 && as_tenant "$1" ps -a --no-trunc && as_tenant "$1" -p keys top; }
     expect "values that $t sees" "hidden1 hidden2 hidden3" "$(sees $t | grep -o 'hidden[0-9]' | sort -u | xargs)"
@@ -220,7 +220,7 @@ disk=$(stat -c %Hd:%Ld "$test_dir")
 says "invalid cpuset" 1 on 1 orlop tenant update acme --cpuset 1-0
 says "CPUs 1023 are missing on m1" 0 on 1 orlop tenant update acme --cpuset 1023
 cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
-on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
+on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up --wait --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
 limited() { [ -n "$(as 1 node_cgroups \( -name io.max -o -name 'blkio.throttle.*_bps_device' \) -exec grep -l 33554432 {} +)" ]; }
 [ ${#rates[@]} = 2 ] || wait_until 30 limited || fail "no limit of the disk: $(as_tenant acme why web)"
 pinned() { [ "$(as_tenant acme exec -T web taskset ffffffff sed -n 's/^Cpus_allowed_list:\t//p' /proc/self/status)" = "$cpu" ]; }
@@ -243,7 +243,7 @@ services:
     stop_grace_period: 1h
     deploy: {resources: {limits: {cpus: "0.1", memory: 8m}}}
 YAML
-on 1 orlop tenant update acme --tasks 2 >/dev/null && as_tenant acme -f deaf.yaml up -d >out 2>&1 || fail "up of deaf: $(cat out)"
+as_tenant acme up --wait >out 2>&1 && on 1 orlop tenant update acme --tasks 2 >/dev/null && as_tenant acme -f deaf.yaml up -d >out 2>&1 || fail "up of deaf: $(cat out)"
 is_deaf() { as_tenant acme -f deaf.yaml logs a 2>/dev/null | grep -q deaf; }
 wait_until 30 is_deaf || fail "deaf does not run"
 as_tenant acme -f deaf.yaml down -d >/dev/null 2>&1 || fail "down of deaf"

@@ -57,7 +57,7 @@ orlop down >/dev/null 2>&1 || fail "down"
 echo 'exec sleep 10' >src/run.sh
 soon said "src/run.sh reached no container of loop"
 orlop up -d loop >/dev/null 2>&1 || fail "up"
-echo more >src/more
+has_started() { orlop logs loop 2>&1 | grep -q /srv/run.sh; }; soon has_started; echo more >src/more
 soon runs loop "exec sleep 10" # it comes with the next change
 kill "$watcher"
 wait "$watcher"
