@@ -220,7 +220,7 @@ static void on_signal(uv_signal_t *s, int number) {
 static int read_boot_id(char *boot_id, size_t size, struct err *err) {
     auto_free char *text = NULL;
     int r = fd_read_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 256, &text, NULL);
-    if (r < 0) return err_set(err, r, "read the kernel's boot id");
+    if (r < 0) return err_set(err, r, "cannot read the kernel's boot id");
     text[strcspn(text, "\n")] = 0;
     const char *test = getenv("ORLOP_TEST_BOOT_ID"); /* tests reboot without rebooting */
     snprintf(boot_id, size, "%s", test ? test : text);
@@ -245,7 +245,7 @@ static int take_lock(struct process *p, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, p->agent.core.paths.run, 0700);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, p->agent.core.paths.state, 0700);
     if (r < 0)
-        return err_set(err, r, "create %s and %s", p->agent.core.paths.run,
+        return err_set(err, r, "cannot create %s and %s", p->agent.core.paths.run,
                        p->agent.core.paths.state);
     r = fd_lock_file(paths_run(&p->agent.core.paths, "agent.lock", path), &p->lock, err);
     if (r < 0) return r;
@@ -274,7 +274,7 @@ static int check_last_run(const struct process *p, struct err *err) {
                        containers, run, run);
     size_t len = strlen(own->run);
     if (ftruncate(p->state_lock, 0) < 0 || pwrite(p->state_lock, own->run, len, 0) != (ssize_t) len)
-        return err_set(err, -EIO, "write %s/agent.lock", own->state);
+        return err_set(err, -EIO, "cannot write %s/agent.lock", own->state);
     return 0;
 }
 
@@ -443,7 +443,7 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r == 0) r = bus_new(c->loop, &a->bus);
     if (r == 0) r = requests_new(a);
     a->docker = (struct docker_sockets){.core = c, .bus = a->bus, .leader = leader, .ctx = a};
-    return r < 0 ? err_set(err, r, "initialize the agent") : 0;
+    return r < 0 ? err_set(err, r, "cannot initialize the agent") : 0;
 }
 
 static void hold_signals(int how) {
@@ -485,7 +485,7 @@ static int start(struct process *p, const char *node, struct err *err) {
     if (r == 0) r = make_parts(a, err);
     if (r < 0) return r;
     r = watch_signals(p);
-    if (r < 0) return err_set(err, r, "watch for signals");
+    if (r < 0) return err_set(err, r, "cannot watch for signals");
     if (astore_info(a->core.store)->idx)
         aview_changed(a->view); /* also with no scheduler in reach */
     struct identity *id = p->identity;

@@ -397,17 +397,17 @@ static int open_volume(const struct copy_files *f, int root, struct err *err) {
     arena_fini(&a);
     if (elsewhere) return refuse_volume(f->target, err);
     int r = volumes_make_home(all);
-    if (r < 0) return err_set(err, r, "create %s", all);
+    if (r < 0) return err_set(err, r, "cannot create %s", all);
     r = volumes_make(dir, f->app, f->fills ? root : -1, f->target, err);
     if (r < 0) return r;
     r = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return r < 0 ? err_set(err, -errno, "open volume %s", f->volume) : r;
+    return r < 0 ? err_set(err, -errno, "cannot open volume %s", f->volume) : r;
 }
 
 static int open_live_root(const struct copy_files *f, struct err *err) {
     int fd = process_open_link(f->pid, f->start_ticks, "root", O_PATH | O_DIRECTORY);
     if (fd == -ESRCH) return err_say(err, -EAGAIN, "the container is exiting; retry");
-    return fd < 0 ? err_set(err, fd, "open the container's files") : fd;
+    return fd < 0 ? err_set(err, fd, "cannot open the container's files") : fd;
 }
 
 static int open_root(const struct copy_files *f, struct err *err) {

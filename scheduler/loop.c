@@ -416,7 +416,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     if (!r) r = problems_new(s, &s->problems);
     if (!r) r = agents_new(s, &s->agents);
     if (!r) r = start_features(s);
-    return r < 0 ? err_set(err, r, "start the scheduler") : 0;
+    return r < 0 ? err_set(err, r, "cannot start the scheduler") : 0;
 }
 
 void sched_fini(struct sched *s) {

@@ -55,7 +55,7 @@ static int take_lock(struct program *p, const struct paths *paths, struct err *e
     char path[PATHS_FULL_MAX];
     int r = fd_mkdirs(AT_FDCWD, paths->run, 0700);
     if (!r) r = fd_mkdirs(AT_FDCWD, paths->state, 0700);
-    if (r < 0) return err_set(err, r, "create %s and %s", paths->run, paths->state);
+    if (r < 0) return err_set(err, r, "cannot create %s and %s", paths->run, paths->state);
     r = fd_lock_file(paths_run(paths, "scheduler.lock", path), &p->lock, err);
     if (r < 0) return r;
     return fd_lock_file(paths_state(paths, "scheduler.lock", path), &p->state_lock, err);
@@ -65,7 +65,7 @@ static int open_log(struct program *p, struct err *err) {
     char path[PATHS_FULL_MAX];
     paths_state(&p->sched.paths, "raft", path);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     return store_open(&p->loop, path, &sched_store_ops, &p->sched, &p->sched.store, err);
 }
 
@@ -82,7 +82,7 @@ static int open_or_join(struct program *p, struct err *err) {
     char path[PATHS_FULL_MAX];
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
-    if (r < 0) return err_set(err, r, "start the bus");
+    if (r < 0) return err_set(err, r, "cannot start the bus");
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);
@@ -152,7 +152,7 @@ static int open_seal(struct program *p, struct err *err) {
 
 static int run(struct program *p, const struct paths *paths, struct err *err) {
     int r = uv_loop_init(&p->loop);
-    if (r < 0) return err_set(err, r, "start the event loop");
+    if (r < 0) return err_set(err, r, "cannot start the event loop");
     r = take_lock(p, paths, err);
     if (!r) r = state_reset_apply(paths, "scheduler", err);
     if (!r && worker_stub_needed(paths)) return worker_stub_run(&p->loop, paths, err);

@@ -427,7 +427,7 @@ static void on_poll(uv_poll_t *h, int status, int events) {
     struct err err = {0};
     if (!c->link) return;
     if (status < 0) {
-        err_set(&err, status, "poll the container monitor's socket");
+        err_set(&err, status, "cannot poll the container monitor's socket");
         lost(c->link, &err);
         return;
     }
@@ -441,7 +441,7 @@ static void on_poll(uv_poll_t *h, int status, int events) {
         fd_close(&fd);
         keeper_message_free(m);
         if (r < 0 && c->link) {
-            if (!err.code) err_set(&err, r, "read a message from the container monitor");
+            if (!err.code) err_set(&err, r, "cannot read a message from the container monitor");
             lost(c->link, &err);
         }
     }
@@ -469,7 +469,7 @@ static void connect_now(struct klink *k) {
     want_events(k);
     r = klink_list(k);
     if (r < 0) {
-        err_set(&err, r, "list the container monitor's containers");
+        err_set(&err, r, "cannot list the container monitor's containers");
         lost(k, &err);
     }
 }

@@ -84,7 +84,7 @@ static int listen_error(uint32_t gateway, int r, struct err *err) {
                        "containers cannot resolve names: another DNS server holds port 53 of %s "
                        "(perhaps of all addresses); bind it to its own addresses only",
                        ip);
-    return err_set(err, r, "listen on port 53 of %s", ip);
+    return err_set(err, r, "cannot listen on port 53 of %s", ip);
 }
 
 static bool still_wanted(const struct dns_listener *l, Orlop__ViewNetwork *const *networks,
@@ -156,7 +156,7 @@ int agent_dns_apply(struct agent_dns *d, Orlop__ViewNetwork *const *networks, si
                     Orlop__ViewService *const *services, size_t n_services, struct err *err) {
     struct dns_table *table = NULL;
     int r = dns_table_new(networks, n_networks, services, n_services, &table);
-    if (r < 0) return err_set(err, r, "build the DNS table");
+    if (r < 0) return err_set(err, r, "cannot build the DNS table");
     dns_table_free(d->table);
     d->table = table;
     list_each_safe (it, &d->listeners) {

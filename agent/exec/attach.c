@@ -147,7 +147,7 @@ static int begin(struct session *x, const Orlop__AttachRequest *req, struct err 
     x->losses = klink_losses(e->klink);
     if (r == 0) r = ask_keeper(x, &p, &klink_ops);
     pipes__close(&p);
-    return r < 0 ? err_set(err, r, "attach to %s", req->task) : 0;
+    return r < 0 ? err_set(err, r, "cannot attach to %s", req->task) : 0;
 }
 
 void attach_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {

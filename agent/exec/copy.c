@@ -125,7 +125,7 @@ static int start(struct session *x, struct copy *c) {
     r = job_thread_start(e->loop, &thread_ops, c, NULL);
     if (r < 0) {
         fair_share_release(&c->place);
-        return err_set(&c->err, r, "start the copy thread");
+        return err_set(&c->err, r, "cannot start the copy thread");
     }
     x->handles++; /* until on_done */
     session__started(x);

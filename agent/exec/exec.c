@@ -185,7 +185,7 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
     r = x->tty ? 0 : req->detach ? pipes_to_nowhere(&p) : pipes__make(x, req->stdin_open, &p);
     if (r == 0) r = exec__ask_keeper(x, &e, &p, seccomp);
     pipes__close(&p);
-    return r < 0 ? err_set(err, r, "start the process") : 0;
+    return r < 0 ? err_set(err, r, "cannot start the process") : 0;
 }
 
 struct session *session__new(struct execs *e, struct bus_stream *s, const char *task, bool tty) {

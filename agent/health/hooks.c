@@ -160,7 +160,7 @@ int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct 
     int fds[] = {null, tail_fd(x->output), filter};
     c = e.env ? klink_exec(k, &e, fds, filter < 0 ? 2 : 3, x->ops, x, &x->id) : -ENOMEM;
     arena_fini(&a);
-    return c < 0 ? err_set(err, c, "send a request to the container monitor") : 0;
+    return c < 0 ? err_set(err, c, "cannot send a request to the container monitor") : 0;
 }
 
 /* The next hook, or the end. */

@@ -73,7 +73,7 @@ static void on_measured(void *ctx) {
 static void measure(void *ctx) {
     struct shed *h = ctx;
     int r = image_quota_excess(h->owner->store, &h->share.of, &h->excess);
-    if (r < 0) (void) err_set(&h->err, r, "measure the tenant's images");
+    if (r < 0) (void) err_set(&h->err, r, "cannot measure the tenant's images");
 }
 
 void agent_images__evict(struct agent_images *a, const struct image_quota *share) {

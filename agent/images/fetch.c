@@ -99,7 +99,7 @@ static int begin(struct agent_images *a, struct bus_conn *c, const struct agent_
     if (f) f->key = mem_strdup(key);
     if (!f || !f->key || map_set(&a->fetches, key, f) < 0) {
         fetch_free(f);
-        return err_set(err, -ENOMEM, "fetch image %s", w->digest);
+        return err_set(err, -ENOMEM, "cannot fetch image %s", w->digest);
     }
     f->owner = a;
     snprintf(f->digest, sizeof f->digest, "%s", w->digest);
@@ -151,7 +151,7 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
                        const struct agent_images_wanted *w, struct err *why) {
     auto_free char *key = key_of(w);
     if (!key) {
-        err_set(why, -ENOMEM, "fetch image %s", w->digest);
+        err_set(why, -ENOMEM, "cannot fetch image %s", w->digest);
         return true;
     }
     forget_old_failures(a);

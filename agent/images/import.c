@@ -328,14 +328,14 @@ int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *
     if (!has_place(a, app))
         return err_say(err, -EAGAIN, "waiting for other image transfers to finish");
     struct import *m = fetched_new(a, digest, app);
-    if (!m) return err_set(err, -ENOMEM, "fetch an image");
+    if (!m) return err_set(err, -ENOMEM, "cannot fetch an image");
     if (w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
     int r = start(m);
     if (r < 0) {
         source_end(m->source, false);
         incoming_over(m->arrival);
         give_up(m);
-        return err_set(err, r, "fetch an image");
+        return err_set(err, r, "cannot fetch an image");
     }
     m->over = over;
     m->ctx = ctx;

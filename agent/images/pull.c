@@ -224,7 +224,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     int r = check_share(a, owner, err);
     if (r < 0) return r;
     struct pull *p = mem_zalloc(sizeof *p);
-    if (!p) return err_set(err, -ENOMEM, "pull an image");
+    if (!p) return err_set(err, -ENOMEM, "cannot pull an image");
     p->owner = a;
     p->began_ms = clock_mono_ms();
     p->request.unnamed = tenant_of(owner).set; /* what a name means here is everybody's */
@@ -245,7 +245,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     r = copy(p, o) ? job_thread_start(a->loop, &thread_ops, p, &p->thread) : -ENOMEM;
     if (r < 0) {
         pull_free(p);
-        return err_set(err, r, "pull an image");
+        return err_set(err, r, "cannot pull an image");
     }
     *ret = p;
     return 0;

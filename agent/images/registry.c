@@ -87,7 +87,7 @@ static void begin(struct agent_images *a, struct bus_stream *s, const struct pul
     struct err err = {0};
     struct call *c = mem_zalloc(sizeof *c);
     int r = c ? pull_start(a, o, o->ask || o->try_login ? &asks : &pulls, c, &c->pull, &err)
-              : err_set(&err, -ENOMEM, "pull an image");
+              : err_set(&err, -ENOMEM, "cannot pull an image");
     if (r < 0) {
         mem_free(c);
         bus_fail(s, -r, "%s", err.text);

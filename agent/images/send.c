@@ -70,7 +70,7 @@ static ssize_t read_image(struct sending *s) {
 
 static ssize_t read_spool(struct sending *s) {
     ssize_t n = pread(s->spool, s->piece, PIECE, (off_t) s->at);
-    return n < 0 ? err_set(&s->err, -errno, "read the partially received image") : n;
+    return n < 0 ? err_set(&s->err, -errno, "cannot read the partially received image") : n;
 }
 
 static void run(void *ctx) {

@@ -117,11 +117,11 @@ static void set_part(struct response *x, size_t i, enum type t, const struct dis
 int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,
                         struct err *err) {
     struct response *x = arena_alloc(a, sizeof *x);
-    if (!x) return err_set(err, -ENOMEM, "measure %s", state);
+    if (!x) return err_set(err, -ENOMEM, "cannot measure %s", state);
     *x = (struct response){.message = ORLOP__STATE_USAGE__INIT};
     struct survey *s = &x->survey;
     int r = disk_space_read(state, &s->disk);
-    if (r < 0) return err_set(err, r, "measure %s", state);
+    if (r < 0) return err_set(err, r, "cannot measure %s", state);
     visit_entries(s, AT_FDCWD, state, visit_top);
     for (enum type t = IMAGES; t < TYPES; t++) set_part(x, t, t, &s->of[t]);
     for (size_t i = 0; i < s->n_largest; i++) {

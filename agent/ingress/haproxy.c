@@ -170,7 +170,7 @@ static int listen_on(int family, uint32_t port, int *ret, struct err *err) {
         listen(fd, HAPROXY_BACKLOG) == 0)
         return 0;
     return errno == EADDRINUSE ? say_taken(port, err)
-                               : err_set(err, -errno, "listen on port %u", port);
+                               : err_set(err, -errno, "cannot listen on port %u", port);
 }
 
 static int write_files(const struct haproxy *h, const struct config *c, struct err *err) {
@@ -186,7 +186,7 @@ static int write_files(const struct haproxy *h, const struct config *c, struct e
     if (!r) r = fd_replace_file(dir, "certificates", "", 0, 0600);
     if (!r) r = fd_replace_file(dir, CONFIG_FILE, text.data, text.len, 0600);
     buf_fini(&text);
-    return r < 0 ? err_set(err, r, "write %s", h->dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", h->dir) : 0;
 }
 
 static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, struct err *err) {
@@ -194,21 +194,21 @@ static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, st
     char *argv[] = {path, foreground, in, h->dir, from, file, NULL};
     auto_fd int dir = open_dir(h), null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     auto_fd int log = openat(dir, "log", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (null < 0 || log < 0) return err_set(err, -errno, "write %s/log", h->dir);
+    if (null < 0 || log < 0) return err_set(err, -errno, "cannot write %s/log", h->dir);
     struct program_fd fds[3 + CONFIG_LISTENERS] = {{null, 0}, {log, 1}, {log, 2}};
     size_t n = 3;
     pid_t pid;
     for (size_t i = 0; i < CONFIG_LISTENERS; i++)
         if (c->fds[i] >= 0) fds[n++] = (struct program_fd){c->fds[i], c->fds[i]};
     int r = program_spawn(path, argv, fds, n, true, &pid);
-    if (r < 0) return err_set(err, r, "start %s", path);
+    if (r < 0) return err_set(err, r, "cannot start %s", path);
     if ((r = sys_pidfd_open(pid, 0)) >= 0) {
         h->pidfd = r;
         return 0;
     }
     (void) kill(pid, SIGKILL);
     (void) program_wait(pid);
-    return err_set(err, r, "watch %s", path);
+    return err_set(err, r, "cannot watch %s", path);
 }
 
 static int say_start_failed(const struct haproxy *h, struct err *err) {

@@ -175,7 +175,7 @@ static int start_waiting(struct source *s) {
     struct request *q = s->request;
     if (s->waiter.dir || !s->reader || !q->follow) return 0;
     int r = logwatch_wait(q->logs->watch, &s->waiter, log_reader_dir(s->reader), on_log_changed);
-    return r < 0 ? err_set(&q->err, r, "wait for the log of task %s", s->task) : 0;
+    return r < 0 ? err_set(&q->err, r, "cannot wait for the log of task %s", s->task) : 0;
 }
 
 static void finish(struct request *q, int error) {

@@ -95,7 +95,7 @@ static void run_tool(struct command *c, enum firewall_tool tool, const char *tex
     }
     int r = program_run(path, argv, text, PROGRAM_MS, output, sizeof output);
     output[strcspn(output, "\n")] = 0;
-    if (r < 0) err_set(&c->err, r, "run %s", path);
+    if (r < 0) err_set(&c->err, r, "cannot run %s", path);
     if (r > 0) err_say(&c->err, -EIO, "%s: %s", path, output);
 }
 

@@ -47,11 +47,11 @@ static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, bool w
                          struct err *err) {
     struct attach_host host;
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "open the network namespace of this thread");
+    if (own < 0) return err_set(err, -errno, "cannot open the network namespace of this thread");
     int r = attach_host_open(&host, err);
     if (r < 0) return r;
     r = setns(netns, CLONE_NEWNET) < 0
-            ? err_set(err, -errno, "enter the container's network namespace")
+            ? err_set(err, -errno, "cannot enter the container's network namespace")
         : widen ? attach_widen(links, n, err)
                 : attach_links(&host, links, n, err);
     /* A thread of the pool in a task's network would do anything there: better no agent. */

@@ -78,11 +78,11 @@ static int make_bundle(const char *private_dir, const Orlop__SandboxSpec *s,
     snprintf(dir, PREPARE_PATH_MAX, "%s/bundle", private_dir);
     snprintf(path, sizeof path, "%s/rootfs", dir);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     snprintf(path, sizeof path, "%s/config.json", dir);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : fd_write_all(fd, config, strlen(config));
-    return r < 0 ? err_set(err, r, "write %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
 static int add_hooks(const struct cdi_edits *e, const char *private_dir, struct prepared *out,

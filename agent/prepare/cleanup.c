@@ -33,7 +33,7 @@ int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgro
     char dir[PREPARE_PATH_MAX];
     tmpfs_quota_release(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
     int r = fd_remove_tree(AT_FDCWD, dir);
-    if (r < 0) return err_set(err, r, "remove %s", dir);
+    if (r < 0) return err_set(err, r, "cannot remove %s", dir);
     r = remove_cgroup(p, cgroup, err);
     return r < 0 ? err_wrap(err, r, "remove cgroup %s/%s", p->cgroup, cgroup) : 0;
 }
@@ -44,7 +44,7 @@ int cleanup_task(const struct paths *p, const char *task, struct err *err) {
     /* Who has a folder of its root open can keep that from ever being empty: it is gone all the same (orphans.h). */
     (void) renameat(files, PREPARE_ROOT, files, PREPARE_ROOT ".gone");
     int r = fd_remove_tree(AT_FDCWD, dir);
-    return r < 0 ? err_set(err, r, "remove %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot remove %s", dir) : 0;
 }
 
 /* NAME is a task id, or a sandbox name that begins with one and '-'. */
@@ -65,7 +65,7 @@ static void note(int r, int *first, struct err *err, const struct err *mine) {
 
 static int sweep_dir(const char *dir, const struct strv *known, struct err *err) {
     DIR *d = opendir(dir);
-    if (!d) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", dir);
+    if (!d) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", dir);
     int first = 0;
     struct dirent *e;
     while ((e = readdir(d)) != NULL) {
@@ -73,7 +73,7 @@ static int sweep_dir(const char *dir, const struct strv *known, struct err *err)
         struct err mine = {0};
         tmpfs_quota_release(dirfd(d), e->d_name);
         int r = fd_remove_tree(dirfd(d), e->d_name);
-        if (r < 0) err_set(&mine, r, "remove %s/%s", dir, e->d_name);
+        if (r < 0) err_set(&mine, r, "cannot remove %s/%s", dir, e->d_name);
         note(r, &first, err, &mine);
     }
     closedir(d);

@@ -120,7 +120,8 @@ int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
     auto_free uint8_t *rights = pack_rights(s, &len);
     auto_free char *then = NULL;
     int r = rights ? fd_read_file(folder, RIGHTS_FILE, len + 1, &then, &len_then) : -ENOMEM;
-    if (r < 0 && r != -EFBIG) return err_set(err, r, "read the container's saved privileges");
+    if (r < 0 && r != -EFBIG)
+        return err_set(err, r, "cannot read the container's saved privileges");
     if (r == 0 && len == len_then && memcmp(rights, then, len) == 0) return 0;
     return err_say(err, -EPERM, "its image, mounts or privileges have changed since the snapshot");
 }

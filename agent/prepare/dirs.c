@@ -57,14 +57,14 @@ int prepare_mount_private(const struct paths *p, struct err *err) {
     struct stat here, above;
     paths_run(p, "private", dir);
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     if (statfs(dir, &fs) < 0 || stat(dir, &here) < 0 || stat(p->run, &above) < 0)
-        return err_set(err, -errno, "stat %s", dir);
+        return err_set(err, -errno, "cannot stat %s", dir);
     if (fs.f_type == TMPFS_MAGIC && here.st_dev != above.st_dev) return 0; /* an earlier agent's */
     /* No limit on inodes: those of removed files that a container keeps open would take it from all. */
     r = sys_mount("orlop-private", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
                   "mode=0700,size=256m,nr_inodes=0");
-    return r < 0 ? err_set(err, r, "mount a tmpfs on %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount a tmpfs on %s", dir) : 0;
 }
 
 void prepare_unmount_private(const struct paths *p) {

@@ -56,16 +56,17 @@ static int give(int dir, const struct prepare_input *in, struct err *why) {
     if (r == 0) return err_say(why, -ESTALE, "an earlier start has already used the saved memory");
     name_attempt(in->boot, in->attempt, own);
     if (r == -ENOENT) r = fd_replace_file(dir, GIVEN, own, strlen(own), 0600);
-    if (r < 0) return err_set(why, r, "mark the saved memory as used");
+    if (r < 0) return err_set(why, r, "cannot mark the saved memory as used");
     r = openat(dir, PREPARE_MEMORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return r < 0 ? err_set(why, -errno, "open the saved memory") : r;
+    return r < 0 ? err_set(why, -errno, "cannot open the saved memory") : r;
 }
 
 int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *err) {
     struct err why = {0};
     auto_fd int dir = open_task(in->paths, in->task->task);
     *ret = -1;
-    if (dir < 0) return dir == -ENOENT ? 0 : err_set(err, dir, "open the container's directory");
+    if (dir < 0)
+        return dir == -ENOENT ? 0 : err_set(err, dir, "cannot open the container's directory");
     if (faccessat(dir, PREPARE_MEMORY, F_OK, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT) return 0;
     int r = give(dir, in, &why);
     if (r >= 0) {
@@ -74,7 +75,7 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
     }
     prepare_memory_record(in->paths, in->task->task, why.text);
     r = fd_remove_tree(dir, PREPARE_MEMORY);
-    return r < 0 ? err_set(err, r, "remove the memory of a snapshot") : 0;
+    return r < 0 ? err_set(err, r, "cannot remove the memory of a snapshot") : 0;
 }
 
 /* Its report is the next attempt's, too. */

@@ -17,7 +17,7 @@ static int make_place(const struct prepare_input *in, char ret[static PREPARE_PA
     task_sandbox_name(in->task->task, in->boot, in->attempt, sandbox);
     snprintf(root, sizeof root, "%s/rootfs", prepare_private_dir(in->paths, sandbox, ret));
     int r = fd_mkdirs(AT_FDCWD, root, 0700);
-    return r < 0 ? err_set(err, r, "create %s", root) : 0;
+    return r < 0 ? err_set(err, r, "cannot create %s", root) : 0;
 }
 
 int memory_container_prepare(const struct prepare_input *in, struct prepared *out, int folder,
@@ -33,15 +33,15 @@ int memory_container_prepare(const struct prepare_input *in, struct prepared *ou
     auto_free char *path = dirs ? mem_printf("PATH=%s", dirs) : NULL;
     Orlop__SandboxMemory *m = arena_alloc(a, sizeof *m);
     char *bundle = arena_strdup(a, place);
-    if (!m || !bundle) return err_set(why, -ENOMEM, "prepare the memory restore");
+    if (!m || !bundle) return err_set(why, -ENOMEM, "cannot prepare the memory restore");
     orlop__sandbox_memory__init(m);
     m->helper = arena_strdup(a, programs.helper);
     m->criu = arena_strdup(a, programs.criu);
     m->path = arena_strdup(a, path ? path : "");
     if (!m->helper || !m->criu || !m->path)
-        return err_set(why, -ENOMEM, "prepare the memory restore");
+        return err_set(why, -ENOMEM, "cannot prepare the memory restore");
     int fd = fcntl(folder, F_DUPFD_CLOEXEC, 0);
-    if (fd < 0) return err_set(why, -errno, "prepare the memory restore");
+    if (fd < 0) return err_set(why, -errno, "cannot prepare the memory restore");
     m->fd_folder = (int32_t) out->n_fds;
     out->fds[out->n_fds++] = fd;
     out->spec.bundle = bundle;

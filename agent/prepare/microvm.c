@@ -63,7 +63,7 @@ int microvm_begin(struct microvm *vm, struct err *err) {
     orlop__guest_renew__init(vm->start.renew); /* orlop-vm fills it in */
     vm->n_keep = 1;                            /* the order itself */
     int e = microvm_user(vm->private_dir, &vm->user);
-    return e < 0 ? err_set(err, e, "stat %s", vm->private_dir) : 0;
+    return e < 0 ? err_set(err, e, "cannot stat %s", vm->private_dir) : 0;
 }
 
 int microvm__keep(struct microvm *vm, int fd, struct err *err) {
@@ -120,8 +120,8 @@ static int add_saved(struct microvm *vm, struct err *err) {
     int32_t *const at[] = {&s->fd_facts, &s->fd_state, &s->fd_memory};
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) {
         int fd = openat(vm->memory, names[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-        *at[i] =
-            fd < 0 ? err_set(err, -errno, "open the saved memory") : microvm__keep(vm, fd, err);
+        *at[i] = fd < 0 ? err_set(err, -errno, "cannot open the saved memory")
+                        : microvm__keep(vm, fd, err);
         if (*at[i] < 0) return *at[i];
     }
     return 0;
@@ -170,7 +170,8 @@ static int open_tap(const char *name, struct err *err) {
     auto_fd int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "/dev/net/tun, which a micro-VM's network needs");
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", name);
-    if (ioctl(fd, TUNSETIFF, &r) < 0) return err_set(err, -errno, "create interface %s", name);
+    if (ioctl(fd, TUNSETIFF, &r) < 0)
+        return err_set(err, -errno, "cannot create interface %s", name);
     return steal_fd(&fd);
 }
 
@@ -228,7 +229,7 @@ static int add_report(struct microvm *vm, struct err *err) {
     char path[MICROVM_REPORT_MAX];
     microvm_report_path(vm->in->paths, vm->in->task->task, path);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return err_set(err, -errno, "create %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot create %s", path);
     return vm->order.fd_report = microvm__keep(vm, fd, err);
 }
 
@@ -264,7 +265,7 @@ static int write_order(struct microvm *vm, struct err *err) {
     auto_free uint8_t *bytes = pb_pack(&vm->order.base, &n);
     auto_fd int fd = sys_memfd_create("order", 0);
     int r = !bytes ? -ENOMEM : fd < 0 ? fd : fd_write_all(fd, bytes, n);
-    if (r < 0) return err_set(err, r, "write the micro-VM's configuration");
+    if (r < 0) return err_set(err, r, "cannot write the micro-VM's configuration");
     vm->keep[0] = (int32_t) vm->out->n_fds;
     vm->out->fds[vm->out->n_fds++] = steal_fd(&fd);
     return 0;

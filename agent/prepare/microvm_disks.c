@@ -91,7 +91,7 @@ static int make_file_system(char *path, uint64_t bytes, struct err *err) {
         extended, empty, path, NULL};
     int r = program_run(program, argv, "", MAKE_MS, said, sizeof said);
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
-    if (r < 0) return err_set(err, r, "run mke2fs");
+    if (r < 0) return err_set(err, r, "cannot run mke2fs");
     said[strcspn(said, "\n")] = 0;
     return r ? err_say(err, -EIO, "mke2fs exited with code %d: %s", r, said) : 0;
 }
@@ -108,15 +108,16 @@ static int name_for_others(int fd, char ret[static FD_PATH_MAX]) {
 static int make(const char *path, uint64_t bytes, struct err *err) {
     char other[DISK_PATH_MAX + 8], fresh[FD_PATH_MAX];
     snprintf(other, sizeof other, "%s.new", path); /* an earlier release may have left one */
-    if (unlink(other) < 0 && errno != ENOENT) return err_set(err, -errno, "remove %s", other);
+    if (unlink(other) < 0 && errno != ENOENT)
+        return err_set(err, -errno, "cannot remove %s", other);
     snprintf(other, sizeof other, "%.*s", (int) (strrchr(path, '/') - path), path);
     auto_fd int fd = open(other, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
     int r = fd < 0 || ftruncate(fd, (off_t) bytes) < 0 ? -errno : name_for_others(fd, fresh);
-    if (r < 0) return err_set(err, r, "create disk %s", path);
+    if (r < 0) return err_set(err, r, "cannot create disk %s", path);
     r = make_file_system(fresh, bytes, err);
     if (r == 0 &&
         (fdatasync(fd) < 0 || linkat(AT_FDCWD, fresh, AT_FDCWD, path, AT_SYMLINK_FOLLOW) < 0))
-        r = err_set(err, -errno, "create disk %s", path);
+        r = err_set(err, -errno, "cannot create disk %s", path);
     return r;
 }
 
@@ -212,7 +213,7 @@ static int add_own(struct microvm *vm, const char *path, uint64_t bytes, struct 
     if (known < vm->order.n_disks) return (int) known;
     snprintf(name, sizeof name, "/proc/self/fd/%d", seen);
     auto_fd int fd = open(name, O_RDWR | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open the disk %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot open the disk %s", path);
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
         return err_say(err, errno == EWOULDBLOCK ? -EBUSY : -errno,
                        "the disk is in use by another micro-VM");

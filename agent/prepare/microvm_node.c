@@ -80,7 +80,8 @@ int microvm_node_base(struct microvm_node *n, struct vm_boot *ret, struct strv *
     if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node cannot run micro-VMs: %s", n->why);
     pthread_mutex_lock(&n->mutex);
     int r = look(n, err);
-    if (r == 0 && (r = copy(n, ret, files)) < 0) err_set(err, r, "open the micro-VM boot files");
+    if (r == 0 && (r = copy(n, ret, files)) < 0)
+        err_set(err, r, "cannot open the micro-VM boot files");
     pthread_mutex_unlock(&n->mutex);
     return r;
 }

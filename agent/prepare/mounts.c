@@ -45,7 +45,7 @@ static Orlop__SandboxMount *add(struct prepared *out, const char *target, struct
     Orlop__SandboxMount *m = arena_alloc(&out->arena, sizeof *m);
     char *copy = arena_strdup(&out->arena, target);
     if (!m || !copy) {
-        err_set(err, -ENOMEM, "mount %s", target);
+        err_set(err, -ENOMEM, "cannot mount %s", target);
         return NULL;
     }
     orlop__sandbox_mount__init(m);
@@ -128,7 +128,7 @@ static int anonymous_dir(struct mounts *m, const char *target, char dir[static V
     char parent[ANONYMOUS_MAX];
     anonymous_volumes(m->in->paths, m->in->task->task, parent);
     int r = fd_mkdirs(AT_FDCWD, parent, 0700);
-    if (r < 0) return err_set(err, r, "create %s", parent);
+    if (r < 0) return err_set(err, r, "cannot create %s", parent);
     anonymous_path(m->in->paths, m->in->task->task, target, dir);
     return m->vm ? microvm_admit_anonymous(m->vm, parent, dir, err) : share_root(m, parent, err);
 }
@@ -141,7 +141,7 @@ static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[stati
         return err_say(err, -EINVAL, "volume '%s' is not defined", mount->source);
     const char *volumes = paths_state(m->in->paths, "volumes", full);
     int r = volumes_make_home(volumes);
-    if (r < 0) return err_set(err, r, "create %s", volumes);
+    if (r < 0) return err_set(err, r, "cannot create %s", volumes);
     snprintf(dir, VOLUMES_PATH_MAX, "%s/%s", volumes, v->name);
     if (!v->external) return 0;
     char data[VOLUMES_PATH_MAX + 8];
@@ -175,7 +175,7 @@ static int add_place(struct mounts *m, const char *name, const char *volume,
     bool all = p->name && (p->volume || !volume);
     for (size_t i = 0; i < array_len(words); i++)
         all = (*words[i] = arena_strdup(a, *words[i] ? *words[i] : "")) && all;
-    return all ? 0 : err_set(err, -ENOMEM, "mount %s", how->target);
+    return all ? 0 : err_set(err, -ENOMEM, "cannot mount %s", how->target);
 }
 
 /* `driver_opts`: a folder of the node, or a file system that is mounted for each task. */
@@ -204,7 +204,7 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
     const Orlop__VolumeCreateRequest *made;
     int r = volumes_made(AT_FDCWD, dir, &a, &made);
     if (r < 0) {
-        err_set(err, r, "read the options of volume %s", v->name);
+        err_set(err, r, "cannot read the options of volume %s", v->name);
     } else if (!made || !made->n_options) {
         r = 1;
     } else {
@@ -311,7 +311,7 @@ static int add_socket_folder(struct mounts *m, const char *link, struct err *err
     char dir[PREPARE_PATH_MAX + 16];
     snprintf(dir, sizeof dir, "%s/" PREPARE_SOCKET_DIR, m->private_dir);
     if (mkdir(dir, 0755) < 0 || symlink(PREPARE_SOCKET_TARGET "/" PREPARE_SOCKET, link) < 0)
-        return err_set(err, -errno, "create %s", dir);
+        return err_set(err, -errno, "cannot create %s", dir);
     return add_bind(m, &(struct prepare_bind){.source = dir, .read_only = true},
                     PREPARE_SOCKET_TARGET, err);
 }
@@ -325,12 +325,12 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
     if (r < 0 || has_twin(m, target)) return r;
     int fd =
         sys_open_tree(AT_FDCWD, link, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_SYMLINK_NOFOLLOW);
-    if (fd < 0) return err_set(err, fd, "mount %s", target);
+    if (fd < 0) return err_set(err, fd, "cannot mount %s", target);
     r = add_detached(m, fd, true, target, err);
     if (r < 0) return r;
     struct mount_attr how = {.attr_set = MOUNT_ATTR_RDONLY, .propagation = MS_PRIVATE};
     r = sys_mount_setattr(fd, "", AT_EMPTY_PATH, &how);
-    return r < 0 ? err_set(err, r, "mount %s", target) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount %s", target) : 0;
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
@@ -445,11 +445,11 @@ static int add_file(struct mounts *m, const char *target, const struct file *f, 
     char path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/%u", m->private_dir, m->next_file++);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return err_set(err, -errno, "create a file for %s", target);
+    if (fd < 0) return err_set(err, -errno, "cannot create a file for %s", target);
     r = fd_write_all(fd, f->data, f->len);
-    if (r < 0) return err_set(err, r, "write the file for %s", target);
+    if (r < 0) return err_set(err, r, "cannot write the file for %s", target);
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
-        return err_set(err, -errno, "set the owner of %s", target);
+        return err_set(err, -errno, "cannot set the owner of %s", target);
     return add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
 }
 
@@ -529,7 +529,7 @@ static int add_text(struct mounts *m, const char *target, const struct buf *b, s
     const struct prepare_bind writable = {
         .source = prepare_etc_file(m->in->paths, m->in->task->task, target, path),
         .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
-    if (buf_error(b) < 0) return err_set(err, buf_error(b), "generate %s", target);
+    if (buf_error(b) < 0) return err_set(err, buf_error(b), "cannot generate %s", target);
     if (may_write_etc(m) && !has_target(m, target) && write_on_disk(path, b) == 0)
         return add_bind(m, &writable, target, err);
     struct file f = {b->data, b->len, 0, 0, 0644};
@@ -540,7 +540,7 @@ static int add_resolv_conf(struct mounts *m, struct buf *b, struct err *err) {
     auto_free char *of_node = NULL;
     size_t len;
     int r = fd_read_file(AT_FDCWD, "/etc/resolv.conf", FILE_TEXT_MAX / 2, &of_node, &len);
-    if (r < 0 && r != -ENOENT) return err_set(err, r, "read the node's /etc/resolv.conf");
+    if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot read the node's /etc/resolv.conf");
     etc_resolv_conf(m->in, of_node ? of_node : "", b);
     return add_text(m, "/etc/resolv.conf", b, err);
 }

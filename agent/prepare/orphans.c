@@ -73,7 +73,7 @@ int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, s
     snprintf(text, sizeof text, "%s%ju", tenant_beside(task->app, "", prefix),
              (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
     if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
-    return err_set(err, -errno, "create %s", path);
+    return err_set(err, -errno, "cannot create %s", path);
 }
 
 /* --- counting --- */
@@ -207,7 +207,7 @@ int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err
     if (r == 0) r = limit_orphans(&c, bytes, files);
     pthread_mutex_unlock(&mutex);
     mem_free(c.orphans.v);
-    if (r < 0) return err_set(err, r, "measure the tenant's leftover files");
+    if (r < 0) return err_set(err, r, "cannot measure the tenant's leftover files");
     if (c.bytes <= bytes && c.files <= files) return 0;
     return err_say(err, -EDQUOT,
                    "the tenant's removed containers and volumes still take %llu MiB in %llu files "

@@ -93,7 +93,7 @@ static int read_images(struct prepare *p, bool has_run, struct err *err) {
 static int make_dir(const char *path, mode_t mode, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, mode);
     if (r == 0 && chmod(path, mode) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "create %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot create %s", path) : 0;
 }
 
 /* What a root consists of beside its image. */
@@ -183,7 +183,7 @@ static int make_root(struct prepare *p, struct err *err) {
 static int make_private(const struct prepare *p, struct err *err) {
     int r = fd_remove_tree(AT_FDCWD, p->private_dir); /* of an agent that died in the middle */
     if (r == 0) r = fd_mkdirs(AT_FDCWD, p->private_dir, 0700);
-    return r < 0 ? err_set(err, r, "create %s", p->private_dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot create %s", p->private_dir) : 0;
 }
 
 static int begin_machine(struct prepare *p, struct err *err) {

@@ -190,7 +190,7 @@ int quota_limit(const struct paths *p, const char *upper, const char *work, uint
                 uint64_t files, struct err *err) {
     auto_fd int u = open_dir(upper);
     auto_fd int w = open_dir(work);
-    if (u < 0 || w < 0) return err_set(err, -errno, "open %s and %s", upper, work);
+    if (u < 0 || w < 0) return err_set(err, -errno, "cannot open %s and %s", upper, work);
     uint32_t project = 0;
     int r = check_enforced(u, upper, err);
     if (r < 0) return r;
@@ -200,7 +200,7 @@ int quota_limit(const struct paths *p, const char *upper, const char *work, uint
     if (r == 0 && files && !own_project(u)) r = move_tree(u, project, &(struct found){0});
     if (r == 0) r = set_project(u, project);
     if (r == 0) r = set_project(w, project);
-    return r < 0 ? err_set(err, r, "set a disk quota on %s", upper) : 0;
+    return r < 0 ? err_set(err, r, "cannot set a disk quota on %s", upper) : 0;
 }
 
 /* Each root is another project: what stayed in that of the last one would have its room as well, for each update. DIR
@@ -212,7 +212,7 @@ int quota_join(const struct paths *p, const char *path, const char *upper, uint6
     auto_fd int u = open_dir(upper);
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
-    if (u < 0 || dir < 0) return err_set(err, -errno, "open %s and %s", upper, path);
+    if (u < 0 || dir < 0) return err_set(err, -errno, "cannot open %s and %s", upper, path);
     int r = project_of(p, u, &project);
     if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
     if (r == 0 && x.fsx_projid != project) r = move_tree(dir, project, &has);
@@ -222,14 +222,14 @@ int quota_join(const struct paths *p, const char *path, const char *upper, uint6
                        "`storage_opt: size`, or replace them with `up -V`",
                        (unsigned long long) (bytes >> 20));
     if (r == 0) r = set_project(dir, project);
-    return r < 0 ? err_set(err, r, "set a disk quota on %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot set a disk quota on %s", path) : 0;
 }
 
 int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, uint64_t files,
                        struct err *err) {
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     if (!bytes) /* it may have had a limit */
         return (project = own_project(dir)) ? quota_set(dir, project, 0, 0) : 0;
     int r = check_enforced(dir, path, err);
@@ -237,7 +237,7 @@ int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, 
     r = project_of(p, dir, &project);
     if (r == 0) r = quota_set(dir, project, bytes, files);
     if (r == 0) r = set_project(dir, project);
-    return r < 0 ? err_set(err, r, "set a disk quota on %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot set a disk quota on %s", path) : 0;
 }
 
 /* Beside the volume's files, where no container and no snapshot comes. */
@@ -276,7 +276,7 @@ int quota_limit_tenants_volume(const struct paths *p, const char *path, uint64_t
     int r = dir < 0 ? -errno : 0;
     if (r == 0 && bytes && is_enforced(dir) && !own_project(dir)) r = take_in(p, dir);
     if (r == 0 && bytes) r = read_before(dir, &before);
-    if (r < 0) return err_set(err, r, "set a disk quota on %s", path);
+    if (r < 0) return err_set(err, r, "cannot set a disk quota on %s", path);
     return quota_limit_volume(p, path, bytes + before.bytes, quota_files(bytes) + before.files,
                               err);
 }

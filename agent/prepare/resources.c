@@ -100,7 +100,7 @@ int resources_disk(const char *path, unsigned *ret_major, unsigned *ret_minor, s
     auto_free char *text = NULL;
     struct stat st;
     size_t n;
-    if (stat(path, &st) < 0) return err_set(err, -errno, "stat %s", path);
+    if (stat(path, &st) < 0) return err_set(err, -errno, "cannot stat %s", path);
     *ret_major = major(st.st_dev);
     *ret_minor = minor(st.st_dev);
     snprintf(link, sizeof link, "/sys/dev/block/%u:%u", *ret_major, *ret_minor);
@@ -110,7 +110,7 @@ int resources_disk(const char *path, unsigned *ret_major, unsigned *ret_minor, s
                        "this node cannot limit disk bandwidth: no block device found for %s", path);
     if (faccessat(dir, "partition", F_OK, 0) < 0) return 0;
     int r = fd_read_file(dir, "../dev", sizeof link, &text, &n);
-    if (r < 0) return err_set(err, r, "find the disk of %s", path);
+    if (r < 0) return err_set(err, r, "cannot find the disk of %s", path);
     return sscanf(text, "%u:%u", ret_major, ret_minor) == 2 ? 0 : -EIO;
 }
 

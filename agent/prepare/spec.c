@@ -242,7 +242,7 @@ int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m, const
                            "the template refers to %s %.*s, which the service does not have",
                            p.kind == TEMPLATE_SECRET ? "secret" : "config", (int) p.len, p.s);
         }
-        if (r < 0) return err_set(err, r, "render the template");
+        if (r < 0) return err_set(err, r, "cannot render the template");
     }
     return r;
 }

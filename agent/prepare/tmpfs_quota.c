@@ -62,15 +62,15 @@ int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct
     struct statfs fs;
     snprintf(path, sizeof path, "%s/" OWNER, dir);
     if (symlink(tenant_beside(app, "", owner), path) < 0)
-        return err_set(err, -errno, "create %s", path);
-    if (statfs(dir, &fs) < 0) return err_set(err, -errno, "stat %s", dir);
+        return err_set(err, -errno, "cannot create %s", path);
+    if (statfs(dir, &fs) < 0) return err_set(err, -errno, "cannot stat %s", dir);
     uint64_t kept = fs.f_blocks / 4;
     *room = (struct room){.app = app,
                           .block = (uint64_t) fs.f_bsize,
                           .share = fs.f_blocks / 8,
                           .spare = fs.f_bavail > kept ? fs.f_bavail - kept : 0};
     int r = count_tenant(room, dir);
-    return r < 0 ? err_set(err, r, "measure the tenant's tmpfs usage for %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot measure the tenant's tmpfs usage for %s", dir) : 0;
 }
 
 int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err) {

@@ -71,13 +71,13 @@ static int make_new(const char *tmp, const struct origin *o, struct err *err) {
     if (r == 0 && o->made) r = fd_replace_file(AT_FDCWD, path, o->made, o->n_made, 0600);
     snprintf(path, sizeof path, "%s/_data", tmp);
     if (r == 0 && mkdir(path, 0755) < 0) r = -errno;
-    if (r < 0) return err_set(err, r, "create volume directory %s", tmp);
+    if (r < 0) return err_set(err, r, "cannot create volume directory %s", tmp);
     auto_fd int data = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (data < 0) return err_set(err, -errno, "open %s", path);
+    if (data < 0) return err_set(err, -errno, "cannot open %s", path);
     if (fchmod(data, 0755) < 0) return err_set(err, -errno, "chmod %s", path);
     if ((r = limit(path, o, err)) < 0) return r;
     r = fill(data, o->root, o->target, err);
-    if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "sync %s", path);
+    if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "cannot sync %s", path);
     return r;
 }
 
@@ -107,7 +107,7 @@ static int make(const char *dir, const struct origin *o, struct err *err) {
     if (n >= (int) sizeof tmp - 8) return err_set(err, -ENAMETOOLONG, "volume %s", dir);
     int r = make_new(tmp, o, err);
     if (r == 0 && rename(tmp, dir) < 0)
-        r = err_set(err, -errno, "rename the volume directory to %s", dir);
+        r = err_set(err, -errno, "cannot rename the volume directory to %s", dir);
     if (r < 0) {
         int ignored = fd_remove_tree(AT_FDCWD, tmp);
         (void) ignored; /* the next attempt removes it first */
@@ -183,7 +183,7 @@ int volumes_create(const char *volumes_dir, const Orlop__VolumeCreateRequest *m,
     char dir[VOLUMES_PATH_MAX];
     size_t n;
     int r = volumes_make_home(volumes_dir);
-    if (r < 0) return err_set(err, r, "create %s", volumes_dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", volumes_dir);
     auto_free uint8_t *made = pb_pack(&m->base, &n);
     if (!made) return err_set(err, -ENOMEM, "volume %s", m->name);
     snprintf(dir, sizeof dir, "%s/%s", volumes_dir, m->name);
@@ -263,7 +263,7 @@ int volumes_list(const char *volumes_dir, const char *of, struct volumes_info **
     if (d) closedir(d);
     if (r < 0) {
         volumes_infos_free(v, n);
-        return err_set(err, r, "list volumes in %s", volumes_dir);
+        return err_set(err, r, "cannot list volumes in %s", volumes_dir);
     }
     *ret = v;
     *ret_n = n;
@@ -279,7 +279,7 @@ static int put_away(const char *volumes_dir, int dir, const char *name, const ch
     if (r < 0) return r;
     r = renameat(dir, name, dir, gone) < 0 ? -errno : 0;
     volume_unlock(&lock);
-    return r == -EBUSY ? err_set(err, r, "remove volume %s", name) : r;
+    return r == -EBUSY ? err_set(err, r, "cannot remove volume %s", name) : r;
 }
 
 /* Under a name that is no volume's meanwhile: who is killed in the middle leaves no half of one, which the next
@@ -289,7 +289,7 @@ int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     if (!volumes_name_ok(name)) return err_say(err, -EINVAL, "invalid volume name '%s'", name);
     auto_fd int dir = open(volumes_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0 && errno == ENOENT) return err_say(err, -ENOENT, "no such volume: %s", name);
-    if (dir < 0) return err_set(err, -errno, "open %s", volumes_dir);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", volumes_dir);
     snprintf(gone, sizeof gone, ".%s.gone", name);
     bool left =
         faccessat(dir, gone, F_OK, AT_SYMLINK_NOFOLLOW) == 0; /* by one that was cut short */
@@ -298,5 +298,5 @@ int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     if (r == -EBUSY) return r;
     if (r == -ENOENT) return left ? 0 : err_say(err, r, "no such volume: %s", name);
     if (r == 0) r = fd_remove_tree(dir, gone);
-    return r < 0 ? err_set(err, r, "remove volume %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot remove volume %s", name) : 0;
 }

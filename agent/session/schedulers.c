@@ -291,7 +291,7 @@ int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
     struct schedulers *s = mem_zalloc(sizeof *s);
     if (!s) {
         identity_free(id);
-        return err_set(err, -ENOMEM, "connect to the schedulers");
+        return err_set(err, -ENOMEM, "cannot connect to the schedulers");
     }
     *s = (struct schedulers){.core = core, .bus = bus, .identity = id, .ops = ops, .ctx = ctx};
     paths_state(&core->paths, "cluster", s->dir);

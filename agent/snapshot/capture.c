@@ -436,7 +436,7 @@ static int open_place(struct capture *c, size_t i, struct err *err) {
                   p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL, buf);
     if (!path) return 0;
     int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
     add_source(&c->files, &c->places[i], fd, is_volume && tree->machine ? "disk" : NULL);
     return 0;
 }

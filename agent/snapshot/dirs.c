@@ -124,7 +124,7 @@ static int take_part(const struct paths *p, const struct task *t, const struct s
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, prepare_task_dir(p, t->id, dir), 0700);
     if (r == 0 && rename(s->from, s->to) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "move the restored files into place") : 0;
+    return r < 0 ? err_set(err, r, "cannot move the restored files into place") : 0;
 }
 
 /* The app may have been updated since they were staged, and a quota counts T as it is now. */

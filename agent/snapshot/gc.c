@@ -70,7 +70,7 @@ static void run_trees_sweep(void *ctx) {
     char path[SNAPDIR_PATH_MAX];
     for (size_t i = 0; i < j->swaps.n; i++) {
         int r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
-        if (r < 0) err_set(&j->err, r, "remove %s", j->swaps.v[i]);
+        if (r < 0) err_set(&j->err, r, "cannot remove %s", j->swaps.v[i]);
     }
     DIR *d = opendir(paths_state(&j->part->core->paths, SNAPDIR_STORES, path));
     if (!d) return;

@@ -26,8 +26,8 @@ static int check_room(const struct paths *p, const struct task *t, uint64_t *byt
     struct statvfs disk;
     cgroup_name_of_task(p, t, cgroup);
     int r = cgroup_read_usage(p->cgroup, cgroup, &usage);
-    if (r < 0) return err_set(err, r, "read the container's memory usage");
-    if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "stat %s", p->state);
+    if (r < 0) return err_set(err, r, "cannot read the container's memory usage");
+    if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "cannot stat %s", p->state);
     *bytes += usage.memory_bytes;
     uint64_t has = (uint64_t) disk.f_bavail * disk.f_frsize,
              needs = 2 * *bytes + SNAPDIR_KEEP_FREE_BYTES;
@@ -56,7 +56,7 @@ int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], st
     snprintf(ret + n, SNAPDIR_PATH_MAX - (size_t) n, "/XXXXXX");
     if (r == 0 && (!mkdtemp(ret) || (r = open(ret, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0))
         r = -errno;
-    return r < 0 ? err_set(err, r, "create a directory in %s/" SNAPDIR_MEMORY, p->state) : r;
+    return r < 0 ? err_set(err, r, "cannot create a directory in %s/" SNAPDIR_MEMORY, p->state) : r;
 }
 
 static void remove_memory(void *ctx) {

@@ -101,9 +101,9 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     auto_fd int process = process_open_first(t->run.pid, t->run.start_ticks);
     if (process < 0) return err_say(err, -EBUSY, "the container has just exited");
     auto_fd int freezer = cgroup_open_freezer(paths->cgroup, cgroup);
-    if (freezer < 0) return err_set(err, freezer, "open its cgroup");
+    if (freezer < 0) return err_set(err, freezer, "cannot open its cgroup");
     auto_fd int lock = take_lock(paths, t);
-    if (lock < 0) return err_set(err, lock, "lock it for criu");
+    if (lock < 0) return err_set(err, lock, "cannot lock it for criu");
     char probes[] = {health_is_probing(t) ? '1' : '0', 0};
     char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
                     cgroup,          streams, probes,        NULL};
@@ -114,7 +114,7 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
                                      {lock, CRIU_LOCK}};
     pid_t helper;
     r = program_spawn(programs.helper, argv, fds, array_len(fds), true, &helper);
-    if (r < 0) return err_set(err, r, "start %s", programs.helper);
+    if (r < 0) return err_set(err, r, "cannot start %s", programs.helper);
     (void) program_wait(helper); /* a moment: it goes to the background */
     return 0;
 }
@@ -135,7 +135,7 @@ static void on_criu_answer(uv_poll_t *h, int status, int events) {
 static int save_container(struct asnapshots *p, struct task *t, int folder, memory_done done,
                           void *ctx, void **saving, struct err *err) {
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "create a pipe");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
     auto_fd int from = ends[0], to = ends[1];
     int r = criu_note_rights(t->st->spec->spec, folder, err);
     if (r == 0) r = start_helper(&p->core->paths, t, folder, to, err);

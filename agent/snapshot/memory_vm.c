@@ -30,7 +30,7 @@ static int find_socket(const struct task *t, struct err *err) {
     if (root < 0) return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
     int fd = sys_openat2(root, VM_SAVE_SOCKET, O_PATH | O_CLOEXEC, 0,
                          RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
-    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "connect to the micro-VM") : fd;
+    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "cannot connect to the micro-VM") : fd;
     return err_say(
         err, -ENOTSUP,
         "it was started by an earlier release: run `orlop restart` before saving its memory");
@@ -53,7 +53,7 @@ static int connect_machine(const struct paths *p, const struct task *t, struct e
     if (name < 0) return name;
     snprintf(path, sizeof path, "/proc/self/fd/%d", name);
     auto_fd int fd = packet_connect(path);
-    if (fd < 0) return err_set(err, fd, "connect to the micro-VM");
+    if (fd < 0) return err_set(err, fd, "cannot connect to the micro-VM");
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     if (microvm_user(prepare_private_dir(p, sandbox, dir), &user) < 0 ||
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 ||
@@ -83,7 +83,7 @@ static int stand_machine(struct asnapshots *p, struct task *t, void **saving, st
         int r = uv_poll_init(p->core->loop, &s->poll, fd);
         if (r < 0) {
             mem_free(s);
-            return err_set(err, r, "connect to the micro-VM");
+            return err_set(err, r, "cannot connect to the micro-VM");
         }
         s->socket = steal_fd(&fd);
         *saving = s->poll.data = s;
@@ -99,7 +99,7 @@ static void on_machine_answer(uv_poll_t *h, int status, int events) {
     (void) events;
     int r = read_answer(s->socket, &err);
     if (r == 0 && status == 0) return;
-    if (r == 0) err_set(&err, status, "poll the micro-VM's socket");
+    if (r == 0) err_set(&err, status, "cannot poll the micro-VM's socket");
     uv_poll_stop(h);
     s->done(s->ctx, &err);
 }
@@ -120,7 +120,7 @@ static int save_machine(struct asnapshots *p, struct task *t, int folder, memory
     s->done = done;
     s->ctx = ctx;
     if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_machine_answer);
-    return r < 0 ? err_set(err, r, "pass the memory files to the micro-VM") : 0;
+    return r < 0 ? err_set(err, r, "cannot pass the memory files to the micro-VM") : 0;
 }
 
 static void on_saving_closed(uv_handle_t *h) {

@@ -153,7 +153,7 @@ static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
     const int fds[] = {null, tail_fd(s->exec.output)};
     int r =
         klink_exec(s->part->klink, &e, fds, array_len(fds), &command_ops, &s->exec, &s->exec.id);
-    return r < 0 ? err_set(err, r, "send a request to the container monitor") : 0;
+    return r < 0 ? err_set(err, r, "cannot send a request to the container monitor") : 0;
 }
 
 /* 1: it runs; 0: this step has none. */
@@ -181,7 +181,7 @@ static int start_command(struct quiesce *s, struct err *err) {
     if (t->run.made != MADE_DESCRIBED) return -EAGAIN;
     end_command(s);
     int r = tail_new(s->part->core->loop, &s->exec.output);
-    if (r < 0) return err_set(err, r, "create a pipe");
+    if (r < 0) return err_set(err, r, "cannot create a pipe");
     r = s->step == STILL_SYNC ? ask_to_sync(s, t, err)
                               : hooks_exec(s->part->klink, t, hook, &s->exec, err);
     return r < 0 ? r : 1;
@@ -220,13 +220,13 @@ static struct quiesce *new_still(struct asnapshots *p, const void *what, size_t 
 static int write_note(const struct quiesce *s, const uint8_t *what, size_t len, struct err *err) {
     char path[STILL_PATH_MAX];
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->part->core->paths, STILL_NOTES, path), 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int fd = open(note_path(s, path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 && errno == EEXIST)
         return err_say(err, -EBUSY, "%s is still busy with the previous snapshot", s->name);
     r = fd < 0 ? -errno : fd_write_all(fd, what, len);
     if (r < 0) (void) unlink(path);
-    return r < 0 ? err_set(err, r, "write %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
 int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_done done,

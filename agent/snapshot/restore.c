@@ -164,14 +164,14 @@ static int check_beside_disks(const struct restore_dir *f, int tree, struct err 
     uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
     if (!has_quota(f) || !f->what->place->machine) return 0;
     int r = quota_measure(tree, &bytes, &files);
-    if (r < 0) return err_set(err, r, "measure a directory in %s", f->dir);
+    if (r < 0) return err_set(err, r, "cannot measure a directory in %s", f->dir);
     if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
         return bytes <= free_bytes + taken_by_disk(tree, ".")
                    ? 0
                    : err_say(err, -EDQUOT,
                              "the snapshot has unexpected files beside a micro-VM's root disk");
     DIR *d = fd_entries(tree);
-    if (!d) return err_set(err, -errno, "measure a directory in %s", f->dir);
+    if (!d) return err_set(err, -errno, "cannot measure a directory in %s", f->dir);
     for (struct dirent *e; (e = readdir(d)) != NULL;)
         if (!str_eq(e->d_name, "..")) free_bytes += taken_by_disk(tree, e->d_name);
     closedir(d);
@@ -219,7 +219,7 @@ static int make_part(const struct restore_dir *f, int dir, struct err *err) {
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
-    if (r < 0) return err_set(err, r, "create a directory in %s", f->dir);
+    if (r < 0) return err_set(err, r, "cannot create a directory in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
     uint64_t files = tenant_of(f->app).set ? quota_files(bytes) : 0;
     return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
@@ -231,13 +231,14 @@ static int give_own_id(const struct restore_dir *f, int tree, struct err *err) {
     const Orlop__SnapPlace *p = f->what->place;
     if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
     int r = machine_id_make(id);
-    return r < 0 ? err_set(err, r, "generate a machine-id") : machine_id_replace(tree, id, err);
+    return r < 0 ? err_set(err, r, "cannot generate a machine-id")
+                 : machine_id_replace(tree, id, err);
 }
 
 static int restore_part(const struct restore_dir *f, int dir, const struct snapstore *store,
                         const struct snapstore_restore *how, struct err *err) {
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (part < 0) return err_set(err, -errno, "open a directory in %s", f->dir);
+    if (part < 0) return err_set(err, -errno, "cannot open a directory in %s", f->dir);
     int r = snapstore_restore(store, how, part, err);
     if (r == 0) r = give_own_id(f, part, err);
     if (r < 0) return r;
@@ -256,7 +257,7 @@ static int restore_part(const struct restore_dir *f, int dir, const struct snaps
     if (r == 0) r = sync_folder(dir, "..");
     if (r == 0) r = sync_folder(dir, "../..");
     if (r == 0) r = sync_folder(dir, "../../..");
-    return r < 0 ? err_set(err, r, "write to %s", f->dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot write to %s", f->dir) : 0;
 }
 
 /* One that is staged with another tree gets the difference. */
@@ -274,7 +275,7 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
     auto_fd int dir = open_fill(f);
-    if (dir < 0) return err_set(err, dir, "create %s", f->dir);
+    if (dir < 0) return err_set(err, dir, "cannot create %s", f->dir);
     bool is_staged =
         is_there(dir, "new") && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
     if (is_there(dir, "begun") || is_there(dir, "whole") ||
@@ -288,7 +289,7 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
         snapstore_stat(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");
-    if (r < 0) return err_set(err, r, "clean up %s", f->dir);
+    if (r < 0) return err_set(err, r, "cannot clean up %s", f->dir);
     if (!how.from) r = make_part(f, dir, err);
     return r < 0 ? r : restore_part(f, dir, store, &how, err);
 }
@@ -359,7 +360,7 @@ int restore_dir_swap(const struct restore_dir *f, struct err *err) {
 
 int restore_dir_undo(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", f->dir);
+    if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", f->dir);
     if (!is_there(dir, "begun")) return 0;
     bool replaced =
         !is_volume_fill(f) || (*f->what->tree ? !is_there(dir, "whole") : is_there(dir, "old"));
@@ -370,5 +371,5 @@ int restore_dir_undo(const struct restore_dir *f, struct err *err) {
                 : fd_replace_file(dir, "undone", "", 0, 0600);
     if (r == 0 && is_volume_fill(f) && is_there(dir, "old"))
         r = move_durably(dir, "old", f->present);
-    return r < 0 ? err_set(err, r, "restore the previous files in %s", f->dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot restore the previous files in %s", f->dir) : 0;
 }

@@ -123,7 +123,7 @@ static int conduit_write(void *ctx, const void *data, size_t n, struct err *err)
         len = CONDUIT_PIECE - c->writing.len;
         if (len > n - done) len = n - done;
         if (buf_add(&c->writing, (const char *) data + done, len) < 0)
-            return err_set(err, -ENOMEM, "send the snapshot");
+            return err_set(err, -ENOMEM, "cannot send the snapshot");
         if (c->writing.len == CONDUIT_PIECE) r = hand_over(c, err);
     }
     return r;

@@ -47,10 +47,11 @@ static int ship_part(struct shipment *s, struct err *err) {
     struct fetch_blob b = {.size = s->len};
     int r = image__hash_end(&s->hash, b.hex);
     if (r == 0) r = image__hash_init(&s->hash);
-    if (r < 0) return err_set(err, r, "hash an upload part");
+    if (r < 0) return err_set(err, r, "cannot hash an upload part");
     r = image__fetcher_load(&s->fetcher, &b, s->part, err);
     if (r == 0) r = await_fetcher(s, err);
-    if (r == 0 && lseek(s->part, 0, SEEK_SET) < 0) r = err_set(err, -errno, "start an upload part");
+    if (r == 0 && lseek(s->part, 0, SEEK_SET) < 0)
+        r = err_set(err, -errno, "cannot start an upload part");
     s->len = 0;
     return r;
 }
@@ -62,7 +63,7 @@ static int ship_write(void *ctx, const void *data, size_t n, struct err *err) {
         len = n - done < s->part_bytes - s->len ? n - done : s->part_bytes - s->len;
         r = fd_write_all(s->part, (const char *) data + done, len);
         if (r == 0) r = image__hash_add(&s->hash, (const char *) data + done, len);
-        if (r < 0) return err_set(err, r, "write an upload part");
+        if (r < 0) return err_set(err, r, "cannot write an upload part");
         s->len += len;
         if (s->len == s->part_bytes) r = ship_part(s, err);
     }
@@ -88,7 +89,7 @@ static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err 
     const char *host = strstr(b->url, "://");
     s->part = sys_memfd_create("orlop-part", MFD_CLOEXEC);
     if (!i || s->part < 0 || image__hash_init(&s->hash) < 0)
-        return err_set(err, -ENOMEM, "start an upload part");
+        return err_set(err, -ENOMEM, "cannot start an upload part");
     if (!host || strlen(b->url) >= sizeof i->url)
         return err_say(err, -EINVAL, "invalid bucket URL");
     i->mode = FETCH_BUCKET;

@@ -73,7 +73,7 @@ static int load_attempt(void *ctx, const uint8_t *data, size_t len, struct err *
                                           .signals = m->signals};
     }
     int r = m             ? 0
-            : a.exhausted ? err_set(err, -ENOMEM, "read an attempt")
+            : a.exhausted ? err_set(err, -ENOMEM, "cannot read an attempt")
                           : err_say(err, -EBADMSG, "malformed attempt record");
     arena_fini(&a);
     return r;
@@ -91,7 +91,7 @@ static int open_attempts(struct astore *s, struct err *err) {
     if (r != -EBADMSG) return r < 0 ? err_say(err, r, "%s", why.text) : 0;
     /* Unlike the log it may be done without: the keeper has the attempts' numbers, too. */
     if (renameat(s->dirfd, attempts_name, s->dirfd, attempts_aside) < 0)
-        return err_set(err, -errno, "rename damaged file %s", attempts_name);
+        return err_set(err, -errno, "cannot rename damaged file %s", attempts_name);
     snprintf(i->damage, sizeof i->damage, "%.160s: renamed to %s; restart counts are reset",
              why.text, attempts_aside);
     return storelog_open(&s->attempts, s->dirfd, attempts_name, load_attempt, s, &torn, err);
@@ -100,7 +100,7 @@ static int open_attempts(struct astore *s, struct err *err) {
 static int make_head(struct astore *s, const char *node, struct err *err) {
     uint8_t id[ASTORE_ID_BYTES];
     if (getrandom(id, sizeof id, 0) != (ssize_t) sizeof id)
-        return err_set(err, -errno, "generate a store ID");
+        return err_set(err, -errno, "cannot generate a store ID");
     Orlop__StoreHead head = ORLOP__STORE_HEAD__INIT;
     char *name = mem_strdup(node);
     if (!name) return err_set(err, -ENOMEM, "name the store");
@@ -131,9 +131,9 @@ static int raise_boot(struct astore *s, const char *boot_id, struct err *err) {
 static int load(struct astore *s, const char *dir, const char *boot_id, const char *node,
                 struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     s->dirfd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (s->dirfd < 0) return err_set(err, -errno, "open %s", dir);
+    if (s->dirfd < 0) return err_set(err, -errno, "cannot open %s", dir);
     r = storelog_open(&s->log, s->dirfd, log_name, load_batch, s, &s->t.info.torn_bytes, err);
     if (r < 0)
         return err_wrap(err, r, "the agent's store in %s (removing it makes this a new node)", dir);
@@ -149,7 +149,7 @@ int astore_open(const char *dir, const char *boot_id, const char *node, struct a
         return err_say(err, -EINVAL, "boot id or node name is too long");
     struct astore *s = mem_zalloc(sizeof *s);
     if (s) s->t.info.pools = POOLS_FIXED;
-    if (!s) return err_set(err, -ENOMEM, "open the store");
+    if (!s) return err_set(err, -ENOMEM, "cannot open the store");
     s->dirfd = s->log.fd = s->attempts.fd = -1;
     buf_init(&s->staged, ASTORE_BYTES_MAX);
     buf_init(&s->writing, ASTORE_BYTES_MAX);
@@ -342,7 +342,7 @@ int astore_write_done(struct astore_write *w, struct err *err) {
     buf_reset(&s->writing);
     buf_fini(&s->rewrite);
     buf_init(&s->rewrite, STORELOG_FILE_MAX);
-    return r < 0 ? err_set(err, r, "keep the stored change in memory") : 0;
+    return r < 0 ? err_set(err, r, "cannot keep the stored change in memory") : 0;
 }
 
 int astore_flush(struct astore *s, struct err *err) {

@@ -340,7 +340,7 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
             r = prepare_inherit(&a->core.paths, part, last->id, t->id);
         if (!same && last->st->orders.new_volumes) break; /* `up -V`: not from before it */
     }
-    return r < 0 ? err_set(err, r, "inherit the files of task %s", last->id) : 0;
+    return r < 0 ? err_set(err, r, "cannot inherit the files of task %s", last->id) : 0;
 }
 
 /* Who follows another on a node goes on with its anonymous volumes, as with Docker, and a container that

@@ -46,7 +46,7 @@ static int cut(const struct job *j, uint32_t network, struct err *err) {
     net_link_name(j->sandbox, network, name);
     unsigned index = ifname_index(name);
     int r = index ? link_remove_fully(index) : 0;
-    return r < 0 ? err_set(err, r, "delete the link %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot delete the link %s", name) : 0;
 }
 
 /* When the link with the way out has gone, the next one is made anew, with that. Its connections go on. */
@@ -90,7 +90,7 @@ static int rewrite(struct job *j, int root, const char *path, const struct buf *
     auto_fd int fd = open(name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int r = fd < 0 ? -errno : fd_write_all(fd, text->data, text->len);
     if (r == 0 && ftruncate(fd, (off_t) text->len) < 0) r = -errno;
-    return r < 0 ? err_set(&j->err, r, "write the container's %s", path) : 0;
+    return r < 0 ? err_set(&j->err, r, "cannot write the container's %s", path) : 0;
 }
 
 static int rewrite_etc(struct job *j, int proc) {

@@ -68,11 +68,11 @@ static struct waiter *first(const struct place *p) {
 
 static int send_request(const struct place *p, const struct waiter *w, struct err *err) {
     auto_free struct mount_request *q = mem_alloc(sizeof *q);
-    if (!q) return err_set(err, -ENOMEM, "send a request to %s", program_name);
+    if (!q) return err_set(err, -ENOMEM, "cannot send a request to %s", program_name);
     int r = mount_pack(&w->what->how, q, err);
     if (r < 0) return r;
     r = helper_send(p->helper.control, q, sizeof *q, w->root);
-    return r < 0 ? err_set(err, r, "send a request to %s", program_name) : 0;
+    return r < 0 ? err_set(err, r, "cannot send a request to %s", program_name) : 0;
 }
 
 static void on_exited(void *ctx, int wait_status);
@@ -84,7 +84,7 @@ static int start_helper(struct place *p, const struct waiter *w, struct err *err
     r = helper_watch(p->places->core->loop, p->helper.pid, on_exited, p, &p->watch);
     if (r < 0) {
         fd_close(&p->helper.control);
-        return err_set(err, r, "watch %s", program_name);
+        return err_set(err, r, "cannot watch %s", program_name);
     }
     p->switches = 0;
     p->moved_ms = clock_mono_ms();

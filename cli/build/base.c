@@ -126,7 +126,7 @@ json_t *build_base_document(const struct build_base *b, const char *digest, stru
     snprintf(path, sizeof path, "%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN);
     int r = fd_read_file(AT_FDCWD, path, FILES_DOCUMENT_MAX, &text, &n);
     json_t *doc = r == 0 ? json_loadb(text, n, 0, NULL) : NULL;
-    if (!doc) (void) err_set(err, r < 0 ? r : -EBADMSG, "read %s", path);
+    if (!doc) (void) err_set(err, r < 0 ? r : -EBADMSG, "cannot read %s", path);
     return doc;
 }
 
@@ -337,7 +337,7 @@ int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, str
     if (r == 0) r = files_put(b->dir, "", 0, err, "overlay-images/images.lock");
     auto_free char *links = need(mem_printf("%s/overlay/l", b->dir));
     if (r == 0 && (r = fd_mkdirs(AT_FDCWD, links, 0700)) < 0)
-        (void) err_set(err, r, "create %s", links);
+        (void) err_set(err, r, "cannot create %s", links);
     for (size_t i = 0; r == 0 && i < all->n_images; i++)
         if (look_at(b, all->images[i]->digest) == 0) r = put_layers(b, all->images[i], layer, err);
     if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);

@@ -59,21 +59,21 @@ static int clean_up(struct build *b, struct err *err) {
         remove_cgroups();
     }
     globfree(&found);
-    return r < 0 ? err_set(err, r, "clean up %s", b->store) : 0;
+    return r < 0 ? err_set(err, r, "cannot clean up %s", b->store) : 0;
 }
 
 /* Builds hold the lock together; whoever has it alone cleans up. */
 static int open_store(struct build *b, struct err *err) {
     char path[PATHS_FULL_MAX + 8];
     int r = fd_mkdirs(AT_FDCWD, b->store, 0700);
-    if (r < 0) return err_set(err, r, "create %s", b->store);
+    if (r < 0) return err_set(err, r, "cannot create %s", b->store);
     snprintf(path, sizeof path, "%s/lock", b->store);
     b->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (b->lock < 0) return err_set(err, -errno, "open %s", path);
+    if (b->lock < 0) return err_set(err, -errno, "cannot open %s", path);
     if (flock(b->lock, LOCK_EX | LOCK_NB) == 0) r = clean_up(b, err);
     auto_free char *chosen = need(mem_printf("%s/defaultNetworkBackend", b->cache));
     (void) unlink(chosen); /* another version of Buildah may not know it; it is chosen again */
-    if (r == 0 && flock(b->lock, LOCK_SH) < 0) r = err_set(err, -errno, "lock %s", path);
+    if (r == 0 && flock(b->lock, LOCK_SH) < 0) r = err_set(err, -errno, "cannot lock %s", path);
     return r;
 }
 
@@ -142,7 +142,7 @@ static int open_place(struct build *b, struct err *err) {
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, b->own, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, nothing, 0755)) < 0))
-        (void) err_set(err, r, "create %s", empty);
+        (void) err_set(err, r, "cannot create %s", empty);
     ensure(strv_take(&b->folders, need(mem_printf(DOCKERFILE_WORKDIR "=%s", nothing))) == 0);
     return r;
 }
@@ -315,7 +315,7 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
         text = need(mem_strdup(w->dockerfile_inline));
     else
         r = files_read_text(path, DOCKERFILE_MAX, &text);
-    if (r < 0) return err_set(err, r, "read %s", path);
+    if (r < 0) return err_set(err, r, "cannot read %s", path);
     asks.name = path;
     r = dockerfile_needed(text, w->target, &asks, &needed, err);
     if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);
@@ -379,10 +379,10 @@ static int take_out(struct build *b, const struct strv *names) {
 /* The cache builds on layers of images that were removed: it is of no use any more. */
 static int drop_lost_cache(struct build *b, struct err *err) {
     if (!build_base_lost(&b->base, b->cache)) return 0;
-    if (flock(b->lock, LOCK_EX) < 0) return err_set(err, -errno, "lock %s", b->store);
+    if (flock(b->lock, LOCK_EX) < 0) return err_set(err, -errno, "cannot lock %s", b->store);
     int r = fd_remove_tree(AT_FDCWD, b->cache);
     if (r == 0 && flock(b->lock, LOCK_SH) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "remove %s", b->cache) : 0;
+    return r < 0 ? err_set(err, r, "cannot remove %s", b->cache) : 0;
 }
 
 /* Those of FROM, and of `additional_contexts`. */

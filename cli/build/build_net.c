@@ -65,7 +65,7 @@ int build_net_save(const struct paths *p, const char *dir, struct err *err) {
     struct pools pools;
     struct buf text;
     int r = fd_read_file(AT_FDCWD, "/proc/self/net/route", ROUTES_MAX, &routes, NULL);
-    if (r < 0) return err_set(err, r, "read the IP routes");
+    if (r < 0) return err_set(err, r, "cannot read the IP routes");
     buf_init(&text, ROUTES_MAX);
     build_net_blocked(routes, pools_read_saved(p, &pools) ? &pools : NULL, &text);
     r = files_put(dir, buf_str(&text), text.len, err, "closed");

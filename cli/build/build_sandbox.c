@@ -49,7 +49,7 @@ static int furnish(const char *network, const char *dir, struct err *err) {
     if (r == 0) r = sandbox_root_enter(dir, err);
     if (r == 0) r = piped_secret_unpack(PIPED_FD, err);
     if (r == 0 && chdir(empty) < 0) r = -errno;
-    return r < 0 && err->code == 0 ? err_set(err, r, "set up the build sandbox") : r;
+    return r < 0 && err->code == 0 ? err_set(err, r, "cannot set up the build sandbox") : r;
 }
 
 static int become_buildah(char **argv) {

@@ -141,7 +141,7 @@ int build__write_host_paths(const struct build *b, struct err *err) {
     struct buf list;
     int r = fd_mkdirs(AT_FDCWD, b->cache, 0700);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, b->run, 0700);
-    if (r < 0) return err_set(err, r, "make %s and %s", b->cache, b->run);
+    if (r < 0) return err_set(err, r, "cannot make %s and %s", b->cache, b->run);
     buf_init(&list, SANDBOX_ROOT_LIST_MAX);
     add_kernel(&list);
     add_programs(b, &list);

@@ -61,11 +61,11 @@ int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAM
 
 int piped_secret_unpack(int all, struct err *err) {
     struct head h;
-    int r = lseek(all, 0, SEEK_SET) < 0 ? err_set(err, -errno, "read the secrets") : 0;
+    int r = lseek(all, 0, SEEK_SET) < 0 ? err_set(err, -errno, "cannot read the secrets") : 0;
     while (r == 0 && fd_read_full(all, &h, sizeof h) == (ssize_t) sizeof h) {
         auto_free char *data = need(mem_alloc(h.size + 1));
         if (fd_read_full(all, data, h.size) != (ssize_t) h.size)
-            return err_set(err, -EIO, "read the secrets");
+            return err_set(err, -EIO, "cannot read the secrets");
         r = files_put(FOLDER, data, h.size, err, "%.*s", PIPED_SECRET_NAME, h.name);
     }
     return r;
@@ -88,7 +88,7 @@ int piped_secret_swap(const char *source, char **ret, struct err *err) {
     if (r == 0) r = fd < 0 ? -errno : fd_write_all(fd, data, n);
     if (r == 0 && (fchown(fd, st.st_uid, st.st_gid) < 0 || fchmod(fd, st.st_mode & 0777) < 0))
         r = -errno;
-    if (r < 0) return err_set(err, r, "pass a secret to the build step");
+    if (r < 0) return err_set(err, r, "cannot pass a secret to the build step");
     *ret = steal_ptr(&copy);
     return 0;
 }
@@ -98,5 +98,5 @@ int piped_secret_divert(const char *path, struct err *err) {
     auto_fd int fd = mkostemp(to, O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return 0;
     if (fd >= 0 && unlink(path) == 0 && symlink(to, path) == 0) return 0;
-    return err_set(err, -errno, "keep %s in memory", path);
+    return err_set(err, -errno, "cannot keep %s in memory", path);
 }

@@ -73,7 +73,7 @@ static int bring_if_private(const struct build_base *b, const char *dir, const j
     auto_fd int to = from < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     ssize_t n = to < 0 ? -1 : 1;
     while (n > 0) n = sendfile(to, from, NULL, 1 << 30);
-    return n < 0 ? err_set(err, -errno, "copy %s", own) : 0;
+    return n < 0 ? err_set(err, -errno, "cannot copy %s", own) : 0;
 }
 
 /* BASE: the manifest of the image that it begins with, or NULL. No other has a say in those layers. */

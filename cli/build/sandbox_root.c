@@ -26,7 +26,7 @@ void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *
 }
 
 int sandbox_root_save(const struct buf *list, const char *dir, struct err *err) {
-    if (buf_error(list)) return err_set(err, buf_error(list), "list the files of the build");
+    if (buf_error(list)) return err_set(err, buf_error(list), "cannot list the files of the build");
     return files_put(dir, buf_str(list), list->len, err, "shown");
 }
 
@@ -105,7 +105,8 @@ static int show(enum sandbox_root_mode way, const char *path) {
 static int show_all(const char *list, size_t n, struct err *err) {
     for (const char *at = list; at < list + n; at += strlen(at) + 1) {
         int r = show((enum sandbox_root_mode) at[0], at + 1);
-        if (r < 0 && r != -ENOENT) return err_set(err, r, "mount %s in the build sandbox", at + 1);
+        if (r < 0 && r != -ENOENT)
+            return err_set(err, r, "cannot mount %s in the build sandbox", at + 1);
     }
     return 0;
 }
@@ -132,7 +133,7 @@ int sandbox_root_enter(const char *dir, struct err *err) {
                    *root = need(mem_printf("%s/empty", dir));
     size_t n;
     int r = fd_read_file(AT_FDCWD, path, SANDBOX_ROOT_LIST_MAX, &list, &n);
-    if (r < 0) return err_set(err, r, "read %s", path);
+    if (r < 0) return err_set(err, r, "cannot read %s", path);
     r = sys_mount("room", root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755");
     /* Else it would come into itself with DIR. */
     if (r == 0) r = sys_mount(NULL, root, NULL, MS_UNBINDABLE, NULL);
@@ -140,5 +141,5 @@ int sandbox_root_enter(const char *dir, struct err *err) {
     if (r == 0 && show_all(list, n, err) < 0) return err->code;
     if (r == 0) r = cover();
     if (r == 0) r = change_root();
-    return r < 0 ? err_set(err, r, "set up the build sandbox's root") : 0;
+    return r < 0 ? err_set(err, r, "cannot set up the build sandbox's root") : 0;
 }

@@ -32,7 +32,7 @@ static int give_secret(struct build *b, const char *file, const char *at, struct
     int r = stat(file, &st) < 0 ? -errno : 0;
     bool plain = r == 0 && real && S_ISREG(st.st_mode);
     if (r == 0) r = plain ? give_file(real, at) : piped_secret_add(b->piped, file, name);
-    if (r < 0) return err_set(err, r, "read the secret %s", file);
+    if (r < 0) return err_set(err, r, "cannot read the secret %s", file);
     return plain ? 0
                  : files_put(b->dir, name, PIPED_SECRET_NAME, err, "%s", at + strlen(b->dir) + 1);
 }
@@ -62,7 +62,7 @@ static int give_keys(struct build *b, struct compose_build *w, struct err *err) 
         if (*path != '/' || !strchr(path, ',') || access(path, F_OK) < 0) continue;
         const char *at = place(b, "ssh", i);
         int r = give_file(path, at);
-        if (r < 0) return err_set(err, r, "create %s", at);
+        if (r < 0) return err_set(err, r, "cannot create %s", at);
         auto_free char *text = need(mem_printf("%.*s%s", (int) (path - all[i]), all[i], at));
         all[i] = need(arena_strdup(&b->arena, text));
     }
@@ -76,10 +76,10 @@ int build__add_secrets(struct build *b, struct err *err) {
     *w = *b->what;
     b->what = w;
     b->piped = sys_memfd_create("secrets", MFD_CLOEXEC);
-    if (b->piped < 0) return err_set(err, b->piped, "create a memfd for secrets");
+    if (b->piped < 0) return err_set(err, b->piped, "cannot create a memfd for secrets");
     (void) !fd_remove_tree(AT_FDCWD, dir); /* of a killed build that had our pid */
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     r = give_secrets(b, w, err);
     return r < 0 ? r : give_keys(b, w, err);
 }

@@ -113,7 +113,7 @@ static int take_secret(json_t *env, const char *name, const char *file, struct e
     auto_free char *value = NULL;
     size_t n;
     int r = fd_read_file(AT_FDCWD, file, SECRET_MAX, &value, &n);
-    if (r < 0) return err_set(err, r, "read the secret for %s", name);
+    if (r < 0) return err_set(err, r, "cannot read the secret for %s", name);
     if (strlen(value) != n || set_variable(env, name, value) < 0)
         return err_say(err, -EILSEQ, "cannot set variable %s: the secret contains binary data",
                        name);
@@ -167,7 +167,7 @@ static int finish_source(json_t *mount, struct err *err) {
     struct stat st;
     if (str_starts(to, has_mode) && stat(source, &st) == 0 && S_ISDIR(st.st_mode) &&
         chmod(source, strtoul(to + sizeof has_mode - 1, NULL, 8) & 07777) < 0)
-        return err_set(err, -errno, "change the mode of a cache");
+        return err_set(err, -errno, "cannot change the mode of a cache");
     int r = piped_secret_swap(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
@@ -256,7 +256,7 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     size_t i;
     if (!real) return err_set(err, -errno, "access %s", bundle);
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
-    if (r < 0) return err_set(err, r, "read the mount table");
+    if (r < 0) return err_set(err, r, "cannot read the mount table");
     json_array_foreach(json_object_get(config, "mounts"), i, m) {
         const char *to = text(m, "destination"), *mark = marked(to);
         if (!shows_own(mountinfo, real, m))
@@ -284,7 +284,7 @@ static int set_home(json_t *env, const json_t *process, int root) {
 static int allow_devices(int root, struct err *err) {
     static const struct mount_attr devices = {.attr_clr = MOUNT_ATTR_NODEV};
     int r = sys_mount_setattr(root, "", AT_EMPTY_PATH, &devices);
-    return r < 0 ? err_set(err, r, "enable devices for the build step") : 0;
+    return r < 0 ? err_set(err, r, "cannot enable devices for the build step") : 0;
 }
 
 static bool is_privileged(const json_t *config) {
@@ -309,7 +309,7 @@ static int narrow_devices(const char *name, struct err *err) {
     int r = fd_read_file(AT_FDCWD, "pid", 32, &file, NULL);
     if (r == 0) file[strcspn(file, "\n")] = 0;
     if (r == 0) r = str_to_u32(file, INT32_MAX, &pid);
-    if (r < 0) return err_set(err, r, "read the step's pid");
+    if (r < 0) return err_set(err, r, "cannot read the step's pid");
     r = confine_devices((pid_t) pid, name, err);
     return r < 0 ? err_wrap(err, r, "restrict the build step's device access") : 0;
 }

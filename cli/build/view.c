@@ -90,7 +90,7 @@ static int new_place(const char *dir, const char *source, struct err *err) {
         int r = fd_mkdirs(AT_FDCWD, hidden, 0755);
         if (r == 0) r = fd_mkdirs(AT_FDCWD, work, 0755);
         if (r == 0 && symlink(source, link) < 0) r = -errno;
-        return r < 0 ? err_set(err, r, "create %s", at) : (int) n;
+        return r < 0 ? err_set(err, r, "cannot create %s", at) : (int) n;
     }
     return err_say(err, -E2BIG, "the build mounts more than %d directories", VIEWS_MAX);
 }
@@ -114,7 +114,7 @@ static int hide(const struct layer *l, const char *path) {
     int r = fd_mkdirs(AT_FDCWD, at, 0755);
     *slash = '/';
     if (r == 0 && mknod(at, S_IFCHR, 0) < 0) r = -errno;
-    return r < 0 ? err_set(l->err, r, "exclude %s", path) : 0;
+    return r < 0 ? err_set(l->err, r, "cannot exclude %s", path) : 0;
 }
 
 static int look(const struct layer *l, const char *path, enum seen *ret);
@@ -130,7 +130,7 @@ static int look_at_mount(const struct layer *l, const char *path, const char *fu
     auto_free char *seen = need(mem_printf("%s/%d/seen", l->dir, number)),
                    *to = need(mem_printf("../%u/seen/%s", l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
-    if (symlink(to, seen) < 0) return err_set(l->err, -errno, "create %s", seen);
+    if (symlink(to, seen) < 0) return err_set(l->err, -errno, "cannot create %s", seen);
     return look(&inner, path, ret);
 }
 
@@ -154,7 +154,7 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
     *ret = *path && is_hidden(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
     if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode)) return 0; /* a file that is mounted */
     int r = names_in(dir, &names);
-    if (r < 0) (void) err_set(l->err, r, "read directory %s", dir);
+    if (r < 0) (void) err_set(l->err, r, "cannot read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]), *full = join(dir, names.v[i]);
         enum seen one;
@@ -168,7 +168,7 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
     auto_free char *upper =
         need(mem_printf("%s/%u/hidden/%s", l->dir, l->number, path + strlen(l->top)));
     if (r == 0 && (r = same_attributes(dir, upper)) < 0)
-        (void) err_set(l->err, r, "create %s", upper);
+        (void) err_set(l->err, r, "cannot create %s", upper);
     return r;
 }
 
@@ -181,7 +181,7 @@ int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct 
     if (number < 0) return number;
     char *seen = need(mem_printf("%s/%d/seen", dir, number));
     int r = fd_mkdirs(AT_FDCWD, seen, 0755);
-    if (r < 0) (void) err_set(err, r, "create %s", seen);
+    if (r < 0) (void) err_set(err, r, "cannot create %s", seen);
     const struct layer l = {v, source, dir, (unsigned) number, "", mount_of(source), err};
     if (r == 0) r = look(&l, "", &any);
     if (r == 0)
@@ -236,7 +236,7 @@ static int mount_one(const char *at, struct err *err) {
     if (r == -EINVAL)
         return err_say(err, r, "%s is on a file system that builds cannot use: copy it elsewhere",
                        source);
-    return r < 0 ? err_set(err, r, "mount %s in the build sandbox", source) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount %s in the build sandbox", source) : 0;
 }
 
 int views_mount(const char *dir, struct err *err) {
@@ -279,11 +279,11 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
         ssize_t n = readlink(full, target, sizeof target);
         if (n > 0) ensure(EVP_DigestUpdate(md, target, (size_t) n) == 1);
     }
-    if (r < 0) return err_set(err, r, "read %s", full);
+    if (r < 0) return err_set(err, r, "cannot read %s", full);
     if (!S_ISDIR(st.st_mode)) return 0;
     auto_strv struct strv names = {0};
     r = names_in(full, &names);
-    if (r < 0) (void) err_set(err, r, "read directory %s", full);
+    if (r < 0) (void) err_set(err, r, "cannot read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]);
         r = add(md, v, below, err);
@@ -334,7 +334,7 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
     auto_strv struct strv names = {0};
     if (!view_is_dir(v, at)) return 0;
     int r = names_in(dir, &names);
-    if (r < 0) (void) err_set(err, r, "read directory %s", dir);
+    if (r < 0) (void) err_set(err, r, "cannot read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(at, names.v[i]);
         if (!ignore_glob(part, names.v[i])) continue;

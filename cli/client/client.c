@@ -74,9 +74,9 @@ static int setup(struct client *c, const struct identity *id, struct err *err) {
     c->patience_ms = CLIENT_RESTART_MS;
     c->tenant = need(mem_strdup(""));
     int r = uv_loop_init(&c->loop);
-    if (r < 0) return err_set(err, r, "create an event loop");
+    if (r < 0) return err_set(err, r, "cannot create an event loop");
     r = bus_new(&c->loop, &c->bus);
-    if (r < 0) return err_set(err, r, "create a connection");
+    if (r < 0) return err_set(err, r, "cannot create a connection");
     ensure(os_random(c->id, sizeof c->id) == 0);
     return id ? bus_set_identity(c->bus, id, err) : 0;
 }
@@ -277,7 +277,7 @@ int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *req
     struct call k = {.on_data = take, .ctx = ctx};
     struct bus_stream *s;
     int r = client_request(c, method, request, &call_ops, &k, &s);
-    if (r < 0) return err_set(err, r, "send the request");
+    if (r < 0) return err_set(err, r, "cannot send the request");
     while (!k.over) {
         client_run_once(c);
         if (c->interrupted && !k.over && !k.stopped) {

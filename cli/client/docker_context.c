@@ -68,7 +68,7 @@ int docker_context_write(const char *name, const char *host, const char *certifi
     if (r == 0 && certificates) r = link_certificates(name, certificates);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, dir, 0700);
     if (r == 0) r = fd_replace_file(AT_FDCWD, file, text, strlen(text), 0644);
-    return r < 0 ? err_set(err, r, "write Docker's context %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot write Docker's context %s", name) : 0;
 }
 
 int docker_context_read(const char *name, struct docker_context *ret, struct err *err) {
@@ -88,7 +88,8 @@ int docker_context_read(const char *name, struct docker_context *ret, struct err
     for (size_t i = 0; i < array_len(parts); i++) {
         auto_free char *path = path_of(name, "tls", parts[i].file);
         int r = fd_read_file(AT_FDCWD, path, (size_t) CERT_PEM_MAX * 8, parts[i].text, NULL);
-        if (r < 0) return err_set(err, r, "read the certificates of Docker's context %s", name);
+        if (r < 0)
+            return err_set(err, r, "cannot read the certificates of Docker's context %s", name);
     }
     return 0;
 }

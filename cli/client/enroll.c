@@ -79,15 +79,15 @@ static int make_key(int dir, char **ret, struct err *err) {
     int r = cert_new_key(ret, err);
     if (r < 0) return r;
     r = fd_replace_file(dir, key_file, *ret, strlen(*ret), 0600);
-    return r < 0 ? err_set(err, r, "write %s", key_file) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", key_file) : 0;
 }
 
 /* That of the last attempt, or a new one. */
 static int get_key(const char *path, char **ret, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     char *request = NULL;
     r = fd_read_file(dir, key_file, KEY_MAX, ret, NULL);
     if (r == 0 && cert_request(*ret, &request, NULL) < 0) { /* cut short */

@@ -67,7 +67,7 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     if (!first || !head->content || !head->content->snap)
         return err_say(err, -EBADMSG, "malformed response from the scheduler");
     r = fd_write_all(fd, first, len);
-    if (r < 0) return err_set(err, r, "write the snapshot");
+    if (r < 0) return err_set(err, r, "cannot write the snapshot");
     const Orlop__Snap *m = head->content->snap;
     for (size_t i = 0; i < m->n_left_out; i++)
         if (str_eq(m->left_out[i], SNAP_FILE_NO_MEMORY) ||

@@ -16,12 +16,12 @@
  * opened is looked at, too. /dev/stdout is a link of the machine's, whoever has made the pipe behind it. */
 static int open_itself(const char *path, struct err *err) {
     struct stat st;
-    if (lstat(path, &st) < 0) return err_set(err, -errno, "write %s", path);
+    if (lstat(path, &st) < 0) return err_set(err, -errno, "cannot write %s", path);
     if (!owner_is_trusted(st.st_uid))
         return err_say(err, -EEXIST, "%s is not a regular file, and belongs to another user", path);
     bool link = S_ISLNK(st.st_mode);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? 0 : O_NOFOLLOW));
-    if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "write %s", path);
+    if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "cannot write %s", path);
     if (S_ISREG(st.st_mode) || (!link && !owner_is_trusted(st.st_uid)))
         return err_say(err, -EEXIST, "%s was replaced while it was opened", path);
     return steal_fd(&fd);
@@ -31,7 +31,7 @@ static int open_itself(const char *path, struct err *err) {
 static int open_part(const char *part, mode_t mode, struct err *err) {
     (void) unlink(part);
     int fd = open(part, O_WRONLY | O_CLOEXEC | O_CREAT | O_EXCL, mode);
-    return fd < 0 ? err_set(err, -errno, "write %s", part) : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot write %s", part) : fd;
 }
 
 static bool is_same(const struct stat *a, const struct stat *b) {
@@ -49,7 +49,7 @@ int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode, struc
     struct stat st;
     if (leads_to_output(path)) {
         *f = (struct atomic_file){.path = path, .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)};
-        return f->fd < 0 ? err_set(err, -errno, "write %s", path) : 0;
+        return f->fd < 0 ? err_set(err, -errno, "cannot write %s", path) : 0;
     }
     bool itself = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
     *f = (struct atomic_file){.path = path};
@@ -72,7 +72,7 @@ int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *e
         return atomic_file_open(f, path, file ? was.st_mode & 0666 : 0666, err);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? O_CREAT : O_NOFOLLOW), 0666);
     if (fd < 0 || lstat(path, &st) < 0 || (file && fstat(fd, &st) < 0))
-        return err_set(err, -errno, "write %s", path);
+        return err_set(err, -errno, "cannot write %s", path);
     if (!is_same(&was, &st) || st.st_uid != was.st_uid)
         return err_say(err, -EEXIST, "%s was replaced while it was opened", path);
     *f = (struct atomic_file){.path = path, .fd = steal_fd(&fd), .over = true};
@@ -84,15 +84,15 @@ static int cut_old_rest(const struct atomic_file *f, int r, struct err *err) {
     off_t end = lseek(f->fd, 0, SEEK_CUR);
     if (end < 0 || (end == 0 && r < 0)) return r;
     bool done = ftruncate(f->fd, end) == 0 || errno == EINVAL; /* a device */
-    return done || r < 0 ? r : err_set(err, -errno, "write %s", f->path);
+    return done || r < 0 ? r : err_set(err, -errno, "cannot write %s", f->path);
 }
 
 int atomic_file_end(struct atomic_file *f, int r, struct err *err) {
     if (f->over) r = cut_old_rest(f, r, err);
-    if (r == 0 && f->part && fsync(f->fd) < 0) r = err_set(err, -errno, "write %s", f->part);
+    if (r == 0 && f->part && fsync(f->fd) < 0) r = err_set(err, -errno, "cannot write %s", f->part);
     fd_close(&f->fd);
     if (r == 0 && f->part && rename(f->part, f->path) < 0)
-        r = err_set(err, -errno, "rename %s", f->part);
+        r = err_set(err, -errno, "cannot rename %s", f->part);
     if (r < 0 && f->part) (void) unlink(f->part);
     mem_free(f->part);
     f->part = NULL;

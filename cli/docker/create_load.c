@@ -57,7 +57,7 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     int wrong = p ? read_issues(p, f, warnings, err) : 0;
     compose_project_free(p);
     buf_fini(&text);
-    return wrong ? wrong : r < 0 ? err_set(err, r, "convert the request to an app") : 0;
+    return wrong ? wrong : r < 0 ? err_set(err, r, "cannot convert the request to an app") : 0;
 }
 
 void create_add_pair(Orlop__KeyValue ***list, size_t *n, const char *key, const char *value,

@@ -69,7 +69,7 @@ static int listen_here(const struct holder *h, struct err *err) {
     struct sockaddr_un a = address_of(path);
     gid_t users = group_of_users();
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) return err_set(err, -errno, "create a socket");
+    if (fd < 0) return err_set(err, -errno, "cannot create a socket");
     (void) unlink(path); /* one of before: its lock is ours */
     mode_t before = umask(0177);
     int r = bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 ? -errno : 0;
@@ -78,7 +78,7 @@ static int listen_here(const struct holder *h, struct err *err) {
         (chown(path, (uid_t) -1, users) < 0 || chmod(path, 0660) < 0))
         r = -errno;
     if (r == 0 && listen(fd, BACKLOG) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "listen at %s", path) : steal_fd(&fd);
+    return r < 0 ? err_set(err, r, "cannot listen at %s", path) : steal_fd(&fd);
 }
 
 /* Where clients look unless they are told. A socket there is another engine's, though that may not run now. */
@@ -225,7 +225,7 @@ int main(int argc, char *argv[]) {
     log_init("http");
     mem_tune_daemon();
     h.signals = catch_signals();
-    int r = h.signals < 0 ? err_set(&err, -errno, "catch signals") : set_up(&h, &err);
+    int r = h.signals < 0 ? err_set(&err, -errno, "cannot catch signals") : set_up(&h, &err);
     if (r < 0) {
         log_error("http.start", "err=\"%s\"", err.text);
         return EXIT_FAILURE;

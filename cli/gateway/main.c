@@ -28,7 +28,7 @@ enum { LISTENER = 3, DOOR = 4, NICEST = 19 };
 
 static int tie(struct err *err) {
     return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
-               ? err_set(err, -errno, "set the parent-death signal")
+               ? err_set(err, -errno, "cannot set the parent-death signal")
                : 0;
 }
 

@@ -25,10 +25,10 @@ int files_put(const char *dir, const void *data, size_t n, struct err *err, cons
     *slash = 0;
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     *slash = '/';
-    if (r < 0) return err_set(err, r, "create the directory of %s", path);
+    if (r < 0) return err_set(err, r, "cannot create the directory of %s", path);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     r = fd < 0 ? -errno : fd_write_all(fd, data, n);
-    return r < 0 ? err_set(err, r, "write %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
 int files_read_text(const char *path, size_t max, char **ret) {

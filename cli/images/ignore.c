@@ -173,7 +173,8 @@ static int read_patterns(const char *context, const char *dockerfile, char **ret
     int r = files_read_text(own, FILE_MAX, ret);
     if (r == -ENOENT) r = files_read_text(general, FILE_MAX, ret);
     if (r == -ENOENT) *ret = need(mem_strdup(""));
-    return r < 0 && r != -ENOENT ? err_set(err, r, "read the .dockerignore of %s", context) : 0;
+    return r < 0 && r != -ENOENT ? err_set(err, r, "cannot read the .dockerignore of %s", context)
+                                 : 0;
 }
 
 int ignore_read(const char *context, const char *dockerfile, struct strv *ret, struct err *err) {

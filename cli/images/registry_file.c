@@ -55,7 +55,7 @@ void registry_file_read(struct registry_file *f, char *path) {
     if (r == -ENOENT || r == -ENOTDIR)
         f->doc = need(json_object());
     else
-        (void) err_set(&f->flaw, r, "read %s", path);
+        (void) err_set(&f->flaw, r, "cannot read %s", path);
 }
 
 /* It is whose it was before it has its name: a name may lead elsewhere a moment later. */
@@ -67,7 +67,7 @@ static int replace(const char *path, const char *text, size_t n, struct err *err
     if (r < 0) return r;
     r = fd_write_all(f.fd, text, n);
     if (r == 0 && others && fchown(f.fd, st.st_uid, st.st_gid) < 0) r = -errno;
-    if (r < 0) (void) err_set(err, r, "write %s", path);
+    if (r < 0) (void) err_set(err, r, "cannot write %s", path);
     return atomic_file_end(&f, r, err);
 }
 
@@ -77,7 +77,7 @@ int registry_file_save(const struct registry_file *f, struct err *err) {
     char *slash = strrchr(dir, '/');
     if (slash) *slash = 0;
     int r = slash && *dir ? fd_mkdirs(AT_FDCWD, dir, 0700) : 0;
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     const char *path = realpath(f->path, real) ? real : f->path;
     char *text = need(json_dumps(f->doc, JSON_INDENT(8)));
     size_t n = strlen(text);

@@ -240,12 +240,12 @@ int fd_remove_tree(int dirfd, const char *path) {
 int fd_lock_file(const char *path, int *ret_fd, struct err *err) {
     struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     auto_fd int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) return err_set(err, -errno, "open %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
     if (fcntl(fd, F_SETLK, &l) == 0) {
         *ret_fd = steal_fd(&fd);
         return 0;
     }
-    if (errno != EAGAIN && errno != EACCES) return err_set(err, -errno, "lock %s", path);
+    if (errno != EAGAIN && errno != EACCES) return err_set(err, -errno, "cannot lock %s", path);
     bool held = fcntl(fd, F_GETLK, &l) == 0 && l.l_type != F_UNLCK;
     return err_say(err, -EAGAIN, "%s is held by process %d", path, held ? (int) l.l_pid : 0);
 }

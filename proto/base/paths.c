@@ -46,7 +46,7 @@ int paths_init(struct paths *p, const char *state, const char *run, struct err *
 
 int paths_check_state(const struct paths *p, struct err *err) {
     int r = port_is_overlay(p->state);
-    if (r < 0) return err_set(err, r, "stat %s", p->state);
+    if (r < 0) return err_set(err, r, "cannot stat %s", p->state);
     if (r == 0) return 0;
     return err_say(
         err, -EOPNOTSUPP,

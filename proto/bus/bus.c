@@ -153,7 +153,7 @@ int bus_listen(struct bus *b, const char *url, const struct bus_conn_ops *ops, v
                struct bus_listener **ret, struct err *err) {
     ensure(!b->closing);
     struct bus_listener *l = mem_zalloc(sizeof *l);
-    if (!l) return err_set(err, -ENOMEM, "listen on %s", url);
+    if (!l) return err_set(err, -ENOMEM, "cannot listen on %s", url);
     *l = (struct bus_listener){.bus = b, .ops = ops, .ctx = ctx};
     list_init(&l->strangers.conns);
     l->strangers.max = STRANGERS_MAX;

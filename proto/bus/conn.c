@@ -265,7 +265,7 @@ int bus_dial(struct bus *b, const char *url, const struct bus_conn_ops *ops, voi
              struct bus_conn **ret, struct err *err) {
     ensure(!b->closing);
     struct bus_conn *c = conn_new(b, ops, ctx);
-    if (!c) return err_set(err, -ENOMEM, "dial %s", url);
+    if (!c) return err_set(err, -ENOMEM, "cannot dial %s", url);
     int r = wire_dialer_new(&b->pool, url, on_dialed, c, &c->dialer, err);
     if (r < 0) {
         conn_free(c);

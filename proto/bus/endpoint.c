@@ -309,17 +309,19 @@ static void accept_free(struct maker *k) {
 /* Somebody listens: -EADDRINUSE. Nobody does: the file that the last one left is removed. */
 static int clear_socket(const char *path, struct err *err) {
     struct stat st;
-    if (lstat(path, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "stat %s", path);
+    if (lstat(path, &st) < 0)
+        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot stat %s", path);
     if (!S_ISSOCK(st.st_mode)) return err_say(err, -EEXIST, "%s exists and is not a socket", path);
     struct sockaddr_un addr = {.sun_family = AF_UNIX};
     size_t n = strlen(path);
     if (n >= sizeof addr.sun_path) return err_set(err, -ENAMETOOLONG, "socket '%s'", path);
     memcpy(addr.sun_path, path, n);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0) return err_set(err, -errno, "create a socket");
+    if (fd < 0) return err_set(err, -errno, "cannot create a socket");
     if (connect(fd, (struct sockaddr *) &addr, sizeof addr) == 0 || errno != ECONNREFUSED)
         return err_say(err, -EADDRINUSE, "another process is already listening on %s", path);
-    if (unlink(path) < 0 && errno != ENOENT) return err_set(err, -errno, "remove the old %s", path);
+    if (unlink(path) < 0 && errno != ENOENT)
+        return err_set(err, -errno, "cannot remove the old %s", path);
     return 0;
 }
 
@@ -331,19 +333,19 @@ static int open_listener(struct wire_listener *l, const char *url, struct err *e
         if (r < 0) return r;
     }
     int code = nng_stream_listener_alloc(&l->nng, url);
-    if (code) return err_set(err, wire__errno(code), "listen on %s", url);
+    if (code) return err_set(err, wire__errno(code), "cannot listen on %s", url);
     if (ipc) code = nng_stream_listener_set_int(l->nng, NNG_OPT_IPC_PERMISSIONS, SOCKET_MODE);
     if (!code) code = nng_stream_listener_listen(l->nng);
     if (!code) return 0;
     nng_stream_listener_free(l->nng);
-    return err_set(err, wire__errno(code), "listen on %s", url);
+    return err_set(err, wire__errno(code), "cannot listen on %s", url);
 }
 
 int wire_listen(struct wire_pool *pool, const char *url, wire_made *made, void *owner,
                 struct wire_listener **ret, struct err *err) {
     char buf[URL_MAX];
     auto_free struct wire_listener *l = mem_zalloc(sizeof *l);
-    if (!l) return err_set(err, -ENOMEM, "listen on %s", url);
+    if (!l) return err_set(err, -ENOMEM, "cannot listen on %s", url);
     endpoint_init(&l->endpoint, pool, made, owner);
     l->endpoint.listens = true;
     int r = check_url(&l->endpoint, url, buf, &url, err);
@@ -357,7 +359,7 @@ int wire_listen(struct wire_pool *pool, const char *url, wire_made *made, void *
     if (r < 0) {
         while (l->n_makers > 0) maker_fini(&l->makers[--l->n_makers]);
         listener_free(steal_ptr(&l));
-        return err_set(err, r, "listen on %s", url);
+        return err_set(err, r, "cannot listen on %s", url);
     }
     *ret = steal_ptr(&l);
     return 0;
@@ -427,16 +429,16 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
     char buf[URL_MAX];
     free_rested();
     auto_free struct wire_dialer *d = mem_zalloc(sizeof *d);
-    if (!d) return err_set(err, -ENOMEM, "dial %s", url);
+    if (!d) return err_set(err, -ENOMEM, "cannot dial %s", url);
     endpoint_init(&d->endpoint, pool, made, owner);
     int r = check_url(&d->endpoint, url, buf, &url, err);
     if (r < 0) return r;
     int code = nng_stream_dialer_alloc(&d->nng, url);
-    if (code) return err_set(err, wire__errno(code), "dial %s", url);
+    if (code) return err_set(err, wire__errno(code), "cannot dial %s", url);
     r = maker_init(&d->maker, &d->endpoint, dialer_free);
     if (r < 0) {
         nng_stream_dialer_free(d->nng);
-        return err_set(err, r, "dial %s", url);
+        return err_set(err, r, "cannot dial %s", url);
     }
     nng_aio_set_timeout(d->maker.aio, DIAL_MS);
     *ret = steal_ptr(&d);

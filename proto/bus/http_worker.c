@@ -103,7 +103,7 @@ static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
         asks,         d->cgroup_parent,
         d->cgroup,    NULL};
     const struct program_fd fds[] = {{d->listener, WORKERS_LISTENER}};
-    if (!asks) return err_set(err, -ENOMEM, "start %s", argv[0]);
+    if (!asks) return err_set(err, -ENOMEM, "cannot start %s", argv[0]);
     return helper_spawn(argv, fds, array_len(fds), ret, err);
 }
 
@@ -122,7 +122,7 @@ static int start_worker(struct http_worker *d, struct err *err) {
     if (r < 0) return r;
     d->started_ms = clock_mono_ms();
     r = helper_watch(d->loop, d->pid, on_worker_ended, d, &d->worker);
-    return r < 0 ? err_set(err, r, "watch orlop-http") : 0;
+    return r < 0 ? err_set(err, r, "cannot watch orlop-http") : 0;
 }
 
 static void on_client(uv_poll_t *h, int status, int events) {
@@ -166,7 +166,7 @@ static void desk_free(struct http_worker *d) {
 int http_worker_open(const struct desk_config *c, struct http_worker **ret, struct err *err) {
     auto_fd int given = c->listener ? *c->listener : -1;
     struct http_worker *d = mem_zalloc(sizeof *d);
-    if (!d) return err_set(err, -ENOMEM, "listen in %s", c->dir);
+    if (!d) return err_set(err, -ENOMEM, "cannot listen in %s", c->dir);
     *d = (struct http_worker){.loop = c->loop,
                               .bus = c->bus,
                               .ops = c->ops,
@@ -184,7 +184,7 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
     int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
     if (r < 0) {
         desk_free(d);
-        return err_set(err, r, "listen in %s", c->dir);
+        return err_set(err, r, "cannot listen in %s", c->dir);
     }
     d->clients.data = d;
     listen_again(d);

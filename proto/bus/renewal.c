@@ -200,7 +200,7 @@ int64_t renewal_expiry_s(const struct renewal *r) {
 int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir, const struct renewal_ops *ops,
                 void *ctx, struct renewal **ret, struct err *err) {
     struct renewal *r = mem_zalloc(sizeof *r);
-    if (!r) return err_set(err, -ENOMEM, "watch the certificate");
+    if (!r) return err_set(err, -ENOMEM, "cannot watch the certificate");
     r->bus = bus;
     r->ops = ops;
     r->ctx = ctx;

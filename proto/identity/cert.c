@@ -89,7 +89,7 @@ static int text_of(BIO *out, bool written, char **ret, struct err *err) {
     char *text = written ? mem_strndup(data, (size_t) n) : NULL;
     BIO_free(out);
     if (!written) return failed(err, "write PEM");
-    if (!text) return err_set(err, -ENOMEM, "write PEM");
+    if (!text) return err_set(err, -ENOMEM, "cannot write PEM");
     *ret = text;
     return 0;
 }

@@ -15,7 +15,7 @@ enum { FILE_MAX = 64 << 10 };
 static int fill(struct identity *id, const char *cas, const char *cert, const char *key,
                 struct err *err) {
     id->cas = cert__parse_all(cas);
-    if (!id->cas) return err_set(err, -ENOMEM, "read the CAs");
+    if (!id->cas) return err_set(err, -ENOMEM, "cannot read the CAs");
     if (sk_X509_num(id->cas) == 0) return err_say(err, -EBADMSG, "no CA certificate found");
     if (!cert) return 0;
     id->certs = cert__parse_all(cert);
@@ -34,7 +34,7 @@ static int fill(struct identity *id, const char *cas, const char *cert, const ch
 int identity_new(const char *cas, const char *cert, const char *key, struct identity **ret,
                  struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
-    if (!id) return err_set(err, -ENOMEM, "read an identity");
+    if (!id) return err_set(err, -ENOMEM, "cannot read an identity");
     int r = fill(id, cas, cert, key, err);
     if (r < 0)
         identity_free(id);
@@ -46,7 +46,7 @@ int identity_new(const char *cas, const char *cert, const char *key, struct iden
 int identity_new_pinned(const uint8_t pin[static CERT_PIN_LEN], struct identity **ret,
                         struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
-    if (!id) return err_set(err, -ENOMEM, "create an identity");
+    if (!id) return err_set(err, -ENOMEM, "cannot create an identity");
     memcpy(id->pin, pin, sizeof id->pin);
     id->pinned = true;
     *ret = id;
@@ -78,12 +78,12 @@ size_t identity_n_cas(const struct identity *id) {
 
 static int read_text(int dir, const char *name, char **ret, struct err *err) {
     int r = fd_read_file(dir, name, FILE_MAX, ret, NULL);
-    return r < 0 ? err_set(err, r, "read cluster/%s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot read cluster/%s", name) : 0;
 }
 
 int identity_load(const char *path, struct identity **ret, struct err *err) {
     auto_fd int dir = open(path, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     auto_free char *cas = NULL;
     char *own = NULL;
     int r = read_text(dir, "node.pem", &own, err);
@@ -96,14 +96,14 @@ int identity_load(const char *path, struct identity **ret, struct err *err) {
 int identity_save(const char *path, const char *cas, const char *cert, const char *key,
                   struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     r = fd_replace_file(dir, "ca.pem", cas, strlen(cas), 0600);
-    if (r < 0) return err_set(err, r, "write %s/ca.pem", path);
+    if (r < 0) return err_set(err, r, "cannot write %s/ca.pem", path);
     char *both = mem_printf("%s%s", cert, key);
-    if (!both) return err_set(err, -ENOMEM, "write %s/node.pem", path);
+    if (!both) return err_set(err, -ENOMEM, "cannot write %s/node.pem", path);
     r = fd_replace_file(dir, "node.pem", both, strlen(both), 0600);
     cert_forget_key(both);
-    return r < 0 ? err_set(err, r, "write %s/node.pem", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s/node.pem", path) : 0;
 }

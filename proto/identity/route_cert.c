@@ -73,7 +73,8 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
             return err_say(
                 err, -EINVAL,
                 "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
-        if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
+        if (PEM_write_bio_X509(out, x) != 1)
+            return err_set(err, -ENOMEM, "cannot copy a certificate");
     }
 }
 
@@ -154,12 +155,12 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
 
 static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
     auto_bio BIO *keys = reader(pem, len), *in = reader(pem, len);
-    if (!keys || !in || !out) return err_set(err, -ENOMEM, "read a certificate");
+    if (!keys || !in || !out) return err_set(err, -ENOMEM, "cannot read a certificate");
     auto_key EVP_PKEY *key = NULL;
     int r = read_site_key(keys, &key, err);
     if (!r) r = copy_certificates(in, key, out, err);
     if (r < 0 || PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1) return r;
-    return err_set(err, -ENOMEM, "copy a key");
+    return err_set(err, -ENOMEM, "cannot copy a key");
 }
 
 int route_cert_read(const void *pem, size_t len, const char *host, struct site_times *ret,
@@ -172,7 +173,7 @@ int route_cert_read(const void *pem, size_t len, const char *host, struct site_t
     char *text = NULL;
     long n = BIO_get_mem_data(out, &text);
     r = buf_add(clean, text, (size_t) n);
-    return r < 0 ? err_set(err, r, "copy a certificate") : 0;
+    return r < 0 ? err_set(err, r, "cannot copy a certificate") : 0;
 }
 
 int route_cert_check_root(const char *pem, struct err *err) {

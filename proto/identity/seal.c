@@ -58,7 +58,7 @@ static bool knows(const struct seal *s, const uint8_t *key) {
 /* For MORE keys behind those that there are. No copy of them stays in what is freed. */
 static int make_room(struct seal *s, size_t more, struct err *err) {
     void *keys = mem_array(s->n + more, SEAL_KEY_LEN);
-    if (!keys) return err_set(err, -ENOMEM, "store the Raft log keys");
+    if (!keys) return err_set(err, -ENOMEM, "cannot store the Raft log keys");
     if (s->n) memcpy(keys, s->keys, s->n * SEAL_KEY_LEN);
     if (s->n) OPENSSL_cleanse(s->keys, s->n * SEAL_KEY_LEN);
     mem_free(s->keys);
@@ -72,7 +72,7 @@ static int load_others(struct seal *s, struct err *err) {
     snprintf(path, sizeof path, "%s/keys", s->dir);
     int r = fd_read_file(AT_FDCWD, path, KEYS_FILE_MAX, &data, &n);
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "read %s", path);
+    if (r < 0) return err_set(err, r, "cannot read %s", path);
     r = make_room(s, n / SEAL_KEY_LEN, err);
     for (size_t i = 0; !r && i + SEAL_KEY_LEN <= n; i += SEAL_KEY_LEN)
         if (memcmp(s->keys[0], data + i, SEAL_KEY_LEN) != 0)
@@ -89,7 +89,7 @@ static int load_key(struct seal *s, struct err *err) {
     snprintf(path, sizeof path, "%s/key", s->dir);
     int r = fd_read_file(AT_FDCWD, path, SEAL_KEY_LEN, &data, &n);
     if (r == -ENOENT) return 0;
-    if (r < 0 && r != -EFBIG) return err_set(err, r, "read %s", path);
+    if (r < 0 && r != -EFBIG) return err_set(err, r, "cannot read %s", path);
     if (r < 0 || n != SEAL_KEY_LEN) {
         if (r == 0) mem_free(data);
         return err_say(err, -EBADMSG, "%s is damaged: a key has %d bytes", path, SEAL_KEY_LEN);
@@ -103,11 +103,11 @@ static int load_key(struct seal *s, struct err *err) {
 static int save(const char *path, const char *name, const uint8_t *data, size_t len,
                 struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     r = fd_replace_file(dir, name, data, len, 0600);
-    return r < 0 ? err_set(err, r, "write %s/%s", path, name) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s/%s", path, name) : 0;
 }
 
 int seal_save_key(const char *path, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
@@ -121,7 +121,7 @@ int seal_save_others(const char *path, const uint8_t *keys, size_t len, struct e
 static int need_key(struct seal *s, struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     if (s->n) return 0;
-    if (os_random(key, sizeof key) < 0) return err_set(err, -EIO, "generate a key");
+    if (os_random(key, sizeof key) < 0) return err_set(err, -EIO, "cannot generate a key");
     int r = seal_save_key(s->dir, key, err);
     if (r == 0) memcpy(s->keys[s->n++], key, sizeof key);
     OPENSSL_cleanse(key, sizeof key);
@@ -130,10 +130,10 @@ static int need_key(struct seal *s, struct err *err) {
 
 int seal_new(const char *dir, struct seal **ret, struct err *err) {
     struct seal *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "read the Raft log key");
+    if (!s) return err_set(err, -ENOMEM, "cannot read the Raft log key");
     snprintf(s->dir, sizeof s->dir, "%s", dir);
     s->ctx = EVP_CIPHER_CTX_new();
-    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "read the Raft log key");
+    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "cannot read the Raft log key");
     if (!r) r = load_key(s, err);
     if (r < 0)
         seal_free(s);
@@ -208,10 +208,10 @@ int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     if (r < 0) return r;
     if (*len > INT_MAX - sizeof h) return err_say(err, -EFBIG, "the data is too large to encrypt");
     if (os_random(h.nonce, sizeof h.nonce) < 0)
-        return err_set(err, -EIO, "encrypt %zu bytes", *len);
+        return err_set(err, -EIO, "cannot encrypt %zu bytes", *len);
     bool ready = EVP_EncryptInit_ex(s->ctx, EVP_aes_256_gcm(), NULL, s->keys[0], h.nonce) == 1;
     uint8_t *p = ready ? mem_resize(*data, *len + sizeof h, 1) : NULL;
-    if (!p) return err_set(err, -ENOMEM, "encrypt %zu bytes", *len);
+    if (!p) return err_set(err, -ENOMEM, "cannot encrypt %zu bytes", *len);
     *data = p;
     seal_name(s->keys[0], h.name);
     memmove(p + sizeof h, p, *len);
@@ -264,7 +264,7 @@ int seal_decrypt(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret,
     if (r < 0) return r;
     size_t n = len - sizeof h;
     uint8_t *p = mem_alloc(n + 1);
-    if (!p) return err_set(err, -ENOMEM, "decrypt %zu bytes", n);
+    if (!p) return err_set(err, -ENOMEM, "cannot decrypt %zu bytes", n);
     if (!decrypt(s, key, &h, data + sizeof h, p, (int) n)) {
         mem_free(p);
         return err_say(err, -EBADMSG, "the encrypted data is damaged or was modified");

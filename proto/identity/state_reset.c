@@ -20,17 +20,17 @@ static const struct {
 
 int state_reset_mark(const char *path, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
-    if (r < 0) return err_set(err, r, "create %s", path);
+    if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", path);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     for (size_t i = 0; i < array_len(parts) && !r; i++)
         r = fd_replace_file(dir, parts[i].file, "", 0, 0600);
-    return r < 0 ? err_set(err, r, "write to %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write to %s", path) : 0;
 }
 
 int state_reset_apply(const struct paths *p, const char *who, struct err *err) {
     auto_fd int state = open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (state < 0) return err_set(err, -errno, "open %s", p->state);
+    if (state < 0) return err_set(err, -errno, "cannot open %s", p->state);
     for (size_t i = 0; i < array_len(parts); i++) {
         char mark[64];
         snprintf(mark, sizeof mark, "cluster/%s", parts[i].file);
@@ -39,7 +39,7 @@ int state_reset_apply(const struct paths *p, const char *who, struct err *err) {
         if (r == 0 && parts[i].key && unlinkat(state, parts[i].key, 0) < 0 && errno != ENOENT)
             r = -errno;
         if (r == 0 && (fsync(state) < 0 || unlinkat(state, mark, 0) < 0)) r = -errno;
-        if (r < 0) return err_set(err, r, "discard %s/%s", p->state, parts[i].store);
+        if (r < 0) return err_set(err, r, "cannot discard %s/%s", p->state, parts[i].store);
     }
     return 0;
 }

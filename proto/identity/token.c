@@ -13,7 +13,7 @@ static const char prefix[] = "orlop-";
 
 int token_new(struct token *t, struct err *err) {
     if (os_random(t->secret, sizeof t->secret) == 0) return 0;
-    return err_set(err, -EIO, "generate a token");
+    return err_set(err, -EIO, "cannot generate a token");
 }
 
 static char *put_hex(char *p, const uint8_t *bytes, size_t n) {

@@ -24,7 +24,7 @@ int helper_spawn(const char *const argv[], const struct program_fd *fds, size_t 
     int r = program_find(argv[0], build_directory(argv[0]), path, err);
     if (r < 0) return r;
     r = program_spawn(path, (char *const *) (uintptr_t) argv, fds, n, false, ret);
-    return r < 0 ? err_set(err, r, "start %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;
 }
 
 int helper_start(struct helper *h, const char *const argv[], int in, struct err *err) {
@@ -32,7 +32,7 @@ int helper_start(struct helper *h, const char *const argv[], int in, struct err 
     pid_t pid = 0;
     *h = (struct helper){.control = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "start %s", argv[0]);
+        return err_set(err, -errno, "cannot start %s", argv[0]);
     auto_fd int ours = pair[0], theirs = pair[1];
     /* IN comes first, because its number may be HELPER_CONTROL. */
     const struct program_fd fds[] = {{in, STDIN_FILENO}, {theirs, HELPER_CONTROL}};

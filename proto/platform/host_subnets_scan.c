@@ -121,7 +121,7 @@ static void look_at_resolvers(struct host_subnets *l, const char *path) {
 int host_subnets_scan(struct host_subnets *ret, struct err *err) {
     *ret = (struct host_subnets){0};
     int r = look_at_routes(ret);
-    if (r < 0) return err_set(err, r, "list this node's IP routes");
+    if (r < 0) return err_set(err, r, "cannot list this node's IP routes");
     look_at_resolvers(ret, "/etc/resolv.conf");
     look_at_resolvers(ret, "/run/systemd/resolve/resolv.conf"); /* behind 127.0.0.53 */
     return 0;

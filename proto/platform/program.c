@@ -17,7 +17,7 @@
 
 int program_self(char ret[static PROGRAM_PATH_MAX], struct err *err) {
     ssize_t n = readlink("/proc/self/exe", ret, PROGRAM_PATH_MAX - 1);
-    if (n <= 0) return err_set(err, -errno, "find the path of this executable");
+    if (n <= 0) return err_set(err, -errno, "cannot find the path of this executable");
     ret[n] = 0;
     return 0;
 }

@@ -64,7 +64,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
     Orlop__Bucket b = ORLOP__BUCKET__INIT;
     char **const values[] = {&b.url, &b.region, &b.access_key, &b.secret_key};
     char *rest = arena_strndup(a, len ? (const char *) data : "", len);
-    if (!rest) return err_set(err, -ENOMEM, "read it");
+    if (!rest) return err_set(err, -ENOMEM, "cannot read it");
     if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is not UTF-8 text");
     for (unsigned number = 1; rest; number++) {
         char *line = strsep(&rest, "\n");

@@ -24,7 +24,7 @@ static const unsigned inert = MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID | MOUNT_ATTR_
 static int silence(struct err *err) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0 || dup2(null, STDOUT_FILENO) < 0 || dup2(null, STDERR_FILENO) < 0)
-        return err_set(err, -errno, "open /dev/null");
+        return err_set(err, -errno, "cannot open /dev/null");
     return 0;
 }
 
@@ -45,19 +45,19 @@ static int leave_processes(struct err *err) {
     sigaddset(&awaited, SIGCHLD);
     sigprocmask(SIG_BLOCK, &awaited, &before);
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
-    if (pid < 0) return err_set(err, -errno, "make a pid namespace");
+    if (pid < 0) return err_set(err, -errno, "cannot make a pid namespace");
     if (pid > 0) end_as(pid, &awaited);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
-               ? err_set(err, -errno, "set the parent-death signal")
+               ? err_set(err, -errno, "cannot set the parent-death signal")
                : 0;
 }
 
 static int put_socket(int root, int socket, struct err *err) {
     if (mknodat(root, CONFINE_SOCKET, S_IFREG | 0600, 0) < 0)
-        return err_set(err, -errno, "create the socket's mount point");
+        return err_set(err, -errno, "cannot create the socket's mount point");
     int r = sys_move_mount(socket, "", root, CONFINE_SOCKET, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "mount the socket") : 0;
+    return r < 0 ? err_set(err, r, "cannot mount the socket") : 0;
 }
 
 /* An empty root with a /proc, which says where a descriptor leads, and what C puts there. */
@@ -65,21 +65,21 @@ static int change_root(const struct confinement *c, struct err *err) {
     static const struct mount_option tiny[] = {{"size", "4k"}, {"mode", "755"}, {NULL, NULL}},
                                      furnished[] = {{"size", "16m"}, {"mode", "755"}, {NULL, NULL}},
                                      own[] = {{"subset", "pid"}, {NULL, NULL}};
-    if (unshare(CLONE_NEWNS) < 0) return err_set(err, -errno, "make a mount namespace");
+    if (unshare(CLONE_NEWNS) < 0) return err_set(err, -errno, "cannot make a mount namespace");
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
-    if (r < 0) return err_set(err, r, "make all mounts private");
+    if (r < 0) return err_set(err, r, "cannot make all mounts private");
     auto_fd int root = mounts__new_fs("tmpfs", c->furnish ? furnished : tiny, inert, err);
     if (root < 0) return root;
     if (c->furnish && (r = c->furnish(c->ctx, root, err)) < 0) return r;
     auto_fd int socket =
         c->socket ? sys_open_tree(AT_FDCWD, c->socket, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC) : -1;
-    if (c->socket && socket < 0) return err_set(err, socket, "open %s", c->socket);
+    if (c->socket && socket < 0) return err_set(err, socket, "cannot open %s", c->socket);
     r = sys_move_mount(root, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH);
-    if (r < 0) return err_set(err, r, "mount an empty root");
+    if (r < 0) return err_set(err, r, "cannot mount an empty root");
     auto_fd int proc = mounts__put_new(root, "proc", "proc", own, inert | MOUNT_ATTR_RDONLY, err);
     if (proc < 0) return proc;
     if (socket >= 0 && (r = put_socket(root, socket, err)) < 0) return r;
-    if (fchdir(root) < 0 || chroot(".") < 0) return err_set(err, -errno, "change the root");
+    if (fchdir(root) < 0 || chroot(".") < 0) return err_set(err, -errno, "cannot change the root");
     return 0;
 }
 
@@ -87,7 +87,8 @@ static int drop_capabilities(uint64_t keep, struct err *err) {
     struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct data[2] = {
         {.effective = (uint32_t) keep, .permitted = (uint32_t) keep}};
-    if (syscall(SYS_capset, &head, data) < 0) return err_set(err, -errno, "drop capabilities");
+    if (syscall(SYS_capset, &head, data) < 0)
+        return err_set(err, -errno, "cannot drop capabilities");
     return 0;
 }
 
@@ -131,7 +132,7 @@ int confine_self(const struct confinement *c, struct err *err) {
     r = silence(err);
     /* Sockets without a path are found by name in a network namespace. */
     if (r == 0 && c->socket && !c->network && unshare(CLONE_NEWNET) < 0)
-        r = err_set(err, -errno, "make a network namespace");
+        r = err_set(err, -errno, "cannot make a network namespace");
     if (r == 0) r = leave_processes(err);
     if (r == 0) r = change_root(c, err);
     /* In this order: containers can use up the kernel's room for the filters of who has no rights. */

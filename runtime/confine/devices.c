@@ -53,10 +53,10 @@ int confine_devices(pid_t pid, const char *name, struct err *err) {
     if (is_in_user_namespace()) return 0;
     snprintf(file, sizeof file, "/proc/%d/cgroup", (int) pid);
     int r = fd_read_file(AT_FDCWD, file, TEXT_MAX, &text, NULL);
-    if (r < 0) return err_set(err, r, "read %s", file);
+    if (r < 0) return err_set(err, r, "cannot read %s", file);
     bool v2 = statfs(TOP, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
     auto_fd int dir = open_named(v2 ? TOP : TOP "/devices", path_in(text, v2), name);
-    if (dir < 0) return err_set(err, dir, "open the cgroup of %s", name);
+    if (dir < 0) return err_set(err, dir, "cannot open the cgroup of %s", name);
     /* On v2 the runtime's program stays: both must allow. */
     return v2 ? cgroup__bpf_devices(dir, NULL, 0, err) : cgroup__v1_devices(dir, NULL, 0, err);
 }

@@ -14,5 +14,5 @@ int confine_join(const char *parent, const char *name, struct err *err) {
     }
     auto_fd int v2 = cgroup_open_v2(parent, name);
     if (r == 0 && v2 != -ENOENT) r = v2 < 0 ? v2 : fd_write_file(v2, "cgroup.procs", "0");
-    return r < 0 ? err_set(err, r, "join cgroup %s/%s", parent, name) : 0;
+    return r < 0 ? err_set(err, r, "cannot join cgroup %s/%s", parent, name) : 0;
 }

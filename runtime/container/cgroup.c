@@ -79,7 +79,7 @@ static int fit_and_unlock_group(const struct cgroup_id *id, bool memory, struct 
     for (size_t i = 0; r == 0 && (t = tree_at(id->forest, i)); i++) {
         auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
         if (parent == -ENOENT) continue;
-        r = parent < 0 ? err_set(err, parent, "open the parent cgroup")
+        r = parent < 0 ? err_set(err, parent, "cannot open the parent cgroup")
                        : cgroup__group_fit(parent, group, memory, err);
     }
     (void) pthread_mutex_unlock(&groups_lock);
@@ -202,11 +202,11 @@ int cgroup_remove_parent(const char *parent, struct err *err) {
     const struct cgroup_tree *t;
     for (size_t i = 0; (t = tree_at(f, i)); i++) {
         auto_fd int dir = cgroup__open(f, t, NULL, NULL);
-        if (dir < 0) return err_set(err, dir, "open %s", t->path);
+        if (dir < 0) return err_set(err, dir, "cannot open %s", t->path);
         auto_fd int own = cgroup__open(f, t, parent, NULL);
         if (own >= 0) (void) each_child(own, remove_group, 0, NULL);
         if (unlinkat(dir, parent, AT_REMOVEDIR) < 0 && errno != ENOENT)
-            return err_set(err, -errno, "remove %s/%s", t->path, parent);
+            return err_set(err, -errno, "cannot remove %s/%s", t->path, parent);
     }
     return 0;
 }
@@ -312,14 +312,14 @@ int cgroup__write(int dir, const char *file, struct err *err, const char *fmt, .
     va_end(ap);
     if (n < 0 || (size_t) n >= sizeof text) return err_say(err, -EINVAL, "%s: text too long", file);
     int r = fd_write_file(dir, file, text);
-    return r < 0 ? err_set(err, r, "write \"%s\" to %s", text, file) : 0;
+    return r < 0 ? err_set(err, r, "cannot write \"%s\" to %s", text, file) : 0;
 }
 
 int cgroup__cpuset(int dir, const char *cpus, struct err *err) {
     int r = fd_write_file(dir, "cpuset.cpus", cpus);
     if (r == -ERANGE || r == -EINVAL || r == -EACCES) /* never there; not now; not ours */
         return err_say(err, r, "cpuset %.60s is not available on this node", cpus);
-    return r < 0 ? err_set(err, r, "write \"%.60s\" to cpuset.cpus", cpus) : 0;
+    return r < 0 ? err_set(err, r, "cannot write \"%.60s\" to cpuset.cpus", cpus) : 0;
 }
 
 void cgroup__try_write(int dir, const char *file, const char *text) {
@@ -354,10 +354,10 @@ int cgroup__read_key(int dir, const char *file, const char *key, uint64_t *ret) 
 /* An old empty one is replaced, not used: its counters and rules are those of another start. */
 static int clear_old(int dir, const char *name, struct err *err) {
     auto_fd int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0) return err_set(err, -errno, "open %s", name);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", name);
     size_t n = 0;
     int r = cgroup__each_process(fd, NULL, NULL, &n);
-    if (r < 0) return err_set(err, r, "list the processes in %s", name);
+    if (r < 0) return err_set(err, r, "cannot list the processes in %s", name);
     if (n) return err_say(err, -EBUSY, "%s exists and has processes in it", name);
     return cgroup__remove_tree(dir, name, NULL, err);
 }
@@ -368,9 +368,9 @@ int cgroup__make_dir(int dir, const char *name, struct err *err) {
         if ((r = clear_old(dir, name, err)) < 0) return r;
         r = mkdirat(dir, name, 0755) < 0 ? -errno : 0;
     }
-    if (r < 0) return err_set(err, r, "make %s", name);
+    if (r < 0) return err_set(err, r, "cannot make %s", name);
     int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    return fd < 0 ? err_set(err, -errno, "open %s", name) : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot open %s", name) : fd;
 }
 
 bool cgroup__pause(int64_t deadline_mono_ms) {
@@ -414,7 +414,7 @@ static int remove_visit(int dir, const char *name, int depth, void *arg) {
 
 int cgroup__remove_tree(int dir, const char *name, void (*empty)(int dir), struct err *err) {
     int r = remove_visit(dir, name, 0, &empty);
-    return r < 0 ? err_set(err, r, "remove it") : 0;
+    return r < 0 ? err_set(err, r, "cannot remove it") : 0;
 }
 
 struct processes {

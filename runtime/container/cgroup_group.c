@@ -68,7 +68,7 @@ static int fit_memory(int group, size_t i, struct err *err) {
     if (r == -ENOENT) return 0;
     if (r == 0) r = sum_of_members(group, file, &sum);
     if (r == 0) r = cgroup__read_u64(group, memory_files[i].usage, &held);
-    if (r < 0) return err_set(err, r, "read %s", file);
+    if (r < 0) return err_set(err, r, "cannot read %s", file);
     uint64_t limit = lesser(sum + SPARE_BYTES, NO_LIMIT);
     if (limit < lesser(held, old)) limit = lesser(held, old);
     if (limit == old) return 0;
@@ -84,7 +84,7 @@ static int fit_weight(int group, size_t i, struct err *err) {
     uint64_t sum = 0;
     if (faccessat(group, file, F_OK, 0) < 0) return 0;
     int r = sum_of_members(group, file, &sum);
-    if (r < 0) return err_set(err, r, "read %s", file);
+    if (r < 0) return err_set(err, r, "cannot read %s", file);
     sum = lesser(sum, weight_files[i].most);
     return sum ? cgroup__write(group, file, err, "%llu", (unsigned long long) sum) : 0;
 }
@@ -92,7 +92,7 @@ static int fit_weight(int group, size_t i, struct err *err) {
 int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err) {
     if (unlinkat(parent, name, AT_REMOVEDIR) == 0 || errno == ENOENT) return 0;
     auto_fd int group = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    if (group < 0) return err_set(err, -errno, "open %s", name);
+    if (group < 0) return err_set(err, -errno, "cannot open %s", name);
     int r = cgroup__share_pids(group, 1, PIDS_SHARES, err);
     for (size_t i = 0; r == 0 && memory && i < array_len(memory_files); i++)
         r = fit_memory(group, i, err);
@@ -102,7 +102,7 @@ int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err
 
 int cgroup__group_open(int parent, const char *name, struct err *err) {
     if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
-        return err_set(err, -errno, "make %s", name);
+        return err_set(err, -errno, "cannot make %s", name);
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    return fd < 0 ? err_set(err, -errno, "open %s", name) : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot open %s", name) : fd;
 }

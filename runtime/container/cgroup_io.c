@@ -79,6 +79,6 @@ int cgroup_set_rate(const char *parent, const char *name, const struct cgroup_ra
     const struct cgroup_tree *v1 = cgroup__v1_with(f, "blkio");
     const struct cgroup_limits l = {.rates = rate, .n_rates = 1};
     auto_fd int dir = cgroup__open(f, v1 ? v1 : &f->v2, parent, name);
-    if (dir < 0) return err_set(err, dir, "open cgroup %s", name);
+    if (dir < 0) return err_set(err, dir, "cannot open cgroup %s", name);
     return v1 ? cgroup__v1_io(dir, &l, err) : cgroup__v2_io(dir, &l, err);
 }

@@ -46,7 +46,7 @@ static int inherit_cpuset(int parent, int dir, struct err *err) {
         if (r == 0 && own[strspn(own, " \n")]) continue;
         if (r == 0) r = fd_read_file(parent, files[i], 65536, &theirs, NULL);
         if (r == 0) r = fd_write_file(dir, files[i], theirs);
-        if (r < 0) return err_set(err, r, "inherit %s", files[i]);
+        if (r < 0) return err_set(err, r, "cannot inherit %s", files[i]);
     }
     return 0;
 }
@@ -103,11 +103,11 @@ static int set_limits(const struct cgroup_tree *t, int dir, const struct cgroup_
 static int make_in(const struct cgroup_id *id, const struct cgroup_tree *t,
                    const struct cgroup_limits *l, struct err *err) {
     auto_fd int top = cgroup__open(id->forest, t, NULL, NULL);
-    if (top < 0) return err_set(err, top, "open %s", t->path);
+    if (top < 0) return err_set(err, top, "cannot open %s", t->path);
     if (mkdirat(top, id->parent, 0755) < 0 && errno != EEXIST)
-        return err_set(err, -errno, "make %s/%s", t->path, id->parent);
+        return err_set(err, -errno, "cannot make %s/%s", t->path, id->parent);
     auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
-    if (parent < 0) return err_set(err, parent, "open %s/%s", t->path, id->parent);
+    if (parent < 0) return err_set(err, parent, "cannot open %s/%s", t->path, id->parent);
     bool cpuset = cgroup__tree_has(t, "cpuset");
     int r = cpuset ? inherit_cpuset(top, parent, err) : 0;
     if (r == 0 && cgroup__tree_has(t, "pids")) r = cgroup__limit_all_pids(parent, err);
@@ -144,7 +144,7 @@ static int v1_limit(const struct cgroup_id *id, const struct cgroup_limits *l, s
     for (size_t i = 0; r == 0 && i < id->forest->n_v1; i++) {
         const struct cgroup_tree *t = &id->forest->v1[i];
         auto_fd int dir = cgroup__open(id->forest, t, id->parent, id->name);
-        if (dir < 0) return err_set(err, dir, "open its cgroup of %s", t->controllers);
+        if (dir < 0) return err_set(err, dir, "cannot open its cgroup of %s", t->controllers);
         /* The kernel lets memory alone never be more than it is with swap. */
         if (l->memory_bytes && cgroup__tree_has(t, "memory"))
             cgroup__try_write(dir, "memory.memsw.limit_in_bytes", "-1");
@@ -234,11 +234,11 @@ static int kill_in(int dir, int64_t deadline) {
 /* A process that forks meanwhile may keep the group at FREEZING until it is told again. */
 int cgroup__v1_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
     auto_fd int dir = open_with(id, "freezer");
-    if (dir < 0) return err_set(err, dir, "open its freezer");
+    if (dir < 0) return err_set(err, dir, "cannot open its freezer");
     auto_free char *state = NULL;
     int r = cgroup__write(dir, "freezer.state", err, "%s", frozen ? "FROZEN" : "THAWED");
     if (r == 0 && (r = fd_read_file(dir, "freezer.state", 32, &state, NULL)) < 0)
-        err_set(err, r, "read freezer.state");
+        err_set(err, r, "cannot read freezer.state");
     return r < 0 ? r : str_starts(state, frozen ? "FROZEN" : "THAWED");
 }
 
@@ -280,7 +280,7 @@ static int v1_remove(const struct cgroup_id *id, struct err *err) {
         if (parent == -ENOENT) continue;
         void (*empty)(int) = cgroup__tree_has(t, "memory") ? empty_memory : NULL;
         struct err e = {.code = 0};
-        int r = parent < 0 ? err_set(&e, parent, "open the parent cgroup")
+        int r = parent < 0 ? err_set(&e, parent, "cannot open the parent cgroup")
                            : cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), empty, &e);
         if (r < 0 && first == 0) first = err_say(err, r, "%s: %s", t->controllers, e.text);
     }

@@ -41,7 +41,7 @@ static int enable(int dir, const char *available, const struct cgroup_limits *l,
                        {"cpuset", l->cpuset != NULL}};
     auto_free char *on = NULL;
     int r = fd_read_file(dir, "cgroup.subtree_control", 4096, &on, NULL);
-    if (r < 0) return err_set(err, r, "read cgroup.subtree_control");
+    if (r < 0) return err_set(err, r, "cannot read cgroup.subtree_control");
     for (size_t i = 0; i < array_len(controllers); i++) {
         const char *name = controllers[i].name;
         if (!controllers[i].wanted || !has_word(available, name) || has_word(on, name)) continue;
@@ -60,15 +60,15 @@ static int open_parent(const struct cgroup_id *id, const struct cgroup_limits *l
                        struct err *err) {
     const struct cgroup_tree *t = &id->forest->v2;
     auto_fd int top = cgroup__open(id->forest, t, NULL, NULL);
-    if (top < 0) return err_set(err, top, "open %s", t->path);
+    if (top < 0) return err_set(err, top, "cannot open %s", t->path);
     auto_free char *available = NULL;
     int r = limits ? fd_read_file(top, "cgroup.controllers", 4096, &available, NULL) : 0;
-    if (r < 0) return err_set(err, r, "read cgroup.controllers");
+    if (r < 0) return err_set(err, r, "cannot read cgroup.controllers");
     if (limits && (r = enable(top, available, limits, err)) < 0) return r;
     if (mkdirat(top, id->parent, 0755) < 0 && errno != EEXIST)
-        return err_set(err, -errno, "make %s/%s", t->path, id->parent);
+        return err_set(err, -errno, "cannot make %s/%s", t->path, id->parent);
     auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
-    if (parent < 0) return err_set(err, parent, "open %s/%s", t->path, id->parent);
+    if (parent < 0) return err_set(err, parent, "cannot open %s/%s", t->path, id->parent);
     if (limits && (r = enable(parent, available, limits, err)) < 0) return r;
     if (limits && (r = cgroup__limit_all_pids(parent, err)) < 0) return r;
     if (!cgroup__group(id->name)) return steal_fd(&parent);
@@ -90,7 +90,7 @@ static int check_controllers(int parent, const struct cgroup_limits *l, struct e
     };
     auto_free char *on = NULL;
     int r = fd_read_file(parent, "cgroup.subtree_control", 4096, &on, NULL);
-    if (r < 0) return err_set(err, r, "read cgroup.subtree_control");
+    if (r < 0) return err_set(err, r, "cannot read cgroup.subtree_control");
     for (size_t i = 0; i < array_len(needs); i++)
         if (needs[i].wanted && !has_word(on, needs[i].controller))
             return err_say(err, -ENOTSUP, "cannot apply %s: this cgroup tree has no %s controller",
@@ -160,7 +160,7 @@ static int v2_limit(const struct cgroup_id *id, const struct cgroup_limits *l, s
     int r = parent < 0 ? parent : check_controllers(parent, l, err);
     if (r < 0) return r;
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
-    return dir < 0 ? err_set(err, dir, "open its cgroup") : set_limits(dir, l, err);
+    return dir < 0 ? err_set(err, dir, "cannot open its cgroup") : set_limits(dir, l, err);
 }
 
 /* --- usage --- */
@@ -189,10 +189,10 @@ static int v2_usage(const struct cgroup_id *id, struct cgroup_usage *ret) {
 int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
     uint64_t is = 0;
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
-    if (dir < 0) return err_set(err, dir, "open it");
+    if (dir < 0) return err_set(err, dir, "cannot open it");
     int r = cgroup__write(dir, "cgroup.freeze", err, "%d", frozen);
     if (r == 0 && (r = cgroup__read_key(dir, "cgroup.events", "frozen", &is)) < 0)
-        err_set(err, r, "read cgroup.events");
+        err_set(err, r, "cannot read cgroup.events");
     return r < 0 ? r : (is != 0) == frozen;
 }
 
@@ -202,7 +202,7 @@ static int wait_empty(int dir, struct err *err) {
         auto_fd int fd = openat(dir, "cgroup.events", O_RDONLY | O_CLOEXEC);
         uint64_t populated;
         int r = fd < 0 ? -errno : cgroup__read_key(dir, "cgroup.events", "populated", &populated);
-        if (r < 0) return err_set(err, r, "read cgroup.events");
+        if (r < 0) return err_set(err, r, "cannot read cgroup.events");
         if (populated == 0) return 0;
         int64_t left = deadline - clock_mono_ms();
         if (left <= 0) return err_say(err, -ETIMEDOUT, "processes are left after SIGKILL");
@@ -215,7 +215,7 @@ static int wait_empty(int dir, struct err *err) {
 static int v2_kill(const struct cgroup_id *id, struct err *err) {
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
     if (dir == -ENOENT) return 0;
-    if (dir < 0) return err_set(err, dir, "open it");
+    if (dir < 0) return err_set(err, dir, "cannot open it");
     int r = cgroup__write(dir, "cgroup.kill", err, "1");
     return r < 0 ? r : wait_empty(dir, err);
 }
@@ -235,7 +235,7 @@ static int v2_remove(const struct cgroup_id *id, struct err *err) {
     auto_fd int parent =
         cgroup__open(id->forest, &id->forest->v2, id->parent, cgroup__group(id->name));
     if (parent == -ENOENT) return 0;
-    if (parent < 0) return err_set(err, parent, "open the parent cgroup");
+    if (parent < 0) return err_set(err, parent, "cannot open the parent cgroup");
     return cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), reclaim, err);
 }
 

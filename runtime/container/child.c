@@ -90,9 +90,10 @@ static void reset_signals(uint64_t ignored) {
 int child__isolate(struct child *c, struct err *err) {
     reset_signals(c->ignored_signals);
     (void) umask(0);
-    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) return err_set(err, -errno, "become undumpable");
+    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
+        return err_set(err, -errno, "cannot become undumpable");
     int r = child__close_others(c, NULL, 0);
-    if (r < 0) return err_set(err, r, "close inherited descriptors");
+    if (r < 0) return err_set(err, r, "cannot close inherited descriptors");
     return process__take_strings(&c->process, err);
 }
 
@@ -113,7 +114,7 @@ int child__join_tasks(struct child *c, struct err *err) {
         if (r == 0 && write(fds[i], "0", 1) != 1) r = -errno;
         fd_close(&fds[i]);
     }
-    return r < 0 ? err_set(err, r, "join cgroup %s", c->cgroup) : 0;
+    return r < 0 ? err_set(err, r, "cannot join cgroup %s", c->cgroup) : 0;
 }
 
 /* Here and not by the clone: the keeper's one thread has other work than to copy mount tables.
@@ -126,7 +127,7 @@ static int leave_namespaces(const struct child *c, struct err *err) {
     int flags = CLONE_NEWNS | (s->host_cgroup ? 0 : CLONE_NEWCGROUP) |
                 (network ? 0 : CLONE_NEWNET) | (ipc ? 0 : CLONE_NEWIPC) |
                 (s->host_uts ? 0 : CLONE_NEWUTS);
-    return unshare(flags) < 0 ? err_set(err, -errno, "make the namespaces") : 0;
+    return unshare(flags) < 0 ? err_set(err, -errno, "cannot make the namespaces") : 0;
 }
 
 /* Low ports and ping need no capability inside, as under Docker: they are the container's own. */
@@ -138,8 +139,8 @@ static int open_low_ports(struct err *err) {
 
 int child__make_network(struct err *err) {
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "open the current network namespace");
-    if (unshare(CLONE_NEWNET) < 0) return err_set(err, -errno, "make a network namespace");
+    if (own < 0) return err_set(err, -errno, "cannot open the current network namespace");
+    if (unshare(CLONE_NEWNET) < 0) return err_set(err, -errno, "cannot make a network namespace");
     int r = attach_links(NULL, NULL, 0, err);
     if (r == 0) r = open_low_ports(err);
     auto_fd int made = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -150,7 +151,7 @@ int child__make_network(struct err *err) {
 
 static int enter_network(const struct child *c, const struct attach_host *host, struct err *err) {
     if (setns(c->network, CLONE_NEWNET) < 0)
-        return err_set(err, -errno, "enter the network namespace");
+        return err_set(err, -errno, "cannot enter the network namespace");
     return c->spec->n_links ? attach_links(host, c->spec->links, c->spec->n_links, err) : 0;
 }
 
@@ -213,14 +214,14 @@ static int set_limit(uint32_t resource, uint64_t soft, uint64_t hard, struct err
     if (r == -EPERM && syscall(SYS_prlimit64, 0, resource, NULL, &rl) == 0)
         snprintf(own, sizeof own, " (the node's own limit is %llu)",
                  (unsigned long long) rl.rlim_max);
-    return err_set(err, r, "set %s to %llu:%llu%s", os_rlimit_name(resource),
+    return err_set(err, r, "cannot set %s to %llu:%llu%s", os_rlimit_name(resource),
                    (unsigned long long) soft, (unsigned long long) hard, own);
 }
 
 /* The keeper raised its own; what programs expect is this. */
 static int default_nofile(struct err *err) {
     struct rlimit rl;
-    if (getrlimit(RLIMIT_NOFILE, &rl) < 0) return err_set(err, -errno, "open files limit");
+    if (getrlimit(RLIMIT_NOFILE, &rl) < 0) return err_set(err, -errno, "cannot open files limit");
     uint64_t hard = rl.rlim_max < DEFAULT_NOFILE_HARD ? rl.rlim_max : DEFAULT_NOFILE_HARD;
     return set_limit(RLIMIT_NOFILE, hard < DEFAULT_NOFILE_SOFT ? hard : DEFAULT_NOFILE_SOFT, hard,
                      err);
@@ -348,7 +349,7 @@ static int finish(struct child *c, struct err *err) {
     int r = identity__filter(p, err); /* unless it is loaded: identity.c, exec.c */
     if (r == 0 && c->spec && c->spec->init) r = init__split(p, err);
     if (r == 0 && (r = sys_close_range(3 + (unsigned) p->n_keep, ~0u, CLOSE_RANGE_CLOEXEC)) < 0)
-        (void) err_set(err, r, "close descriptors");
+        (void) err_set(err, r, "cannot close descriptors");
     if (r < 0) return r;
     sigset_t none;
     sigemptyset(&none);

@@ -20,7 +20,7 @@ int confine__keyring(struct err *err) {
     if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) >= 0) return 0;
     int e = errno;
     if (e == ENOSYS || e == EDQUOT || e == EPERM || e == EACCES) return 0;
-    return err_set(err, -e, "make a session keyring");
+    return err_set(err, -e, "cannot make a session keyring");
 }
 
 /* apparmor(7), "exec" of /proc/PID/attr: it counts from the next exec on. Before 5.1 the interface
@@ -42,7 +42,7 @@ int confine__apparmor(const struct process *p, struct err *err) {
 int confine__read_filter(struct process *p, int fd, struct err *err) {
     static struct sock_filter program[PROCESS_FILTER_MAX + 1];
     ssize_t n = pread(fd, program, sizeof program, 0);
-    if (n < 0) return err_set(err, -errno, "read the seccomp program");
+    if (n < 0) return err_set(err, -errno, "cannot read the seccomp program");
     p->filter = program;
     p->n_filter = (size_t) n / sizeof *program;
     if (n == 0 || (size_t) n % sizeof *program || p->n_filter > PROCESS_FILTER_MAX)
@@ -54,7 +54,7 @@ int confine__filter(struct process *p, struct err *err) {
     if (!p->n_filter) return 0;
     struct sock_fprog prog = {.len = (unsigned short) p->n_filter, .filter = p->filter};
     if (syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &prog) < 0)
-        return err_set(err, -errno, "load the seccomp program");
+        return err_set(err, -errno, "cannot load the seccomp program");
     p->n_filter = 0;
     return 0;
 }

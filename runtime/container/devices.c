@@ -21,7 +21,7 @@ static const char node_name[] = ".orlop-device";
 static int make_node(int dev, const Orlop__SandboxDevice *d, struct err *err) {
     mode_t mode = (d->block ? S_IFBLK : S_IFCHR) | (mode_t) (d->mode & 0777);
     if (mknodat(dev, node_name, mode, makedev(d->major, d->minor)) < 0)
-        return err_set(err, -errno, "make device %s", d->target);
+        return err_set(err, -errno, "cannot make device %s", d->target);
     if (fchownat(dev, node_name, d->uid, d->gid, AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(err, -errno, "owner of device %s", d->target);
     int m = sys_open_tree(dev, node_name, OPEN_TREE_CLONE | AT_SYMLINK_NOFOLLOW);
@@ -38,7 +38,8 @@ static int put_device(struct child *c, int dev, const Orlop__SandboxDevice *d, s
     r = mounts__move(node, target, err);
     if (r < 0) return err_wrap(err, r, "device %s", d->target);
     /* Only now: what has no name cannot be moved to its place. */
-    return unlinkat(dev, node_name, 0) < 0 ? err_set(err, -errno, "unlink a device node") : 0;
+    return unlinkat(dev, node_name, 0) < 0 ? err_set(err, -errno, "cannot unlink a device node")
+                                           : 0;
 }
 
 /* --- privileged: all that the host has --- */
@@ -61,16 +62,16 @@ static int copy_one(int from, int to, const char *name, dev_t fs, unsigned depth
     if (fstatat(from, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return 0; /* it has gone meanwhile */
     if (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode)) {
         if (mknodat(to, name, st.st_mode & (S_IFMT | 0777), st.st_rdev) < 0)
-            return errno == EEXIST ? 0 : err_set(err, -errno, "make device %s", name);
+            return errno == EEXIST ? 0 : err_set(err, -errno, "cannot make device %s", name);
         if (fchownat(to, name, st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW) < 0)
             return err_set(err, -errno, "owner of device %s", name);
     }
     if (!S_ISDIR(st.st_mode) || st.st_dev != fs || depth == DEPTH_MAX || *name == '.') return 0;
     if (mkdirat(to, name, 0755) < 0)
-        return errno == EEXIST ? 0 : err_set(err, -errno, "make /dev/%s", name);
+        return errno == EEXIST ? 0 : err_set(err, -errno, "cannot make /dev/%s", name);
     auto_fd int below = openat(from, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     auto_fd int made = openat(to, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (below < 0 || made < 0) return err_set(err, -errno, "open /dev/%s", name);
+    if (below < 0 || made < 0) return err_set(err, -errno, "cannot open /dev/%s", name);
     return copy_all(below, made, fs, depth + 1, err);
 }
 
@@ -79,7 +80,7 @@ static int copy_all(int from, int to, dev_t fs, unsigned depth, struct err *err)
     int r = 0;
     for (;;) {
         long n = syscall(SYS_getdents64, from, buf, sizeof buf);
-        if (n < 0) return err_set(err, -errno, "read the host's /dev");
+        if (n < 0) return err_set(err, -errno, "cannot read the host's /dev");
         if (n == 0) return 0;
         for (long at = 0; r == 0 && at < n;) {
             const struct entry *e = (const struct entry *) (const void *) (buf + at);

@@ -53,7 +53,7 @@ static int open_namespace_root(int pidfd, struct err *err) {
     auto_fd int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     auto_fd int cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (own < 0 || root < 0 || cwd < 0 || unshare(CLONE_FS) < 0) /* from the other threads */
-        return err_set(err, -errno, "open the current mount namespace");
+        return err_set(err, -errno, "cannot open the current mount namespace");
     if (setns(pidfd, CLONE_NEWNS) < 0)
         return errno == ESRCH ? err_say(err, -ESRCH, "the container has exited")
                               : err_set(err, -errno, "the container's root");
@@ -100,7 +100,7 @@ static int enter(struct child *c, struct err *err) {
     int what = CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWNET | CLONE_NEWCGROUP |
                CLONE_NEWPID; /* of our children */
     if (setns(c->where->target_pidfd, what) < 0)
-        return err_set(err, -errno, "enter the container's namespaces");
+        return err_set(err, -errno, "cannot enter the container's namespaces");
     struct stat here, there;
     if (stat("/", &here) < 0 || fstat(target_root, &there) < 0)
         return err_set(err, -errno, "the container's root");
@@ -132,7 +132,7 @@ static int open_own_null(int root, struct err *err) {
     if (fs < 0) return fs;
     bool made = mknodat(fs, "null", S_IFCHR | 0666, makedev(1, 3)) == 0;
     int null = made ? openat(fs, "null", O_RDWR | O_CLOEXEC) : -1;
-    return null < 0 ? err_set(err, -errno, "make a null device") : null;
+    return null < 0 ? err_set(err, -errno, "cannot make a null device") : null;
 }
 
 /* Streams to nowhere come as the node's /dev/null, whose owner and mode root of a container could change by them. */
@@ -161,11 +161,12 @@ static int enter_pids(struct child *c, struct err *err) {
     for (int i = 0; i < 3; i++) c->process.stdio[i] = i;
     int r = confine__lets_fork(&c->process) ? identity__filter(&c->process, err) : 0;
     if (r < 0) return r;
-    if ((r = child__close_others(c, NULL, 0)) < 0) return err_set(err, r, "close descriptors");
+    if ((r = child__close_others(c, NULL, 0)) < 0)
+        return err_set(err, r, "cannot close descriptors");
     r = handover_leave(c->handover);
     if (r == -ENOMEM)
         return err_say(err, -ESRCH, "the container has exited"); /* its namespace has */
-    if (r < 0) return err_set(err, r, "fork into the container");
+    if (r < 0) return err_set(err, r, "cannot fork into the container");
     return stdio__lead_session(&c->process, err);
 }
 

@@ -93,7 +93,7 @@ static int outcome(struct hook *h, struct err *err) {
     while (waitpid(-1, NULL, WNOHANG) > 0) { /* in a pid namespace of its own, orphans are ours */
     }
     if (r == -ETIMEDOUT) return err_say(err, r, "timed out after %u ms", h->what->timeout_ms);
-    if (r < 0) return err_set(err, r, "wait for it");
+    if (r < 0) return err_set(err, r, "cannot wait for it");
     if (WIFSIGNALED(status))
         return err_say(err, -ECHILD, "killed by signal %d: %s", WTERMSIG(status), h->text);
     if (WEXITSTATUS(status) == 0) return 0;
@@ -109,15 +109,15 @@ static int tell_state(const struct child *c, const struct hook *h, struct err *e
                      "\"bundle\":\"%s\"}",
                      c->spec->cgroup, getpid(), c->spec->bundle);
     if (n < 0 || (size_t) n >= sizeof text)
-        return err_set(err, -ENAMETOOLONG, "send the OCI state");
+        return err_set(err, -ENAMETOOLONG, "cannot send the OCI state");
     int r = fd_write_all(h->state[1], text, (size_t) n); /* less than a pipe takes */
-    return r < 0 ? err_set(err, r, "send the OCI state") : 0;
+    return r < 0 ? err_set(err, r, "cannot send the OCI state") : 0;
 }
 
 static int start(const struct child *c, struct hook *h, struct err *err) {
     if (pipe2(h->state, O_CLOEXEC) < 0 || pipe2(h->said, O_CLOEXEC) < 0 ||
         fcntl(h->said[0], F_SETFL, O_NONBLOCK) < 0)
-        return err_set(err, -errno, "make pipes");
+        return err_set(err, -errno, "cannot make pipes");
     int r = tell_state(c, h, err);
     if (r < 0) return r;
     h->pid = _Fork();
@@ -126,7 +126,7 @@ static int start(const struct child *c, struct hook *h, struct err *err) {
     fd_close(&h->state[1]);
     fd_close(&h->said[1]);
     h->pidfd = sys_pidfd_open(h->pid, 0);
-    return h->pidfd < 0 ? err_set(err, h->pidfd, "watch it") : 0;
+    return h->pidfd < 0 ? err_set(err, h->pidfd, "cannot watch it") : 0;
 }
 
 static int run(const struct child *c, const Orlop__SandboxHook *what, struct err *err) {

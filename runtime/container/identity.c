@@ -37,10 +37,10 @@ static int drop_bounding(uint64_t keep, struct err *err) {
     for (unsigned long cap = 0; cap < 64; cap++) {
         if (keep >> cap & 1 || prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0) continue;
         if (errno == EINVAL) break; /* above what this kernel knows */
-        return err_set(err, -errno, "drop capability %lu", cap);
+        return err_set(err, -errno, "cannot drop capability %lu", cap);
     }
     if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) < 0)
-        return err_set(err, -errno, "clear the ambient capabilities");
+        return err_set(err, -errno, "cannot clear the ambient capabilities");
     return 0;
 }
 
@@ -52,7 +52,8 @@ static int set_capabilities(uint64_t caps, uint32_t spare, struct err *err) {
         {.effective = (uint32_t) (caps >> 32), .permitted = (uint32_t) (caps >> 32)},
     };
     if (syscall(SYS_capset, &head, data) < 0)
-        return err_set(err, -errno, "set the capabilities %#llx (does Orlop itself have them?)",
+        return err_set(err, -errno,
+                       "cannot set the capabilities %#llx (does Orlop itself have them?)",
                        (unsigned long long) caps);
     return 0;
 }
@@ -80,19 +81,23 @@ int identity__switch(struct process *p, struct err *err) {
     if (r < 0) return r;
     /* Not by libc, which would change the ids of all threads that it knows: the keeper's. */
     if (syscall(SYS_setgroups, p->who.n_groups, p->who.groups) < 0)
-        return err_set(err, -errno, "set %zu supplementary groups", p->who.n_groups);
+        return err_set(err, -errno, "cannot set %zu supplementary groups", p->who.n_groups);
     if (syscall(SYS_setresgid, p->who.gid, p->who.gid, p->who.gid) < 0)
-        return err_set(err, -errno, "become group %u", p->who.gid);
+        return err_set(err, -errno, "cannot become group %u", p->who.gid);
     /* The kernel clears the permitted set on the way from root unless told; capset comes after. */
-    if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0) return err_set(err, -errno, "keep capabilities");
+    if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0)
+        return err_set(err, -errno, "cannot keep capabilities");
     if (syscall(SYS_setresuid, p->who.uid, p->who.uid, p->who.uid) < 0)
-        return err_set(err, -errno, "become user %u", p->who.uid);
-    if (prctl(PR_SET_KEEPCAPS, 0, 0, 0, 0) < 0) return err_set(err, -errno, "keep capabilities");
+        return err_set(err, -errno, "cannot become user %u", p->who.uid);
+    if (prctl(PR_SET_KEEPCAPS, 0, 0, 0, 0) < 0)
+        return err_set(err, -errno, "cannot keep capabilities");
     /* A change of ids may have made it dumpable again. Before the filter, which may kill: a core
      * would hold what we share with the keeper. */
-    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) return err_set(err, -errno, "become undumpable");
+    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
+        return err_set(err, -errno, "cannot become undumpable");
     if ((r = set_capabilities(p->capabilities, filters_as_admin(p) ? ADMIN : 0, err)) < 0) return r;
     if (!p->no_new_privs) return identity__filter(p, err);
-    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return err_set(err, -errno, "set no_new_privs");
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+        return err_set(err, -errno, "cannot set no_new_privs");
     return 0;
 }

@@ -72,7 +72,7 @@ int init__split(struct process *p, struct err *err) {
     sigset_t all;
     sigfillset(&all);
     pid_t pid = _Fork();
-    if (pid < 0) return err_set(err, -errno, "fork the workload");
+    if (pid < 0) return err_set(err, -errno, "cannot fork the workload");
     if (pid > 0) {
         (void) prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0,
                      0); /* it may be in the host's PID namespace */
@@ -82,6 +82,6 @@ int init__split(struct process *p, struct err *err) {
     }
     if (setpgid(0, 0) < 0) return err_set(err, -errno, "process group of the workload");
     if (p->tty && tcsetpgrp(0, getpid()) < 0)
-        return err_set(err, -errno, "put the workload into the terminal's foreground");
+        return err_set(err, -errno, "cannot put the workload into the terminal's foreground");
     return 0;
 }

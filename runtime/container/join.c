@@ -15,7 +15,7 @@
 static int enter(int pidfd, int what, struct err *err) {
     if (setns(pidfd, what) == 0) return 0;
     if (errno == ESRCH) return err_say(err, -ESRCH, "the namespace's container has exited");
-    return err_set(err, -errno, "enter another container's namespace");
+    return err_set(err, -errno, "cannot enter another container's namespace");
 }
 
 int join__network(struct child *c, struct err *err) {
@@ -42,7 +42,7 @@ int join__ipc(struct child *c, struct err *err) {
     if (r < 0) return r;
     auto_fd int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
     auto_fd int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (own < 0 || root < 0) return err_set(err, -errno, "open the current mount namespace");
+    if (own < 0 || root < 0) return err_set(err, -errno, "cannot open the current mount namespace");
     if ((r = enter(c->join.ipc, CLONE_NEWNS, err)) < 0) return r;
     c->shm = take_shm(err);
     if (setns(own, CLONE_NEWNS) < 0 || fchdir(root) < 0 || chroot(".") < 0)

@@ -58,7 +58,7 @@ static int cover(const struct child *c, int *empty, int target, struct err *err)
 static int mask(const struct child *c, int *empty, int target, const char *path, struct err *err) {
     if (target == -ENOENT) return 0;
     auto_fd int fd = target;
-    int r = fd < 0 ? err_set(err, fd, "open it") : cover(c, empty, fd, err);
+    int r = fd < 0 ? err_set(err, fd, "cannot open it") : cover(c, empty, fd, err);
     return r < 0 ? err_wrap(err, r, "mask %s", path) : 0;
 }
 
@@ -78,12 +78,12 @@ static int mask_throttles(const struct child *c, int *empty, struct err *err) {
 static int make_read_only(int root, const char *path, struct err *err) {
     auto_fd int target = open_plain(root, path);
     if (target == -ENOENT) return 0;
-    if (target < 0) return err_set(err, target, "open %s", path);
+    if (target < 0) return err_set(err, target, "cannot open %s", path);
     auto_fd int m = sys_open_tree(target, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
     if (m < 0) return err_set(err, m, "clone %s", path);
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     int r = sys_mount_setattr(m, "", AT_EMPTY_PATH, &a);
-    if (r < 0) return err_set(err, r, "make %s read-only", path);
+    if (r < 0) return err_set(err, r, "cannot make %s read-only", path);
     return mounts__move(m, target, err);
 }
 
@@ -100,7 +100,7 @@ static int guard_proc(const struct child *c, int *empty, struct err *err) {
     char path[sizeof "proc/" + NAME_MAX];
     auto_fd int proc =
         sys_openat2(root, "proc", O_RDONLY | O_DIRECTORY, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
-    if (proc < 0) return err_set(err, proc, "open /proc");
+    if (proc < 0) return err_set(err, proc, "cannot open /proc");
     ssize_t n;
     while ((n = getdents64(proc, entries, sizeof entries)) > 0) {
         for (ssize_t at = 0; at < n;) {
@@ -115,7 +115,7 @@ static int guard_proc(const struct child *c, int *empty, struct err *err) {
             if (r < 0) return r;
         }
     }
-    int r = n < 0 ? err_set(err, -errno, "read /proc") : 0;
+    int r = n < 0 ? err_set(err, -errno, "cannot read /proc") : 0;
     for (size_t i = 0; r == 0 && i < array_len(masked_for_tenants); i++)
         r = mask(c, empty, open_plain(root, masked_for_tenants[i]), masked_for_tenants[i], err);
     return r;

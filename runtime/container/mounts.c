@@ -134,8 +134,8 @@ int mounts__plain_dir(int root, const char *name, struct err *err) {
         if (fd >= 0) return fd;
         if (fd == -ENOTDIR || fd == -ELOOP)
             return err_say(err, fd, "the image's /%s must be an ordinary directory", name);
-        if (fd != -ENOENT || tries) return err_set(err, fd, "open /%s of the image", name);
-        if (mkdirat(root, name, 0755) < 0) return err_set(err, -errno, "make /%s", name);
+        if (fd != -ENOENT || tries) return err_set(err, fd, "cannot open /%s of the image", name);
+        if (mkdirat(root, name, 0755) < 0) return err_set(err, -errno, "cannot make /%s", name);
     }
 }
 
@@ -144,31 +144,32 @@ int mounts__plain_dir(int root, const char *name, struct err *err) {
 int mounts__new_fs(const char *fs, const struct mount_option *options, unsigned attributes,
                    struct err *err) {
     auto_fd int f = sys_fsopen(fs, 0);
-    if (f < 0) return err_set(err, f, "make a %s", fs);
+    if (f < 0) return err_set(err, f, "cannot make a %s", fs);
     for (; options && options->key; options++) {
         unsigned cmd = options->value ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG;
         int r = sys_fsconfig(f, cmd, options->key, options->value, 0);
         if (r < 0) return err_set(err, r, "%s with option %s", fs, options->key);
     }
     int r = sys_fsconfig(f, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
-    if (r < 0) return err_set(err, r, "make a %s", fs);
+    if (r < 0) return err_set(err, r, "cannot make a %s", fs);
     r = sys_fsmount(f, 0, attributes);
-    return r < 0 ? err_set(err, r, "mount a %s", fs) : r;
+    return r < 0 ? err_set(err, r, "cannot mount a %s", fs) : r;
 }
 
 int mounts__move(int mount, int target, struct err *err) {
     int r =
         sys_move_mount(mount, "", target, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "attach a mount") : 0;
+    return r < 0 ? err_set(err, r, "cannot attach a mount") : 0;
 }
 
 int mounts__put_new(int top, const char *folder, const char *fs, const struct mount_option *options,
                     unsigned attributes, struct err *err) {
-    if (mkdirat(top, folder, 0755) < 0) return err_set(err, -errno, "create directory %s", folder);
+    if (mkdirat(top, folder, 0755) < 0)
+        return err_set(err, -errno, "cannot create directory %s", folder);
     auto_fd int m = mounts__new_fs(fs, options, attributes, err);
     if (m < 0) return m;
     int r = sys_move_mount(m, "", top, folder, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "mount a %s on %s", fs, folder) : steal_fd(&m);
+    return r < 0 ? err_set(err, r, "cannot mount a %s on %s", fs, folder) : steal_fd(&m);
 }
 
 int mounts__put(int root, const char *folder, const char *fs, const struct mount_option *options,
@@ -192,7 +193,7 @@ uint64_t mounts__id(int fd) {
 int mounts__set_nodev(const struct child *c, int mount, struct err *err) {
     const struct mount_attr a = {.attr_set = MOUNT_ATTR_NODEV};
     int r = c->spec->guard_proc ? sys_mount_setattr(mount, "", AT_EMPTY_PATH, &a) : 0;
-    return r < 0 ? err_set(err, r, "forbid devices on a mount") : 0;
+    return r < 0 ? err_set(err, r, "cannot forbid devices on a mount") : 0;
 }
 
 /* --- the spec's list --- */
@@ -202,7 +203,7 @@ int mounts__set_nodev(const struct child *c, int mount, struct err *err) {
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err) {
     struct stat here, root;
     if (fstat(target, &here) < 0 || fstat(c->root, &root) < 0)
-        return err_set(err, -errno, "stat %s", name);
+        return err_set(err, -errno, "cannot stat %s", name);
     uint64_t id = mounts__id(target);
     for (size_t i = 0; i < c->n_kernels; i++)
         if (c->kernels[i] == id)
@@ -229,7 +230,7 @@ static int make_tmpfs(const Orlop__SandboxMount *m, struct err *err) {
 static int check_kind(const Orlop__SandboxMount *m, int source, int target, struct err *err) {
     struct stat from, to;
     if (fstat(source, &from) < 0 || fstat(target, &to) < 0)
-        return err_set(err, -errno, "stat %s", m->target);
+        return err_set(err, -errno, "cannot stat %s", m->target);
     if (S_ISDIR(from.st_mode) == S_ISDIR(to.st_mode)) return 0;
     return err_say(err, -ENOTDIR, "%s is %s in the container, but the mount source is %s",
                    m->target, S_ISDIR(to.st_mode) ? "a directory" : "a file",

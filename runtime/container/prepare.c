@@ -41,7 +41,7 @@ static void overlay_close(struct overlay *o) {
 
 static int open_dir(const char *path, int *ret, struct err *err) {
     *ret = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    return *ret < 0 ? err_set(err, -errno, "open %s", path) : 0;
+    return *ret < 0 ? err_set(err, -errno, "cannot open %s", path) : 0;
 }
 
 static int overlay_open(struct overlay *o, const char *const *layers, size_t n, struct err *err) {
@@ -71,7 +71,8 @@ static int overlay_options(const struct overlay *o, struct buf *b, struct err *e
  * gets one for good, which nobody else notices. */
 static int own_cwd(struct err *err) {
     static _Thread_local bool own;
-    if (!own && unshare(CLONE_FS) < 0) return err_set(err, -errno, "unshare the working directory");
+    if (!own && unshare(CLONE_FS) < 0)
+        return err_set(err, -errno, "cannot unshare the working directory");
     own = true;
     return 0;
 }
@@ -85,7 +86,7 @@ static int overlay_mount(const struct overlay *o, const char *options, struct er
     if (before < 0 || chdir("/proc/self/fd") < 0) return err_set(err, -errno, "/proc/self/fd");
     r = sys_mount("orlop", place, "overlay", 0, options);
     if (fchdir(before) < 0) return err_set(err, -errno, "go back to the working directory");
-    return r < 0 ? err_set(err, r, "mount %zu layers (dmesg may say more)", o->n) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount %zu layers (dmesg may say more)", o->n) : 0;
 }
 
 /* A part of it is cloned while it is attached: before 6.15 the kernel clones nothing of a detached
@@ -96,7 +97,7 @@ static int overlay_detach(const char *scratch, const char *subpath, bool *ret_fi
     auto_fd int m = prepare_bind_as(&part, ret_file, err);
     int r = sys_umount2(scratch, UMOUNT_DETACH);
     if (m < 0) return m;
-    return r < 0 ? err_set(err, r, "unmount %s", scratch) : steal_fd(&m);
+    return r < 0 ? err_set(err, r, "cannot unmount %s", scratch) : steal_fd(&m);
 }
 
 /* O has its upper and work directories, if any. Closes O. */
@@ -138,7 +139,7 @@ int prepare_image(const char *const *layers, size_t n_layers, const char *scratc
 static int open_source(const struct prepare_bind *how, struct err *err) {
     /* No magic link: /proc/self/fd/3 would be a descriptor of ours. */
     auto_fd int at = sys_openat2(AT_FDCWD, how->source, O_PATH, 0, RESOLVE_NO_MAGICLINKS);
-    if (at < 0) return err_set(err, at, "bind source %s", how->source);
+    if (at < 0) return err_set(err, at, "cannot bind source %s", how->source);
     if (!how->subpath || !*how->subpath) return steal_fd(&at);
     int below = sys_openat2(at, how->subpath, O_PATH, 0, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS);
     return below < 0 ? err_set(err, below, "subpath %s", how->subpath) : below;
@@ -149,7 +150,7 @@ int prepare_bind_as(const struct prepare_bind *how, bool *ret_file, struct err *
     auto_fd int at = open_source(how, err);
     struct stat st;
     if (at < 0) return at;
-    if (fstat(at, &st) < 0) return err_set(err, -errno, "bind source %s", how->source);
+    if (fstat(at, &st) < 0) return err_set(err, -errno, "cannot bind source %s", how->source);
     auto_fd int m = sys_open_tree(at, "", OPEN_TREE_CLONE | AT_EMPTY_PATH | deep);
     if (m < 0) return err_set(err, m, "clone the mount of %s", how->source);
     struct mount_attr spread = {.propagation = how->propagation ? how->propagation : MS_PRIVATE};
@@ -217,7 +218,7 @@ int prepare_filesystem(const char *type, const char *source, const char *options
         if (r < 0) return err_set(err, r, "%s with option %s", type, word);
     }
     r = sys_fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
-    if (r < 0) return err_set(err, r, "mount %s of %s", type, source);
+    if (r < 0) return err_set(err, r, "cannot mount %s of %s", type, source);
     r = sys_fsmount(fs, 0, attributes);
-    return r < 0 ? err_set(err, r, "mount %s of %s", type, source) : r;
+    return r < 0 ? err_set(err, r, "cannot mount %s of %s", type, source) : r;
 }

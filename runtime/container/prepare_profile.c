@@ -203,7 +203,7 @@ static int write_program(scmp_filter_ctx ctx, const Orlop__SeccompProfile *p, ui
     if (fd < 0) return err_set(err, fd, "seccomp program");
     int r = write_newer(fd, p, usual);
     if (r == 0) r = seccomp_export_bpf(ctx, fd);
-    if (r < 0) return err_set(err, r, "compile the seccomp profile");
+    if (r < 0) return err_set(err, r, "cannot compile the seccomp profile");
     off_t size = lseek(fd, 0, SEEK_END);
     if (size > (off_t) (PROCESS_FILTER_MAX * sizeof(struct sock_filter)))
         return err_say(err, -E2BIG, "the seccomp profile is too large for the kernel");

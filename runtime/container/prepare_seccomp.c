@@ -146,7 +146,7 @@ static int compile(uint64_t caps, struct err *err) {
     if (r == 0 &&
         fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE) < 0)
         r = -errno;
-    return r < 0 ? err_set(err, r, "compile the seccomp profile") : steal_fd(&fd);
+    return r < 0 ? err_set(err, r, "cannot compile the seccomp profile") : steal_fd(&fd);
 }
 
 /* --- one program per set of capabilities that makes a difference --- */

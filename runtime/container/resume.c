@@ -70,7 +70,7 @@ static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *
     struct pollfd p[] = {{.fd = from, .events = POLLIN}, {.fd = c->process.status_fd}};
     struct criu_response a;
     int n = poll(p, array_len(p), RESUME_S * 1000); /* all signals are blocked */
-    if (n < 0) return err_set(err, -errno, "wait for criu");
+    if (n < 0) return err_set(err, -errno, "cannot wait for criu");
     if (n == 0) return err_say(err, -ETIMEDOUT, "criu restore timed out after %d s", RESUME_S);
     if (p[1].revents) return err_say(err, -EPIPE, "the container monitor has disconnected");
     if (read(from, &a, sizeof a) != sizeof a)
@@ -83,11 +83,11 @@ static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *
 int resume__run(struct child *c, pid_t *ret, struct err *err) {
     int ends[2];
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0 || pipe2(ends, O_CLOEXEC) < 0)
-        return err_set(err, -errno, "start orlop-criu");
+        return err_set(err, -errno, "cannot start orlop-criu");
     auto_fd int from = ends[0], to = ends[1];
     pid_t helper = _Fork();
     if (helper == 0) become_helper(c, to);
-    if (helper < 0) return err_set(err, -errno, "start orlop-criu");
+    if (helper < 0) return err_set(err, -errno, "cannot start orlop-criu");
     fd_close(&to);
     int r = hear_helper(c, from, ret, err);
     if (r < 0) (void) kill(helper, SIGKILL);

@@ -52,7 +52,7 @@ int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS], struct err *
     snprintf(path, sizeof path, "/proc/%d/limits", pid);
     int r = fd_read_file(AT_FDCWD, path, FILE_MAX, &text, NULL);
     if (r == -ENOENT) r = -ESRCH; /* it has ended */
-    if (r < 0) return err_set(err, r, "read the limits of the container");
+    if (r < 0) return err_set(err, r, "cannot read the limits of the container");
     r = rlimits_parse(text, ret);
     return r < 0 ? err_say(err, r, "cannot parse %s", path) : 0;
 }

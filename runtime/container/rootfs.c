@@ -33,7 +33,7 @@ static unsigned read_only(const struct child *c) {
 int rootfs__private(struct child *c, struct err *err) {
     (void) c;
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
-    return r < 0 ? err_set(err, r, "make all mounts private") : 0;
+    return r < 0 ? err_set(err, r, "cannot make all mounts private") : 0;
 }
 
 int rootfs__attach(struct child *c, struct err *err) {
@@ -42,7 +42,7 @@ int rootfs__attach(struct child *c, struct err *err) {
         snprintf(place, sizeof place, "%s/rootfs", c->spec->bundle);
     c->root = c->fds[c->spec->fd_root];
     int r = sys_move_mount(c->root, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "mount the root on %s", place)
+    return r < 0 ? err_set(err, r, "cannot mount the root on %s", place)
                  : mounts__set_nodev(c, c->root, err);
 }
 
@@ -88,7 +88,7 @@ static int make_tenants_sys(struct child *c, struct err *err) {
     auto_fd int whole = mounts__new_fs("sysfs", NULL, locked | MOUNT_ATTR_RDONLY, err);
     if (whole < 0) return whole;
     int r = sys_move_mount(whole, "", AT_FDCWD, "/sys", MOVE_MOUNT_F_EMPTY_PATH);
-    if (r < 0) return err_set(err, r, "mount a sysfs");
+    if (r < 0) return err_set(err, r, "cannot mount a sysfs");
 
     auto_fd int top = mounts__put(c->root, "sys", "tmpfs", options, locked, err);
     r = guard(c, top);
@@ -99,7 +99,7 @@ static int make_tenants_sys(struct child *c, struct err *err) {
 
     const struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     r = sys_mount_setattr(top, "", AT_EMPTY_PATH, &a);
-    return r < 0 ? err_set(err, r, "make /sys read-only") : 0;
+    return r < 0 ? err_set(err, r, "cannot make /sys read-only") : 0;
 }
 
 int rootfs__sys(struct child *c, struct err *err) {
@@ -149,7 +149,7 @@ static int mount_all_v1(struct child *c, const struct cgroup_forest *f, struct e
     if (r < 0) return r;
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     r = sys_mount_setattr(top, "", AT_EMPTY_PATH, &a);
-    return r < 0 ? err_set(err, r, "make /sys/fs/cgroup read-only") : 0;
+    return r < 0 ? err_set(err, r, "cannot make /sys/fs/cgroup read-only") : 0;
 }
 
 int rootfs__cgroup(struct child *c, struct err *err) {
@@ -179,10 +179,10 @@ static int make_nodes(int dev, struct err *err) {
     for (size_t i = 0; i < array_len(nodes); i++)
         if (mknodat(dev, nodes[i].name, S_IFCHR | 0666, makedev(nodes[i].major, nodes[i].minor)) <
             0)
-            return err_set(err, -errno, "make /dev/%s", nodes[i].name);
+            return err_set(err, -errno, "cannot make /dev/%s", nodes[i].name);
     for (size_t i = 0; i < array_len(links); i++)
         if (symlinkat(links[i].target, dev, links[i].name) < 0)
-            return err_set(err, -errno, "make /dev/%s", links[i].name);
+            return err_set(err, -errno, "cannot make /dev/%s", links[i].name);
     return 0;
 }
 
@@ -191,7 +191,7 @@ static int shut_other_nodes(const struct child *c, int dev, struct err *err) {
     for (size_t i = 0; c->spec->guard_proc && i < array_len(nodes); i++) {
         auto_fd int m = sys_open_tree(dev, nodes[i].name, OPEN_TREE_CLONE);
         int r = m < 0 ? m : sys_move_mount(m, "", dev, nodes[i].name, MOVE_MOUNT_F_EMPTY_PATH);
-        if (r < 0) return err_set(err, r, "mount /dev/%s", nodes[i].name);
+        if (r < 0) return err_set(err, r, "cannot mount /dev/%s", nodes[i].name);
     }
     return mounts__set_nodev(c, dev, err);
 }
@@ -200,7 +200,7 @@ static int shut_other_nodes(const struct child *c, int dev, struct err *err) {
 static int open_null(int dev, struct err *err) {
     auto_fd int fd = openat(dev, "null", O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY);
     struct stat st;
-    if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "open /dev/null");
+    if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "cannot open /dev/null");
     if (!S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
         return err_say(err, -EPERM, "/dev/null is not the null device");
     return steal_fd(&fd);
@@ -263,7 +263,7 @@ int rootfs__console(struct child *c, struct err *err) {
     auto_fd int target = mounts__open_or_make(dev, "console", true, err);
     if (target < 0) return target;
     auto_fd int m = sys_open_tree(c->process.stdio[0], "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    if (m < 0) return err_set(err, m, "bind the terminal");
+    if (m < 0) return err_set(err, m, "cannot bind the terminal");
     return mounts__move(m, target, err);
 }
 
@@ -272,16 +272,17 @@ int rootfs__console(struct child *c, struct err *err) {
 int rootfs__lock(struct child *c, struct err *err) {
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     int r = c->spec->read_only ? sys_mount_setattr(c->root, "", AT_EMPTY_PATH, &a) : 0;
-    return r < 0 ? err_set(err, r, "make the root read-only") : 0;
+    return r < 0 ? err_set(err, r, "cannot make the root read-only") : 0;
 }
 
 int rootfs__pivot(struct child *c, struct err *err) {
     int r = rootfs__lock(c, err);
     if (r < 0) return r;
-    if (fchdir(c->root) < 0) return err_set(err, -errno, "enter the root");
+    if (fchdir(c->root) < 0) return err_set(err, -errno, "cannot enter the root");
     if ((r = sys_pivot_root(".", ".")) < 0) return err_set(err, r, "pivot_root");
     /* The old root now lies on top of the new one. */
-    if ((r = sys_umount2(".", UMOUNT_DETACH)) < 0) return err_set(err, r, "leave the old root");
-    if (chdir("/") < 0) return err_set(err, -errno, "enter the root");
+    if ((r = sys_umount2(".", UMOUNT_DETACH)) < 0)
+        return err_set(err, r, "cannot leave the old root");
+    if (chdir("/") < 0) return err_set(err, -errno, "cannot enter the root");
     return 0;
 }

@@ -45,7 +45,7 @@ static int open_pipes(struct pipes *p, bool with_go, struct err *err) {
     if (r == 0 && (p->status[0] < 3 || p->status[1] < 3 || (with_go && p->go[0] < 3))) r = -EBADF;
     if (r == 0) return 0;
     close_pipes(p);
-    return err_set(err, r, "make pipes");
+    return err_set(err, r, "cannot make pipes");
 }
 
 /* Field 22 of /proc/PID/stat; the name in field 2 may hold anything, so count from its last ')'. */
@@ -92,7 +92,7 @@ int spawn__pid_of(int pidfd, pid_t *ret) {
 int container_resumed(pid_t pid, struct container_process *ret, struct err *err) {
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
     int r = pidfd < 0 ? pidfd : read_start_ticks(pid, &ret->start_ticks);
-    if (r < 0) return err_set(err, r, "find process %d", pid);
+    if (r < 0) return err_set(err, r, "cannot find process %d", pid);
     ret->pid = pid;
     ret->pidfd = steal_fd(&pidfd);
     return 0;
@@ -213,7 +213,7 @@ int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container
         kill_and_reap(pidfd);
         fd_close(&pidfd);
         close_pipes(&pipes);
-        return err_set(err, r, "start time of process %d", pid);
+        return err_set(err, r, "cannot start time of process %d", pid);
     }
     *ret =
         (struct container_process){.pid = pid, .pidfd = pidfd, .start_ticks = ticks, .master = -1};
@@ -228,9 +228,9 @@ int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container
 int spawn__clone_into(int pidfd, struct child *c, uint64_t flags, bool with_go,
                       struct container_process *ret, struct err *err) {
     auto_fd int own = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "open the current pid namespace");
+    if (own < 0) return err_set(err, -errno, "cannot open the current pid namespace");
     if (setns(pidfd, CLONE_NEWPID) < 0)
-        return err_set(err, -errno, "enter the container's pid namespace");
+        return err_set(err, -errno, "cannot enter the container's pid namespace");
     int r = spawn__clone(c, flags, with_go, ret, err);
     ensure(setns(own, CLONE_NEWPID) == 0);
     return r;

@@ -14,22 +14,22 @@
 static int open_endless(int *ret, struct err *err) {
     int ends[2];
     char path[32];
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "make standard input");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make standard input");
     snprintf(path, sizeof path, "/proc/self/fd/%d", ends[0]);
     *ret = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
     int r = *ret < 0 ? -errno : 0;
     fd_close(&ends[0]);
     fd_close(&ends[1]);
-    return r < 0 ? err_set(err, r, "open standard input") : 0;
+    return r < 0 ? err_set(err, r, "cannot open standard input") : 0;
 }
 
 /* Its folder is root's alone. Not by O_NOFOLLOW: that stays among its flags, with which CRIU opens it again by /proc. */
 static int open_fifo(const char *path, int *ret, struct err *err) {
     struct stat st;
-    if (lstat(path, &st) < 0) return err_set(err, -errno, "open %s", path);
+    if (lstat(path, &st) < 0) return err_set(err, -errno, "cannot open %s", path);
     if (!S_ISFIFO(st.st_mode)) return err_say(err, -EINVAL, "%s is not a FIFO", path);
     *ret = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
-    return *ret < 0 ? err_set(err, -errno, "open %s", path) : 0;
+    return *ret < 0 ? err_set(err, -errno, "cannot open %s", path) : 0;
 }
 
 static int open_input(struct child *c, struct err *err) {
@@ -59,11 +59,11 @@ int stdio__open_fifos(struct child *c, struct err *err) {
  * belongs to everybody. A terminal's group stays. */
 static int give(const struct process *p, int fd, struct err *err) {
     struct stat st;
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "stat a standard stream");
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat a standard stream");
     if (!S_ISFIFO(st.st_mode) && !(p->tty && isatty(fd))) return 0;
     if (st.st_uid == p->who.uid) return 0;
     if (fchown(fd, p->who.uid, p->tty ? (gid_t) -1 : p->who.gid) < 0)
-        return err_set(err, -errno, "give a standard stream to user %u", p->who.uid);
+        return err_set(err, -errno, "cannot give a standard stream to user %u", p->who.uid);
     return 0;
 }
 
@@ -102,7 +102,8 @@ int stdio__install_kept(struct process *p, int *last_word_fd, struct err *err) {
 }
 
 int stdio__lead_session(const struct process *p, struct err *err) {
-    if (setsid() < 0) return err_set(err, -errno, "start a session");
-    if (p->tty && ioctl(0, TIOCSCTTY, 0) < 0) return err_set(err, -errno, "take the terminal");
+    if (setsid() < 0) return err_set(err, -errno, "cannot start a session");
+    if (p->tty && ioctl(0, TIOCSCTTY, 0) < 0)
+        return err_set(err, -errno, "cannot take the terminal");
     return 0;
 }

@@ -27,7 +27,7 @@ int terminal__make_instance(struct terminal *t, bool tenant, struct err *err) {
 int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
                           struct err *err) {
     t->master = openat(devpts, "ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC | O_NOFOLLOW);
-    if (t->master < 0) return err_set(err, -errno, "open ptmx");
+    if (t->master < 0) return err_set(err, -errno, "cannot open ptmx");
     if (rows == 0 && cols == 0) return 0;
     struct winsize size = {.ws_row = (unsigned short) rows, .ws_col = (unsigned short) cols};
     if (ioctl(t->master, TIOCSWINSZ, &size) < 0) return err_set(err, -errno, "size the terminal");
@@ -37,9 +37,9 @@ int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_
 int terminal__open_slave(int master, struct err *err) {
     int unlocked = 0;
     if (ioctl(master, TIOCSPTLCK, &unlocked) < 0)
-        return err_set(err, -errno, "unlock the terminal");
+        return err_set(err, -errno, "cannot unlock the terminal");
     int slave = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
-    return slave < 0 ? err_set(err, -errno, "open the terminal") : slave;
+    return slave < 0 ? err_set(err, -errno, "cannot open the terminal") : slave;
 }
 
 void terminal__close(struct terminal *t) {

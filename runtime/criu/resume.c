@@ -25,17 +25,17 @@ static int show_mount(const char *target, const char *name, struct err *err) {
         !(sx.stx_attributes & STATX_ATTR_MOUNT_ROOT) || S_ISLNK(sx.stx_mode))
         return err_say(err, -ENOENT, "the checkpointed mount at %s no longer exists", target);
     if ((S_ISDIR(sx.stx_mode) ? mkdir(name, 0700) : mknod(name, S_IFREG | 0600, 0)) < 0)
-        return err_set(err, -errno, "create a mount point for %s", target);
+        return err_set(err, -errno, "cannot create a mount point for %s", target);
     auto_fd int m = sys_open_tree(at, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
     int r = m < 0 ? m : sys_move_mount(m, "", AT_FDCWD, name, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "mount %s for criu", target) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount %s for criu", target) : 0;
 }
 
 static int add_outside(struct run *run, struct err *err) {
     auto_free char *all = NULL;
     size_t len = 0;
     int r = fd_read_file(CRIU_DIR, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
-    if (r < 0) return err_set(err, r, "read the list of external mounts");
+    if (r < 0) return err_set(err, r, "cannot read the list of external mounts");
     for (size_t i = 0, at = 0; r == 0 && at < len; i++, at += strlen(all + at) + 1) {
         char name[24];
         if (i >= CRIU_STREAMS) {
@@ -62,7 +62,7 @@ static int replace_tmp(const char *criu, struct err *err) {
     int r = end && own < 0 ? own : sys_mount("orlop-criu", tmp, "tmpfs", MS_NOSUID, "mode=700");
     if (r == 0 && end && mkdir(top, 0700) < 0) r = -errno;
     if (r == 0 && end) r = sys_move_mount(own, "", AT_FDCWD, top, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "make a /tmp for criu") : 0;
+    return r < 0 ? err_set(err, r, "cannot make a /tmp for criu") : 0;
 }
 
 static int read_pid(int32_t *ret, struct err *err) {

@@ -44,7 +44,7 @@ static int make_room(struct err *err) {
         snprintf(link, sizeof link, "bin/%s", tools[i]);
         if (symlink(path, link) < 0) r = -errno;
     }
-    return r < 0 ? err_set(err, r, "create a directory for criu") : 0;
+    return r < 0 ? err_set(err, r, "cannot create a directory for criu") : 0;
 }
 
 int run_begin(struct run *r, const char *criu, const char *verb, struct err *err) {
@@ -76,10 +76,10 @@ int run_criu(struct run *r, bool mortal, struct err *err) {
     if (r->error) return err_set(err, r->error, "criu's arguments");
     auto_fd int log = open("log", O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     pid_t pid = log < 0 ? -1 : _Fork();
-    if (pid < 0) return err_set(err, -errno, "start criu");
+    if (pid < 0) return err_set(err, -errno, "cannot start criu");
     if (pid == 0) become_criu(r->argv.v, log, mortal);
     int status = program_wait(pid);
-    if (status <= 0) return status < 0 ? err_set(err, status, "wait for criu") : 0;
+    if (status <= 0) return status < 0 ? err_set(err, status, "cannot wait for criu") : 0;
     if (WIFSIGNALED(status))
         return err_say(err, -EIO, "criu was killed by signal %d", WTERMSIG(status));
     ssize_t n = pread(log, text, sizeof text - 1, 0);

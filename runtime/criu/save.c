@@ -54,7 +54,7 @@ static int refuse_execs(const struct criu_save *s, struct err *err) {
     for (size_t i = 0; map_next(&m.pids, &i, &pid, NULL);)
         n += !str_eq(pid, s->pid) && has_parent_outside(&m, pid);
     map_fini(&m.pids);
-    if (r < 0 || m.error) return err_set(err, r < 0 ? r : m.error, "list its processes");
+    if (r < 0 || m.error) return err_set(err, r < 0 ? r : m.error, "cannot list its processes");
     if (n <= str_eq(s->probes, "1")) return 0;
     return err_say(err, -EBUSY, "an `orlop exec` or hook process is running in the container");
 }
@@ -76,7 +76,8 @@ static int name_mounts(struct strv *ret, struct err *err) {
     auto_free char *its = NULL, *ours = NULL;
     int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &its, NULL);
     if (r == 0) r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &ours, NULL);
-    return r < 0 ? err_set(err, r, "read its mounts") : criu_parse_mounts(its, ours, ret, err);
+    return r < 0 ? err_set(err, r, "cannot read its mounts")
+                 : criu_parse_mounts(its, ours, ret, err);
 }
 
 static int write_outside(const struct strv *outside, struct err *err) {
@@ -84,19 +85,21 @@ static int write_outside(const struct strv *outside, struct err *err) {
     int r = fd < 0 ? -errno : 0;
     for (size_t i = 0; r == 0 && i < outside->n; i++)
         r = fd_write_all(fd, outside->v[i], strlen(outside->v[i]) + 1);
-    return r < 0 ? err_set(err, r, "write the list of external mounts") : 0;
+    return r < 0 ? err_set(err, r, "cannot write the list of external mounts") : 0;
 }
 
 static int enter(const char *namespace, int kind, struct err *err) {
     auto_fd int fd = openat(CRIU_SUBJECT, namespace, O_RDONLY | O_CLOEXEC);
-    return fd < 0 || setns(fd, kind) < 0 ? err_set(err, -errno, "enter its %s", namespace) : 0;
+    return fd < 0 || setns(fd, kind) < 0 ? err_set(err, -errno, "cannot enter its %s", namespace)
+                                         : 0;
 }
 
 static int dump(const struct criu_save *s, const struct strv *outside, struct err *err) {
     struct run run = {0};
     int r = enter("ns/net", CLONE_NEWNET, err);
     if (r == 0) r = enter("ns/uts", CLONE_NEWUTS, err);
-    if (r == 0 && unshare(CLONE_NEWNS) < 0) r = err_set(err, -errno, "make a mount namespace");
+    if (r == 0 && unshare(CLONE_NEWNS) < 0)
+        r = err_set(err, -errno, "cannot make a mount namespace");
     if (r == 0) r = run_begin(&run, s->criu, "dump", err);
     run_add(&run, "--tree=%s", s->pid);
     run_add(&run, "--leave-running");

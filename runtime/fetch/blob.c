@@ -33,23 +33,23 @@ static int restart(struct load *l, struct err *err) {
     l->done = 0;
     int r = image__hash_init(&l->hash);
     if (r == 0 && ftruncate(l->fd, 0) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "begin a layer") : 0;
+    return r < 0 ? err_set(err, r, "cannot begin a layer") : 0;
 }
 
 /* What an earlier pull has left. */
 static int take_up(struct load *l, struct err *err) {
     struct stat st;
-    if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "stat a layer");
+    if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     int r = image__hash_init(&l->hash);
-    if (r < 0) return err_set(err, r, "hash a layer");
+    if (r < 0) return err_set(err, r, "cannot hash a layer");
     if ((uint64_t) st.st_size > l->blob->size) return restart(l, err);
     auto_free char *chunk = mem_alloc(CHUNK);
-    if (!chunk) return err_set(err, -ENOMEM, "hash a layer");
+    if (!chunk) return err_set(err, -ENOMEM, "cannot hash a layer");
     while (l->done < (uint64_t) st.st_size) {
         ssize_t n = pread(l->fd, chunk, CHUNK, (off_t) l->done);
-        if (n <= 0) return n < 0 ? err_set(err, -errno, "read a layer") : 0;
+        if (n <= 0) return n < 0 ? err_set(err, -errno, "cannot read a layer") : 0;
         r = image__hash_add(&l->hash, chunk, (size_t) n);
-        if (r < 0) return err_set(err, r, "hash a layer");
+        if (r < 0) return err_set(err, r, "cannot hash a layer");
         l->done += (uint64_t) n;
     }
     return 0;
@@ -57,7 +57,7 @@ static int take_up(struct load *l, struct err *err) {
 
 static int write_all(int fd, const char *data, size_t n, uint64_t at, struct err *err) {
     int r = fd_pwrite_all(fd, data, n, at);
-    return r < 0 ? err_set(err, r, "write to the image store") : 0;
+    return r < 0 ? err_set(err, r, "cannot write to the image store") : 0;
 }
 
 /* Some answer a Range with all of it, some with another part. */
@@ -143,7 +143,7 @@ static int load_rest(struct load *l, struct registry_conn *line, struct err *err
 static int check(struct load *l, struct err *err) {
     char hex[IMAGE_HEX_MAX];
     int r = image__hash_end(&l->hash, hex);
-    if (r < 0) return err_set(err, r, "hash a layer");
+    if (r < 0) return err_set(err, r, "cannot hash a layer");
     if (str_eq(hex, l->blob->hex)) return 0;
     return err_say(err, -EBADMSG, "layer sha256:%.12s is damaged: its digest is sha256:%.12s",
                    l->blob->hex, hex);

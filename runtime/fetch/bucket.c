@@ -51,7 +51,7 @@ static int ask_bucket(struct upload *u, const char *query, struct http_call call
     char own_hex[IMAGE_HEX_MAX];
     auto_free char *url = mem_printf("%s?%s%s", u->object->url, query, u->id ? u->id : "");
     if (!url || (!hex && image__hash_bytes(call.text, call.size, own_hex) < 0))
-        return err_set(err, -ENOMEM, "build an S3 request");
+        return err_set(err, -ENOMEM, "cannot build an S3 request");
     const struct http_signer signer = {u->object->region, u->object->login.user,
                                        u->object->login.password, hex ? hex : own_hex};
     call.url = url;
@@ -79,7 +79,7 @@ static int begin_upload(struct upload *u, struct err *err) {
         return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
     u->id = http_escape(id);
     buf_puts(&u->parts, "<CompleteMultipartUpload>");
-    return u->id ? 0 : err_set(err, -ENOMEM, "build an S3 request");
+    return u->id ? 0 : err_set(err, -ENOMEM, "cannot build an S3 request");
 }
 
 static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct err *err) {
@@ -100,7 +100,7 @@ static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct
 
 static int complete_upload(struct upload *u, struct err *err) {
     if (buf_puts(&u->parts, "</CompleteMultipartUpload>") < 0)
-        return err_set(err, buf_error(&u->parts), "build an S3 request");
+        return err_set(err, buf_error(&u->parts), "cannot build an S3 request");
     const struct http_call call = {
         .method = "POST", .text = u->parts.data, .size = u->parts.len, .type = "application/xml"};
     int r = ask_bucket(u, "uploadId=", call, NULL, err);

@@ -314,7 +314,7 @@ static size_t on_read(char *to, size_t one, size_t n, void *ctx) {
     else if (want)
         got = pread(h->call->body, to, want, (off_t) h->given);
     if (got < 0 || (want && got == 0)) {
-        (void) err_set(&h->err, got < 0 ? -errno : -EIO, "read the data to upload");
+        (void) err_set(&h->err, got < 0 ? -errno : -EIO, "cannot read the data to upload");
         return CURL_READFUNC_ABORT;
     }
     h->given += (uint64_t) got;
@@ -466,7 +466,7 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
                                       : "; if it has no TLS, add it to insecure-registries in "
                                         "/etc/orlop/registries.json");
     case CURLE_OUT_OF_MEMORY:
-        return err_set(err, -ENOMEM, "send a request to %s", host);
+        return err_set(err, -ENOMEM, "cannot send a request to %s", host);
     default: /* cut off, in one of many ways */
         return say_broken(h, code, host, err);
     }
@@ -536,7 +536,7 @@ int http_do(struct http *h, const struct http_call *c, struct fetch_response *re
     struct place p = {0};
     bool login = true;
     auto_free char *url = mem_alloc(HTTP_URL_MAX);
-    if (!url) return err_set(err, -ENOMEM, "send a registry request");
+    if (!url) return err_set(err, -ENOMEM, "cannot send a registry request");
     if ((size_t) snprintf(url, HTTP_URL_MAX, "%s", c->url) >= HTTP_URL_MAX ||
         parse_place(url, &p) < 0)
         return err_say(err, -EBADMSG, "invalid URL for %s", h->o->host);

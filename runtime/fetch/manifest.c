@@ -40,7 +40,7 @@ static int check(const struct registry_conn *l, const struct buf *text, const ch
     if (str_starts(a->type, "text/html"))
         return registry_error(a, l->registry->image, CAUSE_LOGIN, err);
     int r = image__hash_bytes(buf_str(text), text->len, ret_hex);
-    if (r < 0) return err_set(err, r, "hash a manifest");
+    if (r < 0) return err_set(err, r, "cannot hash a manifest");
     const char *said = str_starts(a->digest, "sha256:") ? a->digest + 7 : ret_hex;
     if (str_eq(ret_hex, *want ? want : said)) return 0;
     return err_say(err, -EBADMSG, "%s returned a manifest that does not match sha256:%.12s",
@@ -82,7 +82,7 @@ static int choose(const struct fetch_image *i, const struct buf *text, struct im
 static int keep(int fd, const struct buf *text, struct fetch_reply *ret, size_t i,
                 struct err *err) {
     int r = fd_write_all(fd, buf_str(text), text->len);
-    if (r < 0) return err_set(err, r, "write a manifest");
+    if (r < 0) return err_set(err, r, "cannot write a manifest");
     ret->sizes[i] = text->len;
     return 0;
 }

@@ -73,7 +73,7 @@ static int mount_or_begin(struct push *p, bool *ret_mounted, struct err *err) {
     auto_free char *from = http_escape(other);
     auto_free char *query =
         mem_printf("?mount=sha256%%3A%s&from=%s", p->blob->hex, from ? from : "");
-    if (!from || !query) return err_set(err, -ENOMEM, "push a layer");
+    if (!from || !query) return err_set(err, -ENOMEM, "cannot push a layer");
     int r = *other ? begin(p, query, err) : -ENOENT;
     *ret_mounted = r == 0 && p->line->answer.status == 201;
     bool refused = !*other || (r < 0 && p->line->answer.status >= 400);
@@ -97,7 +97,7 @@ static int finish(struct push *p, struct err *err) {
     struct http_call put = {.method = "PUT", .large = true};
     auto_free char *url = mem_printf("%s%cdigest=sha256%%3A%s", p->url,
                                      strchr(p->url, '?') ? '&' : '?', p->blob->hex);
-    return url ? send_step(p, url, &put, err) : err_set(err, -ENOMEM, "push a layer");
+    return url ? send_step(p, url, &put, err) : err_set(err, -ENOMEM, "cannot push a layer");
 }
 
 static int push_layer(struct push *p, bool *ret_was_there, struct err *err) {
@@ -134,9 +134,9 @@ static bool refuses_oci(const struct push *p) {
 static int push_as_docker(struct push *p, struct err *err) {
     auto_free char *text = mem_zalloc(p->blob->size + 1);
     auto_free char *docker = NULL;
-    if (!text) return err_set(err, -ENOMEM, "push a manifest");
+    if (!text) return err_set(err, -ENOMEM, "cannot push a manifest");
     if (pread(p->fd, text, p->blob->size, 0) != (ssize_t) p->blob->size)
-        return err_set(err, -EIO, "read the data to upload");
+        return err_set(err, -EIO, "cannot read the data to upload");
     int r = image__manifest_to_docker(text, p->blob->size, &docker, err);
     if (r < 0) return r;
     struct http_call put = {
@@ -161,7 +161,7 @@ int push_blob(struct registry_conn *l, struct fetch_blob *b, int fd,
               void (*say)(void *ctx, uint64_t bytes), void *ctx, bool *ret_was_there,
               struct err *err) {
     auto_free struct push *p = mem_zalloc(sizeof *p);
-    if (!p) return err_set(err, -ENOMEM, "push a layer");
+    if (!p) return err_set(err, -ENOMEM, "cannot push a layer");
     *p = (struct push){.line = l, .blob = b, .fd = fd, .say = say, .ctx = ctx};
     for (;;) {
         int r = *b->type ? push_manifest(p, err) : push_layer(p, ret_was_there, err);

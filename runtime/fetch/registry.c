@@ -71,7 +71,7 @@ static int ask_with_login(struct registry_conn *l, size_t at, struct http_call *
         char *value = NULL;
         unsigned number = 0;
         int r = auth_value(auth, &value, &number);
-        if (r < 0) return err_set(err, r, "send a registry request");
+        if (r < 0) return err_set(err, r, "cannot send a registry request");
         call->authorization = value;
         r = http_do(l->http, call, &l->answer, err);
         call->authorization = NULL;
@@ -81,7 +81,7 @@ static int ask_with_login(struct registry_conn *l, size_t at, struct http_call *
         /* Whom the registry sends us to does not say where its login goes. */
         if (r < 0 || l->answer.status != 401 || l->answer.elsewhere || i == LOGINS_MAX) return r;
         auto_free struct fetch_response *refusal = mem_dup(&l->answer, sizeof l->answer);
-        if (!refusal) return err_set(err, -ENOMEM, "send a registry request");
+        if (!refusal) return err_set(err, -ENOMEM, "cannot send a registry request");
         r = auth_renew(auth, l->http, refusal, number, &l->answer, err);
         if (r == -EACCES || r == -EBADMSG) l->answer = *refusal;
         if (r == -EACCES) return *err->text ? r : 0; /* the 401 says it */
@@ -104,7 +104,7 @@ static int ask_endpoint(struct registry_conn *l, size_t i, const char *what, str
     const struct fetch_endpoint *e = &r->endpoints[i];
     auto_free char *url = what ? mem_printf("%s/v2/%s/%s", e->url, r->repository[i], what)
                                : mem_printf("%s/v2/", e->url);
-    if (!url) return err_set(err, -ENOMEM, "send a registry request");
+    if (!url) return err_set(err, -ENOMEM, "cannot send a registry request");
     set_place(l, e);
     call->url = url;
     *err = (struct err){0};
@@ -211,5 +211,6 @@ int registry_send(struct registry_conn *l, const char *url, struct http_call *ca
     if (strstr(url, "://")) return send_to(l, i, url, call, err);
     auto_free char *full =
         mem_printf("%s/v2/%s/%s", r->endpoints[i].url, r->image->repository, url);
-    return full ? send_to(l, i, full, call, err) : err_set(err, -ENOMEM, "send a registry request");
+    return full ? send_to(l, i, full, call, err)
+                : err_set(err, -ENOMEM, "cannot send a registry request");
 }

@@ -70,7 +70,7 @@ static void *run(void *ctx) {
     struct job *j = ctx;
     struct err err = {0};
     int r = registry_conn_init(&j->line, j->server->registry);
-    if (r < 0) (void) err_set(&err, r, "load a layer");
+    if (r < 0) (void) err_set(&err, r, "cannot load a layer");
     bool push = j->server->registry->image->mode == FETCH_PUSH, was_there = false;
     if (r == 0)
         r = push ? push_blob(&j->line, &j->blob, j->fd, on_bytes, j, &was_there, &err)
@@ -108,7 +108,7 @@ static void take_orders(struct server *s) {
     int fd;
     while (helper_recv(s->control, &b, sizeof b, &fd) > 0) {
         int r = fd < 0 ? -EPROTO : begin(s, &b, fd);
-        if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "load a layer"), &err));
+        if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "cannot load a layer"), &err));
     }
 }
 
@@ -125,7 +125,7 @@ static void wait_for_threads(struct server *s) {
 static int find(struct server *s, int manifest, struct fetch_reply *ret, struct err *err) {
     auto_free struct registry_conn *l = mem_zalloc(sizeof *l);
     int r = l ? registry_conn_init(l, s->registry) : -ENOMEM;
-    if (r < 0) return err_set(err, r, "send a registry request");
+    if (r < 0) return err_set(err, r, "cannot send a registry request");
     ret->kind = FETCH_FOUND;
     r = s->registry->image->mode == FETCH_PULL ? fetch_manifest(l, manifest, ret, err)
                                                : registry_ping(l, err);

@@ -203,7 +203,7 @@ int fetch_settings_read(struct fetch_settings *ret, struct err *err) {
     *ret = (struct fetch_settings){0};
     int r = fd_read_file(AT_FDCWD, path, SETTINGS_MAX, &text, &n);
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "read %s", path);
+    if (r < 0) return err_set(err, r, "cannot read %s", path);
     r = fetch_settings_parse(&text, n, path, ret, err);
     explicit_bzero(text, strlen(text));
     mem_free(text);

@@ -30,7 +30,7 @@ static int append(int dir, const char *from, int root, const char *to, struct er
     auto_fd int fd = r < 0 ? r : openat(root, to, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (r == 0) r = fd < 0 ? -errno : fd_write_all(fd, text, n);
     if (r == 0) r = fd_write_all(fd, "\n", 1); /* a certificate begins on a line of its own */
-    return r < 0 ? err_set(err, r, "read %s", from) : 0;
+    return r < 0 ? err_set(err, r, "cannot read %s", from) : 0;
 }
 
 /* X.cert goes with X.key. */
@@ -55,7 +55,7 @@ static int take_ca(int dir, const char *path, const char *name, int root, struct
               : openat(root, &FETCH_CA_FILE[1], O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (r == 0) r = fd < 0 ? -errno : fetch_certificates(&text, n, fd);
     if (r == 0) (void) snprintf(t->empty_ca, sizeof t->empty_ca, "%.170s/%.80s", path, name);
-    return r < 0 ? err_set(err, r, "read %s/%s", path, name) : 0;
+    return r < 0 ? err_set(err, r, "cannot read %s/%s", path, name) : 0;
 }
 
 static int take_certificates(DIR *d, const char *path, const char *host, int root,
@@ -94,7 +94,7 @@ int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, stru
                         struct err *err) {
     static const char *const names[] = {"etc/hosts", "etc/resolv.conf", "etc/nsswitch.conf",
                                         "etc/gai.conf"};
-    if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "create etc");
+    if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "cannot create etc");
     int old = AT_FDCWD, r = 0;
     for (size_t i = 0; r == 0 && i < array_len(names); i++) {
         auto_free char *from = mem_printf("/%s", names[i]);

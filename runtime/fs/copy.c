@@ -25,7 +25,7 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
     bool itself = !c->follow && !str_ends(c->path, "/");
     auto_fd int top =
         sys_open_in_root(root, c->path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0), 0);
-    if (top < 0) return err_set(err, top, "open %s", c->path);
+    if (top < 0) return err_set(err, top, "cannot open %s", c->path);
     const struct tree_pack how = {.top = top,
                                   .name = c->name ? c->name : tree_name_of(c->path, name),
                                   .one_mount = c->one_mount,

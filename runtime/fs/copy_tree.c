@@ -195,12 +195,12 @@ static int copy_entries(struct copier *c, int from, int to) {
 int copy_folder(int root, const char *path, int to, struct err *err) {
     auto_fd int from = sys_open_in_root(root, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     if (from == -ENOENT || from == -ENOTDIR || from == -ELOOP) return 0;
-    if (from < 0) return err_set(err, from, "open %s of the image", path);
+    if (from < 0) return err_set(err, from, "cannot open %s of the image", path);
     struct stat st;
-    if (fstat(from, &st) < 0) return err_set(err, -errno, "stat %s of the image", path);
+    if (fstat(from, &st) < 0) return err_set(err, -errno, "cannot stat %s of the image", path);
     auto_free struct copier *c = mem_alloc(sizeof *c);
     int r = c ? copy_entries(c, from, to) : -ENOMEM;
-    if (r < 0) return err_set(err, r, "copy the image's content into a volume");
+    if (r < 0) return err_set(err, r, "cannot copy the image's content into a volume");
     r = copy_attributes(c, from, to, &st);
     return r < 0 ? err_set(err, r, "owner and mode of %s", path) : 0;
 }
@@ -212,6 +212,6 @@ bool copy_is_empty(const char *folder) {
 
 int copy_into_empty(int root, const char *path, const char *to, struct err *err) {
     auto_fd int data = open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (data < 0) return err_set(err, -errno, "open volume %s", to);
+    if (data < 0) return err_set(err, -errno, "cannot open volume %s", to);
     return root >= 0 && fd_is_empty_dir(data) ? copy_folder(root, path, data, err) : 0;
 }

@@ -71,7 +71,7 @@ static int take_member(struct tree_filter *s, struct buf *out, struct err *err) 
     s->content = m->size + tar_padding(m->size);
     int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
     if (r == 0) r = tar_put(out, m);
-    return r < 0 ? err_set(err, r, "forward the tar archive") : 0;
+    return r < 0 ? err_set(err, r, "cannot forward the tar archive") : 0;
 }
 
 /* HEAD has what was wanted. */
@@ -114,7 +114,8 @@ int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct bu
         int r = s->have == s->want ? take_head(s, out, err) : 0;
         if (r < 0) return r;
     }
-    return buf_error(out) < 0 ? err_set(err, buf_error(out), "forward the tar archive") : s->ended;
+    return buf_error(out) < 0 ? err_set(err, buf_error(out), "cannot forward the tar archive")
+                              : s->ended;
 }
 
 /* To the end of IN: who sends may not be done with the tar. */
@@ -124,13 +125,13 @@ static int pass_all(struct tree_filter *s, int in, int out, struct buf *passed, 
     for (;;) {
         ssize_t n = read(in, chunk, CHUNK);
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return err_set(err, -errno, "read the tar archive");
+        if (n < 0) return err_set(err, -errno, "cannot read the tar archive");
         if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar archive is truncated");
         buf_reset(passed);
         int r = tree_filter_add(s, chunk, (size_t) n, passed, err);
         if (r < 0) return r;
         r = fd_write_all(out, buf_str(passed), passed->len);
-        if (r < 0) return err_set(err, r, "forward the tar archive");
+        if (r < 0) return err_set(err, r, "cannot forward the tar archive");
     }
 }
 

@@ -130,7 +130,7 @@ int tree_pack(const struct tree_pack *how, size_t *ret_left_out, struct err *err
     size_t len = strlen(how->name);
     if (len == 0 || len + 2 > TAR_PATH_MAX)
         return err_say(err, -EINVAL, "the name to copy is empty or too long");
-    if (fstat(how->top, &st) < 0) return err_set(err, -errno, "stat %s", how->name);
+    if (fstat(how->top, &st) < 0) return err_set(err, -errno, "cannot stat %s", how->name);
     if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode) && !S_ISDIR(st.st_mode))
         return err_say(err, -EINVAL, "%s is a device, a pipe or a socket: those are not copied",
                        how->name);

@@ -74,7 +74,7 @@ static int place_as(struct unpacker *u, const char *to) {
     u->base[at] = 0;
     if (!at) memcpy(u->base, ".", 2);
     u->dir = open_at(u, u->base, OS_OPEN_HANDLE | O_DIRECTORY);
-    return u->dir < 0 ? err_set(u->err, u->dir, "open directory %s", u->base) : 0;
+    return u->dir < 0 ? err_set(u->err, u->dir, "cannot open directory %s", u->base) : 0;
 }
 
 /* As `cp` has it: the first member decides with what there is. */
@@ -84,8 +84,8 @@ static int place(struct unpacker *u) {
     u->placed = true;
     auto_fd int fd = open_at(u, to, OS_OPEN_HANDLE);
     struct stat st = {0};
-    if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "open %s", to);
-    if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "stat %s", to);
+    if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "cannot open %s", to);
+    if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "cannot stat %s", to);
     if (S_ISDIR(st.st_mode)) {
         if (strlen(to) >= sizeof u->base)
             return err_say(u->err, -ENAMETOOLONG, "the path is too long");
@@ -161,7 +161,7 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
                        "exec ... tar x`",
                        path);
     }
-    return fd < 0 ? err_set(u->err, fd, "open the directory of %s", path) : fd;
+    return fd < 0 ? err_set(u->err, fd, "cannot open the directory of %s", path) : fd;
 }
 
 /* --- what it is ------------------------------------------------------------------------------ */
@@ -172,7 +172,7 @@ static int say(struct unpacker *u, int code, const char *what) {
 
 static int read_all(struct unpacker *u, void *to, size_t n) {
     ssize_t got = fd_read_full(u->how->in, to, n);
-    if (got < 0) return err_set(u->err, (int) got, "read the tar archive");
+    if (got < 0) return err_set(u->err, (int) got, "cannot read the tar archive");
     return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar archive is truncated");
 }
 
@@ -313,7 +313,7 @@ static int take_asked(struct unpacker *u) {
 static int next(struct unpacker *u) {
     uint8_t block[TAR_BLOCK];
     ssize_t n = fd_read_full(u->how->in, block, sizeof block);
-    int r = n < 0 ? err_set(u->err, (int) n, "read the tar archive") : 0;
+    int r = n < 0 ? err_set(u->err, (int) n, "cannot read the tar archive") : 0;
     if (n == 0 && !u->placed) return err_say(u->err, -ENODATA, "the tar archive is empty");
     if (r == 0 && (size_t) n < sizeof block)
         r = err_say(u->err, -ENODATA, "the tar archive is truncated");

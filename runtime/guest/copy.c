@@ -49,7 +49,7 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     if (root < 0) return err_set(err, -errno, "the workload's files");
     /* It has no report to make: the end of it is there from the beginning. */
     auto_fd int status = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    if (status < 0) return err_set(err, -errno, "open /dev/null");
+    if (status < 0) return err_set(err, -errno, "cannot open /dev/null");
     pid_t pid = fork();
     if (pid == 0) become(c, root, stdio);
     if (pid < 0) return err_set(err, -errno, "fork");
@@ -57,7 +57,7 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     if (pidfd < 0) {
         (void) kill(pid, SIGKILL);
         (void) !waitpid(pid, NULL, 0);
-        return err_set(err, pidfd, "watch the copy process");
+        return err_set(err, pidfd, "cannot watch the copy process");
     }
     *ret = (struct container_process){
         .pid = pid, .pidfd = pidfd, .status_fd = steal_fd(&status), .go_fd = -1, .master = -1};

@@ -30,7 +30,7 @@ static int load(int modules, const char *name, struct err *err) {
     auto_fd int fd = openat(modules, name, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "module %s", name);
     if (syscall(SYS_finit_module, fd, "", 0) < 0 && errno != EEXIST)
-        return err_set(err, -errno, "load module %s", name);
+        return err_set(err, -errno, "cannot load module %s", name);
     (void) unlinkat(modules, name, 0); /* it lay in the workload's memory */
     return 0;
 }
@@ -45,9 +45,9 @@ static bool is_for_workload(const char *name) {
 static int load_some(bool for_workload, struct err *err) {
     struct dirent **all;
     auto_fd int modules = open("/modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (modules < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open /modules");
+    if (modules < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open /modules");
     int n = scandir("/modules", &all, NULL, alphasort), r = 0;
-    if (n < 0) return err_set(err, -errno, "read /modules");
+    if (n < 0) return err_set(err, -errno, "cannot read /modules");
     for (int i = 0; i < n; i++) {
         const char *name = all[i]->d_name;
         if (r == 0 && *name != '.' && is_for_workload(name) == for_workload)
@@ -63,13 +63,13 @@ static int tell_bus(const char *file, const char *text, struct err *err) {
     snprintf(path, sizeof path, "/sys/bus/virtio/%s", file);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd >= 0 && write(fd, text, strlen(text)) >= 0) return 0;
-    return err_set(err, -errno, "write to %s (%s)", path, text);
+    return err_set(err, -errno, "cannot write to %s (%s)", path, text);
 }
 
 /* DO to each device of the bus. */
 static int each_device(int (*do_it)(const char *name, struct err *err), struct err *err) {
     auto_dir DIR *d = opendir("/sys/bus/virtio/devices");
-    int r = d ? 0 : err_set(err, -errno, "list virtio devices");
+    int r = d ? 0 : err_set(err, -errno, "cannot list virtio devices");
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
         if (e->d_name[0] != '.') r = do_it(e->d_name, err);
     return r;
@@ -117,20 +117,21 @@ static const struct {
  * files, as a mount upon it, can. */
 static int take_root(struct err *err) {
     static const char base[] = "/base";
-    if (mkdir(base, 0700) < 0 && errno != EEXIST) return err_set(err, -errno, "make %s", base);
+    if (mkdir(base, 0700) < 0 && errno != EEXIST)
+        return err_set(err, -errno, "cannot make %s", base);
     int r = sys_mount("/", base, NULL, MS_BIND, NULL);
     if (r == 0 && chdir(base) < 0) r = -errno;
     if (r == 0) r = sys_mount(".", "/", NULL, MS_MOVE, NULL);
     if (r == 0 && (chroot(".") < 0 || chdir("/") < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "switch the root") : 0;
+    return r < 0 ? err_set(err, r, "cannot switch the root") : 0;
 }
 
 static int mount_all(struct err *err) {
     for (size_t i = 0; i < array_len(mounts); i++) {
         if (mkdir(mounts[i].target, 0755) < 0 && errno != EEXIST)
-            return err_set(err, -errno, "make %s", mounts[i].target);
+            return err_set(err, -errno, "cannot make %s", mounts[i].target);
         int r = sys_mount("none", mounts[i].target, mounts[i].fs, mounts[i].flags, NULL);
-        if (r < 0) return err_set(err, r, "mount %s", mounts[i].target);
+        if (r < 0) return err_set(err, r, "cannot mount %s", mounts[i].target);
     }
     return 0;
 }
@@ -182,7 +183,7 @@ int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct 
     char serial[16], name[MACHINE_DISK_MAX - sizeof "/dev/"];
     snprintf(serial, sizeof serial, "disk%u", index);
     int r = find("/sys/block", "serial", serial, name, sizeof name);
-    if (r < 0) return err_set(err, r, "find disk %u of the micro-VM", index);
+    if (r < 0) return err_set(err, r, "cannot find disk %u of the micro-VM", index);
     snprintf(ret, MACHINE_DISK_MAX, "/dev/%s", name);
     return 0;
 }
@@ -191,7 +192,7 @@ int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *
     char mac[24];
     snprintf(mac, sizeof mac, "02:4f:00:00:00:%02x", index & 0xff);
     int r = find("/sys/class/net", "address", mac, ret, IF_NAMESIZE);
-    return r < 0 ? err_set(err, r, "find network device %u of the micro-VM", index) : 0;
+    return r < 0 ? err_set(err, r, "cannot find network device %u of the micro-VM", index) : 0;
 }
 
 /* --- the channel --- */
@@ -214,10 +215,10 @@ int machine_open_port(struct err *err) {
     while ((r = find("/sys/class/virtio-ports", "name", port_name, name, sizeof name)) < 0 &&
            clock_mono_ms() < deadline)
         (void) poll(NULL, 0, LOOK_MS);
-    if (r < 0) return err_set(err, r, "find virtio port %s", port_name);
+    if (r < 0) return err_set(err, r, "cannot find virtio port %s", port_name);
     snprintf(path, sizeof path, "/dev/%s", name);
     auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
     return machine_wait_port(fd) ? steal_fd(&fd)
                                  : err_say(err, -ETIMEDOUT, "the host did not connect to %s", path);
 }

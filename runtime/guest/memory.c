@@ -26,8 +26,9 @@ _Noreturn static void watch(int pressure) {
 int memory_watch(struct err *err) {
     auto_fd int pressure = open("/proc/pressure/memory", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (pressure < 0) return 0; /* a kernel that does not measure it */
-    if (write(pressure, trigger, sizeof trigger) < 0) return err_set(err, -errno, "watch memory");
+    if (write(pressure, trigger, sizeof trigger) < 0)
+        return err_set(err, -errno, "cannot watch memory");
     pid_t pid = fork();
     if (pid == 0) watch(pressure);
-    return pid < 0 ? err_set(err, -errno, "watch memory") : 0;
+    return pid < 0 ? err_set(err, -errno, "cannot watch memory") : 0;
 }

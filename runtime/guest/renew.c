@@ -47,7 +47,8 @@ static int set_clock(int64_t unix_ns) {
 }
 
 int renew_machine(const Orlop__GuestRenew *r, struct err *err) {
-    if (r->unix_ns > 0 && set_clock(r->unix_ns) < 0) return err_set(err, -errno, "set the clock");
+    if (r->unix_ns > 0 && set_clock(r->unix_ns) < 0)
+        return err_set(err, -errno, "cannot set the clock");
     return add_entropy(&r->entropy, err);
 }
 
@@ -67,5 +68,6 @@ int renew_id(int root, const char *id, struct err *err) {
         sys_open_in_root(root, "etc/machine-id", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0444);
     if (fd == -ENOENT) return 0;
     int r = fd < 0 ? fd : fd_write_all(fd, line, (size_t) n);
-    return r < 0 ? err_set(err, r, "write /etc/machine-id") : machine_id_replace(root, id, err);
+    return r < 0 ? err_set(err, r, "cannot write /etc/machine-id")
+                 : machine_id_replace(root, id, err);
 }

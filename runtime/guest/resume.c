@@ -73,8 +73,9 @@ static int renew_socket(const struct addresses *a, int fd, struct err *err) {
     if (i == a->spec->n_links) return 0;
     bool stream = option_of(fd, SO_TYPE) == SOCK_STREAM;
     if (stream && !option_of(fd, SO_ACCEPTCONN))
-        return connect(fd, &nobody, sizeof nobody) < 0 ? err_set(err, -errno, "reset a connection")
-                                                       : 0;
+        return connect(fd, &nobody, sizeof nobody) < 0
+                   ? err_set(err, -errno, "cannot reset a connection")
+                   : 0;
     if (a->spec->links[i]->address == own) return 0;
     if (!stream && getpeername(fd, &peer.any, &len) == 0 &&
         connect(fd, &nobody, sizeof nobody) == 0 && connect(fd, &peer.any, len) == 0 &&
@@ -122,7 +123,7 @@ int resume_workload(const Orlop__GuestStart *s, int pidfd, struct err *err) {
     if (r < 0) return r;
     if (setns(pidfd, CLONE_NEWNET | CLONE_NEWUTS) < 0 ||
         sethostname(spec->hostname, strlen(spec->hostname)) < 0)
-        return err_set(err, -errno, "set the host name");
+        return err_set(err, -errno, "cannot set the host name");
     r = read_addresses(&a, err);
     if (r == 0) r = attach_readdress(spec->links, spec->n_links, err);
     return r < 0 ? r : renew_sockets(&a, err);

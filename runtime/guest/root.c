@@ -19,7 +19,8 @@ enum { UMOUNT_DETACH = 2, PATH_LEN = 48, DISKS_MAX = 64 };
 static const char image[] = "/image", writes[] = "/writes", root[] = "/root", files[] = "/files";
 
 static int make_folder(const char *path, struct err *err) {
-    return mkdir(path, 0755) < 0 && errno != EEXIST ? err_set(err, -errno, "make %s", path) : 0;
+    return mkdir(path, 0755) < 0 && errno != EEXIST ? err_set(err, -errno, "cannot make %s", path)
+                                                    : 0;
 }
 
 /* --- disks --- */
@@ -33,7 +34,7 @@ static int mount_disk(const Orlop__GuestDisk *d, const char *target, bool read_o
     if (r < 0) return r;
     r = read_only ? -EROFS : sys_mount(disk, target, d->file_system, 0, NULL);
     if (r == -EROFS || r == -EACCES) r = sys_mount(disk, target, d->file_system, MS_RDONLY, NULL);
-    return r < 0 ? err_set(err, r, "mount disk %u, %s", d->index, d->file_system) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount disk %u, %s", d->index, d->file_system) : 0;
 }
 
 static const Orlop__GuestDisk *find_use(const Orlop__GuestStart *s, Orlop__GuestDisk__Use use) {
@@ -50,7 +51,7 @@ static int mount_memory(uint64_t bytes, struct err *err) {
     int r = make_folder(writes, err);
     if (r < 0) return r;
     r = sys_mount("none", writes, "tmpfs", 0, options);
-    return r < 0 ? err_set(err, r, "mount a tmpfs for the writable layer") : 0;
+    return r < 0 ? err_set(err, r, "cannot mount a tmpfs for the writable layer") : 0;
 }
 
 /* The root's own owner and mode are those of the upper layer. On a disk there may be one already. */
@@ -79,7 +80,7 @@ int root_make(const Orlop__GuestStart *s, struct err *err) {
     if (r < 0) return r;
     r = sys_mount("none", root, "overlay", 0,
                   "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work");
-    if (r < 0) return err_set(err, r, "mount the writable layer over the image");
+    if (r < 0) return err_set(err, r, "cannot mount the writable layer over the image");
     auto_fd int m = sys_open_tree(AT_FDCWD, root, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (m < 0) return err_set(err, m, "the root");
     r = sys_umount2(root, UMOUNT_DETACH); /* the sandbox's is the only one */
@@ -116,17 +117,17 @@ static int fill(int volume, const char *target, int image_root, struct err *err)
     bool begun = faccessat(volume, unfinished, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     if (!begun && !fd_is_empty_dir(volume)) return 0;
     int r = begun ? clear(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
-    if (r < 0) return err_set(err, r, "initialize the volume at %s", target);
+    if (r < 0) return err_set(err, r, "cannot initialize the volume at %s", target);
     r = copy_folder(image_root, target, volume, err);
     if (r == 0 && (syncfs(volume) < 0 || unlinkat(volume, unfinished, AT_REMOVEDIR) < 0))
-        r = err_set(err, -errno, "finish the volume at %s", target);
+        r = err_set(err, -errno, "cannot finish the volume at %s", target);
     return r;
 }
 
 /* What mke2fs leaves in a new file system would keep a database from beginning there. */
 static int prepare(const Orlop__GuestDisk *d, const char *path, int image_root, struct err *err) {
     auto_fd int volume = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (volume < 0) return err_set(err, -errno, "open volume %u", d->index);
+    if (volume < 0) return err_set(err, -errno, "cannot open volume %u", d->index);
     (void) unlinkat(volume, "lost+found", AT_REMOVEDIR); /* it holds something, or is not there */
     if (d->no_copy || d->read_only || *d->sub_path) return 0;
     return fill(volume, d->target, image_root, err);
@@ -141,7 +142,7 @@ int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *err) {
     if (r == 0) r = prepare(d, path, image_root, err);
     if (r < 0) return r;
     auto_fd int all = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (all < 0) return err_set(err, -errno, "open volume %u", d->index);
+    if (all < 0) return err_set(err, -errno, "cannot open volume %u", d->index);
     if (str_empty(d->sub_path)) return clone(all, "", d->read_only, err);
     auto_fd int sub = sys_open_in_root(all, d->sub_path, O_PATH, 0);
     return sub < 0 ? err_set(err, sub, "%s of the volume", d->sub_path)
@@ -154,9 +155,9 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     if (r < 0) return r;
     snprintf(path, sizeof path, "%s/%zu", files, n);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) return err_set(err, -errno, "make a file");
+    if (fd < 0) return err_set(err, -errno, "cannot make a file");
     r = fd_write_all(fd, f->content.data, f->content.len);
-    if (r < 0) return err_set(err, r, "write a file");
+    if (r < 0) return err_set(err, r, "cannot write a file");
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
         return err_set(err, -errno, "owner of a file");
     return clone(AT_FDCWD, path, true, err);
@@ -169,7 +170,7 @@ int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
     int r = fd < 0 ? -errno : fd_write_all(fd, f->content.data, f->content.len);
     if (r == 0 && ftruncate(fd, (off_t) f->content.len) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "write %s", f->target) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", f->target) : 0;
 }
 
 /* One that is still busy is whole all the same, by sync(2) and its journal. */

@@ -44,9 +44,9 @@ static struct run *find_free(struct guest *g) {
 
 /* Open for both, so that its end is told by the process, not by the stream. */
 static int open_fifo(const char *path, struct err *err) {
-    if (mkfifo(path, 0600) < 0) return err_set(err, -errno, "make %s", path);
+    if (mkfifo(path, 0600) < 0) return err_set(err, -errno, "cannot make %s", path);
     int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    return fd < 0 ? err_set(err, -errno, "open %s", path) : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot open %s", path) : fd;
 }
 
 static int open_output(struct guest *g, struct err *err) {
@@ -91,7 +91,7 @@ static void close_pipes(struct pipes *p) {
 
 static int open_pipes(struct pipes *p, struct err *err) {
     if (pipe2(p->in, O_CLOEXEC) < 0 || pipe2(p->out, O_CLOEXEC) < 0 || pipe2(p->err, O_CLOEXEC) < 0)
-        return err_set(err, -errno, "make pipes");
+        return err_set(err, -errno, "cannot make pipes");
     return 0;
 }
 
@@ -212,7 +212,7 @@ static int take_frames(struct guest *g, struct err *err) {
     int r = guest_channel_read(&g->line.channel);
     if (r == -EAGAIN) return 0;
     if (r == -EPIPE) return g->ops->lost(g->line.channel.fd) ? 0 : err_set(err, r, "the host");
-    if (r < 0) return err_set(err, r, "read from the host");
+    if (r < 0) return err_set(err, r, "cannot read from the host");
     while ((r = take_next(g, err)) == 1) {
     }
     return r;
@@ -241,7 +241,7 @@ static int turn(struct guest *g, struct err *err) {
         if (first && r->state == RUN_NONE) g->over = true;
     }
     int e = guest_channel_flush(&g->line.channel);
-    return e < 0 ? err_set(err, e, "write to the host") : 0;
+    return e < 0 ? err_set(err, e, "cannot write to the host") : 0;
 }
 
 static void wait(struct guest *g) {

@@ -71,7 +71,7 @@ static int add_detached(struct request *q, int fd, char *target, bool file, stru
     Orlop__SandboxMount *m = arena_alloc(q->arena, sizeof *m);
     if (!m) {
         fd_close(&fd);
-        return err_set(err, -ENOMEM, "mount %s", target);
+        return err_set(err, -ENOMEM, "cannot mount %s", target);
     }
     orlop__sandbox_mount__init(m);
     m->kind = ORLOP__SANDBOX_MOUNT__KIND__DETACHED;

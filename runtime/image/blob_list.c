@@ -20,14 +20,14 @@ static int add(struct walk *w, const struct image_piece *p, struct err *err) {
     if (all->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
                        IMAGE_PIECES_MAX);
-    return vec_push(all, *p) < 0 ? err_set(err, -ENOMEM, "list an image") : 0;
+    return vec_push(all, *p) < 0 ? err_set(err, -ENOMEM, "cannot list an image") : 0;
 }
 
 /* 1: it is new. */
 static int see(struct walk *w, const char *hex, struct err *err) {
     if (map_get(&w->seen, hex)) return 0;
     int r = map_set(&w->seen, hex, w);
-    return r < 0 ? err_set(err, r, "list an image") : 1;
+    return r < 0 ? err_set(err, r, "cannot list an image") : 1;
 }
 
 static int visit(struct walk *w, const struct image_descriptor *d, bool document, int depth,
@@ -84,6 +84,6 @@ void image__blobs_fini(struct image_pieces *p) {
 int image__blob_open(const struct image_store *s, const char *hex, struct err *err) {
     int fd = openat(s->blobs, hex, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) return fd;
-    if (errno != ENOENT) return err_set(err, -errno, "open blob sha256:%s", hex);
+    if (errno != ENOENT) return err_set(err, -errno, "cannot open blob sha256:%s", hex);
     return err_say(err, -ENOENT, "blob sha256:%.12s is missing: pull the image again", hex);
 }

@@ -88,10 +88,10 @@ static int make(struct image_store *s, const char *hex, int root, const struct i
     int r = image__stage_open(s, &g, err);
     auto_fd int all =
         openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be a path */
-    if (r == 0 && all < 0) r = err_set(err, -errno, "open the image's files");
+    if (r == 0 && all < 0) r = err_set(err, -errno, "cannot open the image's files");
     if (r == 0 && share) r = image__quota_evict_disks(s, share, hex, err);
     if (r == 0 && (r = image__quota_disk_limit(s, hex, &g.room)) < 0)
-        (void) err_set(err, r, "measure the image");
+        (void) err_set(err, r, "cannot measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
         r = err_say(err, -EFBIG, /* for good */
@@ -104,7 +104,7 @@ static int make(struct image_store *s, const char *hex, int root, const struct i
         if (r == 0 && (fchmod(fd, 0444) < 0 || fdatasync(fd) < 0 ||
                        renameat(g.dir, IMAGE_DISK_STAGED, s->disks, hex) < 0))
             r = -errno;
-        if (r < 0) err_set(err, r, "store the image's disk");
+        if (r < 0) err_set(err, r, "cannot store the image's disk");
         s->changes++;
     }
     image__stage_discard(&g);
@@ -134,7 +134,7 @@ static int check_or_make(struct image_store *s, const char *hex, int root,
         log_warn("image.disk", "image=%s err=\"checksum mismatch\" next=\"rebuild\"", hex);
     if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, share, err);
     if (r == 0) r = note_checked(s, hex);
-    return r < 0 && !err->code ? err_set(err, r, "check it") : r;
+    return r < 0 && !err->code ? err_set(err, r, "cannot check it") : r;
 }
 
 /* One at a time for each image. Not under ingest: it takes as long as the image's owner likes. */
@@ -167,7 +167,7 @@ static int make_alone(struct image_store *s, const char *hex, int root,
 static int open_or_make(struct image_store *s, const char *hex, int root,
                         const struct image_quota *share, struct err *err) {
     int fd = is_checked(s, hex) ? open_disk(s, hex) : -ENOENT;
-    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "open the image's disk") : fd;
+    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "cannot open the image's disk") : fd;
     char held[IMAGE_DIGEST_MAX];
     (void) snprintf(held, sizeof held, "sha256:%s", hex);
     int r = image_hold(s, held, err);

@@ -60,7 +60,7 @@ static ssize_t read_content(const struct image_export *e, void *buf, size_t n, u
         return (ssize_t) n;
     }
     ssize_t got = pread(e->fd, buf, n, (off_t) at);
-    if (got < 0) return err_set(err, -errno, "read blob sha256:%s", e->parts[e->at].hex);
+    if (got < 0) return err_set(err, -errno, "cannot read blob sha256:%s", e->parts[e->at].hex);
     if (got == 0) return err_set(err, -EBADMSG, "blob sha256:%s is truncated", e->parts[e->at].hex);
     return got;
 }

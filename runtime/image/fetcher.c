@@ -52,13 +52,13 @@ int image__fetcher_start(const struct fetch_image *i, int manifest, struct helpe
     r = helper_send(ret->control, i, sizeof *i, manifest);
     if (r == 0) return 0;
     (void) helper_stop(ret, SIGTERM);
-    return err_set(err, r, "send to %s", program_name);
+    return err_set(err, r, "cannot send to %s", program_name);
 }
 
 int image__fetcher_load(const struct helper *f, const struct fetch_blob *b, int fd,
                         struct err *err) {
     int r = helper_send(f->control, b, sizeof *b, fd);
-    return r < 0 ? err_set(err, r, "send to %s", program_name) : 0;
+    return r < 0 ? err_set(err, r, "cannot send to %s", program_name) : 0;
 }
 
 static bool is_digest(const char *hex) {
@@ -69,7 +69,7 @@ int image__fetcher_recv(const struct helper *f, struct fetch_reply *ret, struct 
     int fd;
     int r = helper_recv(f->control, ret, sizeof *ret, &fd);
     fd_close(&fd); /* it has none to give */
-    if (r < 0) return err_set(err, r, "receive from %s", program_name);
+    if (r < 0) return err_set(err, r, "cannot receive from %s", program_name);
     if (r == 0)
         return err_say(err, -ECANCELED, "%s exited unexpectedly (possibly low on memory)",
                        program_name);

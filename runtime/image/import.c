@@ -66,7 +66,7 @@ static int check_all_there(struct image_stage *g, const char *hex, struct err *e
         if (!image__stage_has_layer(g, c.diff_ids.v[i] + sizeof "sha256:" - 1)) r = -ENOENT;
     image__config_doc_fini(&c);
     image__manifest_fini(&m);
-    return r < 0 ? err_set(err, r, "check the received image") : 0;
+    return r < 0 ? err_set(err, r, "cannot check the received image") : 0;
 }
 
 /* Who asked for a name gets no other one: not that of somebody else's image. */

@@ -35,7 +35,7 @@ static int check_of(char *text, size_t n, char *at, char ret[static IMAGE_HEX_MA
 static int verify(char *text, size_t n, struct err *err) {
     char want[IMAGE_HEX_MAX], *at = find_check(text);
     int r = at ? check_of(text, n, at, want) : 0;
-    if (r < 0) return err_set(err, r, "check the image store's %s", file_name);
+    if (r < 0) return err_set(err, r, "cannot check the image store's %s", file_name);
     if (at && memcmp(at, want, IMAGE_HEX_LEN) == 0) return 0;
     return err_say(
         err, -EBADMSG,
@@ -191,7 +191,7 @@ int image__index_load(int dirfd, struct image_index *ret, struct err *err) {
         *ret = x;
         return 0;
     }
-    if (r < 0) return err_set(err, r, "read the image store's %s", file_name);
+    if (r < 0) return err_set(err, r, "cannot read the image store's %s", file_name);
     r = verify(text, n, err);
     if (r < 0) return r;
     r = image__index_parse(text, n, "the image store's index.json", &doc, err);
@@ -208,7 +208,7 @@ int image__index_load(int dirfd, struct image_index *ret, struct err *err) {
     image__index_doc_fini(&doc);
     if (r < 0) {
         image__index_fini(&x);
-        return err_set(err, r, "read the image store's %s", file_name);
+        return err_set(err, r, "cannot read the image store's %s", file_name);
     }
     *ret = x;
     return 0;
@@ -240,21 +240,21 @@ int image__index_save(int dirfd, const struct image_index *x, struct err *err) {
     auto_json json_t *list = json_array();
     for (size_t i = 0; i < x->n; i++)
         if (json_array_append_new(list, entry_json(&x->v[i])) < 0)
-            return err_set(err, -ENOMEM, "write the image store's %s", file_name);
+            return err_set(err, -ENOMEM, "cannot write the image store's %s", file_name);
     char check[IMAGE_HEX_MAX] = "";
     memset(check, '0', IMAGE_HEX_LEN);
     auto_json json_t *doc =
         json_pack("{s:i, s:s, s:O, s:{s:s}}", "schemaVersion", 2, "mediaType", IMAGE_TYPE_INDEX,
                   "manifests", list, "annotations", "dev.orlop.check", check);
     auto_free char *text = doc ? image__json_text(doc) : NULL;
-    if (!text) return err_set(err, -ENOMEM, "write the image store's %s", file_name);
+    if (!text) return err_set(err, -ENOMEM, "cannot write the image store's %s", file_name);
     size_t n = strlen(text);
     char *at = find_check(text);
     int h = at ? check_of(text, n, at, check) : -EBADMSG;
-    if (h < 0) return err_set(err, h, "write the image store's %s", file_name);
+    if (h < 0) return err_set(err, h, "cannot write the image store's %s", file_name);
     memcpy(at, check, IMAGE_HEX_LEN);
     if (n > IMAGE_JSON_MAX || x->n > IMAGE_MEMBERS_MAX)
         return err_say(err, -EFBIG, "the image store has too many images");
     int r = fd_replace_file(dirfd, file_name, text, n, 0600);
-    return r < 0 ? err_set(err, r, "write the image store's %s", file_name) : 0;
+    return r < 0 ? err_set(err, r, "cannot write the image store's %s", file_name) : 0;
 }

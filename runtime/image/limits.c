@@ -36,7 +36,8 @@ void image__budget_init(struct image_budget *b, const struct image_limits *l, in
 /* File systems without a fixed number of inodes say 0 for all of them. */
 int image__check_space(const struct image_limits *l, unsigned part, int fs, struct err *err) {
     struct statvfs v;
-    if (fstatvfs(fs, &v) < 0) return err_set(err, -errno, "check the image store's free space");
+    if (fstatvfs(fs, &v) < 0)
+        return err_set(err, -errno, "cannot check the image store's free space");
     uint64_t available = (uint64_t) v.f_bavail * v.f_frsize;
     if (available < l->reserve_bytes / part)
         return err_set(err, -ENOSPC, "image store: %" PRIu64 " MiB are left on its disk",

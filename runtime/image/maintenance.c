@@ -144,7 +144,7 @@ static int remove_some(struct image_store *s, const struct prune *p, choose_fn *
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = chosen(s, p, &x, out);
-    if (r < 0) (void) err_set(err, r, "remove images");
+    if (r < 0) (void) err_set(err, r, "cannot remove images");
     if (r == 0 && out->deleted.n > before) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);
@@ -165,7 +165,7 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     struct prune sets;
     int r = prune_init(&sets, p);
     pthread_mutex_lock(&s->ingest);
-    r = r < 0 ? err_set(err, r, "remove images") : remove_some(s, &sets, choose, &out, err);
+    r = r < 0 ? err_set(err, r, "cannot remove images") : remove_some(s, &sets, choose, &out, err);
     /* One by one: what an image frees, once others share its layers, is known when it is gone. */
     bool more = r >= 0;
     while (more && (out.freed_bytes < p->excess_bytes || (p->while_low && image_disk_is_low(s)))) {
@@ -312,7 +312,7 @@ int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n, 
     mem_free(list);
     if (r < 0) {
         if (u) image_usage_free(u, n);
-        return err_set(err, r, "measure the images");
+        return err_set(err, r, "cannot measure the images");
     }
     *ret = u;
     *ret_n = n;

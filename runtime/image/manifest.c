@@ -363,5 +363,5 @@ int image__manifest_to_docker(const char *data, size_t n, char **ret, struct err
     r = rename_layers(&m);
     if (r == 0) r = make(IMAGE_TYPE_DOCKER_MANIFEST, &m.config, m.layers, m.n_layers, ret);
     image__manifest_fini(&m);
-    return r < 0 ? err_set(err, r, "make a manifest") : 0;
+    return r < 0 ? err_set(err, r, "cannot make a manifest") : 0;
 }

@@ -65,7 +65,7 @@ int image__part_take(struct image_store *s, struct image_part p, int *ret_fd, st
     if (r == 0 && fd < 0) s->loading.v[s->loading.n] = NULL;
     pthread_mutex_unlock(&s->mutex);
     if (fd == -EBUSY) return fd; /* the caller waits */
-    if (fd < 0) return err_set(err, fd, "make a file in the image store");
+    if (fd < 0) return err_set(err, fd, "cannot make a file in the image store");
     *ret_fd = fd;
     return 0;
 }

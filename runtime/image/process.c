@@ -26,7 +26,7 @@ int image__process_recv(const struct helper *p, struct image_worker_message *ret
 
 /* Its parent passes on how it ended (archive/confine.h). */
 static int check_end(int status, struct err *err) {
-    if (status < 0) return err_set(err, status, "wait for %s", program_name);
+    if (status < 0) return err_set(err, status, "cannot wait for %s", program_name);
     int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     if (code <= 128) return err_say(err, -ECANCELED, "%s exited with code %d", program_name, code);
     return err_say(err, -ECANCELED, "%s was killed by signal %d%s", program_name, code - 128,

@@ -65,7 +65,7 @@ static int check_documents(int fd, const struct fetch_reply *a, const struct fet
     for (size_t i = 0; i < FETCH_DOCUMENTS_MAX && a->sizes[i]; i++) {
         size_t n = a->sizes[i] <= IMAGE_JSON_MAX ? (size_t) a->sizes[i] : 0;
         auto_free char *text = mem_alloc(n + 1);
-        if (!text) return err_set(err, -ENOMEM, "read a manifest");
+        if (!text) return err_set(err, -ENOMEM, "cannot read a manifest");
         int r = n && fd_read_full(fd, text, n) == (ssize_t) n ? 0 : -EBADMSG;
         if (r == 0) r = image__hash_bytes(text, n, ret->hex);
         if (r == 0 && i == 0) memcpy(ret->first, ret->hex, sizeof ret->first);
@@ -124,7 +124,7 @@ static int find(const struct image_pull_request *q, const struct fetch_image *i,
                 struct found *ret, struct err *err) {
     struct fetch_reply a = {0};
     auto_fd int fd = memfd_create("manifest", MFD_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "make a file");
+    if (fd < 0) return err_set(err, -errno, "cannot make a file");
     int r = image__fetcher_start(i, fd, f, err);
     if (r == 0) r = hear_found(q, f, &a, err);
     if (r < 0) return r;
@@ -132,7 +132,7 @@ static int find(const struct image_pull_request *q, const struct fetch_image *i,
         memcpy(ret->first, i->known, sizeof ret->first);
         return 0;
     }
-    if (lseek(fd, 0, SEEK_SET) < 0) return err_set(err, -errno, "read a manifest");
+    if (lseek(fd, 0, SEEK_SET) < 0) return err_set(err, -errno, "cannot read a manifest");
     return check_documents(fd, &a, i, ret, err);
 }
 
@@ -185,7 +185,8 @@ int pull__check_space(const struct pull *p, struct err *err) {
             return err_say(err, -EFBIG, "the manifest has invalid layer sizes");
         need += there ? 0 : p->blobs[i].size;
     }
-    if (fstatvfs(s->tmp, &v) < 0) return err_set(err, -errno, "check the image store's free space");
+    if (fstatvfs(s->tmp, &v) < 0)
+        return err_set(err, -errno, "cannot check the image store's free space");
     uint64_t room = (uint64_t) v.f_bavail * v.f_frsize;
     room -= room < s->limits.reserve_bytes ? room : s->limits.reserve_bytes;
     if (need <= room) return 0;
@@ -392,7 +393,7 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
     const struct image_quota *share = &p->request->share;
     int r = share->tenant ? image__quota_layers(p->store, share, &p->own_layers) : 0;
-    r = r < 0 ? err_set(err, r, "list the tenant's layers") : pull__check_space(p, err);
+    r = r < 0 ? err_set(err, r, "cannot list the tenant's layers") : pull__check_space(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
     if (r == 0) r = begin_share(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
@@ -518,7 +519,7 @@ int image_resolve_remote(struct image_store *s, const struct image_pull_request 
     char here[IMAGE_HEX_MAX] = "";
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
-    if (!i) return err_set(err, -ENOMEM, "query a registry");
+    if (!i) return err_set(err, -ENOMEM, "cannot query a registry");
     int r = image__fetcher_name(q, i, &full, err);
     if (r == 0) look_up(s, full, i, here);
     if (r == 0) r = find(q, i, &fetcher, &f, err);

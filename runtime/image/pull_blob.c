@@ -94,7 +94,7 @@ static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
     }
     struct stat st;
     b->new = true;
-    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "stat a layer");
+    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     if (st.st_nlink > 1) return take_linked(p, b, (uint64_t) st.st_size, err);
     if (count(p, IMAGE_LAYER_LOADING) == 0)
         p->heard_ms = clock_mono_ms(); /* it had nothing to say */
@@ -107,12 +107,12 @@ static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
 
 int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
     struct stat st;
-    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "stat a layer");
+    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     if ((uint64_t) st.st_size != b->size)
         return err_say(err, -EBADMSG, "layer sha256:%.12s does not match its declared size",
                        b->hex);
     int r = image__stage_link(&p->stage, b->part, b->hex);
-    if (r < 0) return err_set(err, r, "store a layer");
+    if (r < 0) return err_set(err, r, "cannot store a layer");
     image__part_give(p->store, pull__part(p, b), &b->part, true);
     become(p, b, IMAGE_LAYER_LOADED);
     return 0;
@@ -150,10 +150,10 @@ static int read_text(struct pull *p, const struct pull_blob *b, const char *what
     auto_free char *text = mem_alloc(b->size + 1);
     char hex[IMAGE_HEX_MAX];
     auto_fd int fd = image__stage_blob(&p->stage, b->hex);
-    if (!text || fd < 0) return err_set(err, fd < 0 ? fd : -ENOMEM, "read the %s", what);
+    if (!text || fd < 0) return err_set(err, fd < 0 ? fd : -ENOMEM, "cannot read the %s", what);
     ssize_t n = fd_read_full(fd, text, (size_t) b->size);
     int r = n < 0 ? (int) n : image__hash_bytes(text, (size_t) n, hex);
-    if (r < 0) return err_set(err, r, "read the %s", what);
+    if (r < 0) return err_set(err, r, "cannot read the %s", what);
     if (!str_eq(hex, b->hex))
         return err_say(err, -EBADMSG, "the %s does not match its digest", what);
     *ret = steal_ptr(&text);

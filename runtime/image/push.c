@@ -107,7 +107,7 @@ static int greet(struct push *p, struct fetch_image *i, enum fetch_mode mode, st
     struct fetch_reply a = {0};
     auto_fd int none = memfd_create("manifest", MFD_CLOEXEC);
     i->mode = mode;
-    int r = none < 0 ? err_set(err, -errno, "make a file")
+    int r = none < 0 ? err_set(err, -errno, "cannot make a file")
                      : image__fetcher_start(i, none, &p->fetcher, err);
     return r < 0 ? r : hear(p, &a, err);
 }

@@ -299,7 +299,7 @@ int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, st
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     pthread_mutex_unlock(&s->mutex);
-    if (r < 0) return err_set(err, r, "list images");
+    if (r < 0) return err_set(err, r, "cannot list images");
     struct image_info *list = mem_array(x.n + 1, sizeof *list);
     if (!list) r = -ENOMEM;
     for (size_t i = 0; r == 0 && i < x.n; i++) {
@@ -315,7 +315,7 @@ int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, st
     if (r < 0) {
         for (size_t i = 0; i < n; i++) image_info_fini(&list[i]);
         mem_free(list);
-        return err_set(err, r, "list images");
+        return err_set(err, r, "cannot list images");
     }
     *ret = list;
     *ret_n = n;

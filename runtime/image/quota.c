@@ -322,7 +322,7 @@ int image__quota_left(struct image_store *s, const struct image_quota *share, ui
     *ret = 0;
     if (!share->tenant) return 0;
     if (list_own(s, share->tenant, share->in_use, &v, &n) < 0)
-        return err_set(err, -ENOMEM, "list the tenant's images");
+        return err_set(err, -ENOMEM, "cannot list the tenant's images");
     int r = check_number(s, share, v, n, err);
     if (r == 0) r = check_index(s, err);
     if (r < 0 || !is_limited(share)) return r;
@@ -332,7 +332,7 @@ int image__quota_left(struct image_store *s, const struct image_quota *share, ui
         if (v[i].in_use) used = w.bytes; /* they come first */
     }
     map_fini(&w.seen);
-    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     if (used >= share->bytes) return image__quota_exceeded(share, 0, err);
     /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
     if (w.bytes / 2 > share->bytes) return say_not_yet(err);
@@ -373,7 +373,7 @@ int image__quota_evict_disks(struct image_store *s, const struct image_quota *sh
     int r = list_own(s, share->tenant, NULL, &v, &n);
     for (size_t i = 0; r == 0 && i < n; i++) r = weigh(s, &w, &v[i]);
     map_fini(&w.seen);
-    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     while (n-- > 0) {
         const char *other = v[n].digest + PREFIX_LEN;
         struct stat st;
@@ -420,7 +420,7 @@ static int check_take(struct image_store *s, const struct image_quota *share,
         if (is_limited(share)) r = weigh(s, &w, &o);
     }
     map_fini(&w.seen);
-    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     if (w.bytes > share->bytes) return image__quota_exceeded(share, room, err);
     return taken > s->limits.tenant_images ? say_too_many(s, share, err) : 0;
 }

@@ -25,7 +25,7 @@ int image_hold(struct image_store *s, const char *digest, struct err *err) {
     if (there) r = strv_add(&s->held, digest);
     pthread_mutex_unlock(&s->mutex);
     if (!there) return err_say(err, -ENOENT, "no image %s on this node", digest);
-    return r < 0 ? err_set(err, r, "hold the image") : 0;
+    return r < 0 ? err_set(err, r, "cannot hold the image") : 0;
 }
 
 void image_release(struct image_store *s, const char *digest) {
@@ -130,14 +130,14 @@ static int change_index(struct image_store *s, const char *hex, const char *full
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = untag(&x, hex, full, &ret->untagged);
     if (r == 0 && !has_name(&x, hex)) r = untag(&x, hex, NULL, &ret->untagged); /* its aliases */
-    if (r < 0) (void) err_set(err, r, "remove the image");
+    if (r < 0) (void) err_set(err, r, "cannot remove the image");
     if (r == 0 && !has_name(&x, hex)) {
         if (used(&u, hex) && !force)
             r = err_say(err, -EBUSY, "image sha256:%.12s is used by a container", hex);
         mark_removed(&x, hex);
     }
     if (r == 0 && (r = drop_removed(&x, &u, &ret->deleted)) < 0)
-        (void) err_set(err, r, "remove the image");
+        (void) err_set(err, r, "cannot remove the image");
     if (r == 0) r = image__store_swap(s, &x, err);
     image__index_fini(&x);
     return r;
@@ -148,7 +148,7 @@ static int drop_name(struct image_store *s, const char *hex, const char *full,
     struct image_index x = {0};
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = untag(&x, hex, full, &ret->untagged);
-    r = r < 0 ? err_set(err, r, "remove the name") : image__store_swap(s, &x, err);
+    r = r < 0 ? err_set(err, r, "cannot remove the name") : image__store_swap(s, &x, err);
     image__index_fini(&x);
     return r;
 }
@@ -181,7 +181,8 @@ int image_remove(struct image_store *s, const char *name, const struct strv *in_
     struct map set = {0};
     int r = in_use ? image__set_add(&set, in_use->v, in_use->n) : 0;
     pthread_mutex_lock(&s->ingest);
-    r = r < 0 ? err_set(err, r, "remove the image") : image__store_find(s, name, &e, &full, err);
+    r = r < 0 ? err_set(err, r, "cannot remove the image")
+              : image__store_find(s, name, &e, &full, err);
     if (r == 0) {
         pthread_mutex_lock(&s->mutex);
         r = change_index(s, e.hex, full, &set, takes, force, &out, err);

@@ -27,7 +27,7 @@ int image__stage_open(struct image_store *s, struct image_stage *ret, struct err
     pthread_mutex_unlock(&s->mutex);
     if (mkdirat(s->tmp, g.name, 0700) < 0 ||
         (g.dir = openat(s->tmp, g.name, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
-        return err_set(err, -errno, "make %s/tmp/%s", s->path, g.name);
+        return err_set(err, -errno, "cannot make %s/tmp/%s", s->path, g.name);
     *ret = g;
     return 0;
 }
@@ -48,19 +48,19 @@ void image__stage_budget(const struct image_stage *g, struct image_budget *ret) 
 int image__stage_index(struct image_stage *g, struct image_index *ret, struct err *err) {
     struct stat st;
     if (fstatat(g->dir, "index.json", &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode))
-        return err_set(err, -EBADMSG, "read the staged index");
+        return err_set(err, -EBADMSG, "cannot read the staged index");
     return image__index_load(g->dir, ret, err);
 }
 
 int image__stage_file(struct image_stage *g, const char *name, struct err *err) {
     int fd = openat(g->dir, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return fd < 0 ? err_set(err, -errno, "make a file in the image store") : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot make a file in the image store") : fd;
 }
 
 int image__stage_adopt(struct image_stage *g, const char *name, const char *hex, struct err *err) {
     char to[STAGED_NAME_MAX];
     if (renameat(g->dir, name, g->dir, staged('b', hex, to)) < 0)
-        return err_set(err, -errno, "add a blob to the image store");
+        return err_set(err, -errno, "cannot add a blob to the image store");
     return 0;
 }
 
@@ -73,11 +73,11 @@ int image__stage_document(struct image_stage *g, const char *text, size_t n,
                           char ret_hex[static IMAGE_HEX_MAX], struct err *err) {
     static const char part[] = "document";
     int r = image__hash_bytes(text, n, ret_hex);
-    if (r < 0) return err_set(err, r, "hash a document");
+    if (r < 0) return err_set(err, r, "cannot hash a document");
     auto_fd int fd = image__stage_file(g, part, err);
     if (fd < 0) return fd;
     r = fd_write_all(fd, text, n);
-    if (r < 0) return err_set(err, r, "write to the image store");
+    if (r < 0) return err_set(err, r, "cannot write to the image store");
     return image__stage_adopt(g, part, ret_hex, err);
 }
 
@@ -117,10 +117,10 @@ uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex) {
 int image__stage_layer(struct image_stage *g, const char *hex, struct err *err) {
     char name[STAGED_NAME_MAX];
     if (mkdirat(g->dir, staged('l', hex, name), 0755) < 0)
-        return err_set(err, -errno, "make a layer");
+        return err_set(err, -errno, "cannot make a layer");
     int fd = openat(g->dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fchmod(fd, 0755) < 0) { /* whatever the umask is */
-        int r = err_set(err, -errno, "make a layer");
+        int r = err_set(err, -errno, "cannot make a layer");
         fd_close(&fd);
         return r;
     }
@@ -213,8 +213,8 @@ static int move_all(struct image_stage *g) {
 
 /* syncfs, not an fsync for each of the many thousand files: one pass over the journal. */
 int image__stage_commit(struct image_stage *g, struct err *err) {
-    if (syncfs(g->dir) < 0) return err_set(err, -errno, "write the image to the disk");
+    if (syncfs(g->dir) < 0) return err_set(err, -errno, "cannot write the image to the disk");
     int r = move_all(g);
     if (r == 0 && (fsync(g->store->blobs) < 0 || fsync(g->store->layers) < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "move the image into the store") : 0;
+    return r < 0 ? err_set(err, r, "cannot move the image into the store") : 0;
 }

@@ -16,19 +16,21 @@
 
 static int open_sub(struct image_store *s, const char *name, int *ret, struct err *err) {
     int r = fd_mkdirs(s->dir, name, 0700);
-    if (r < 0) return err_set(err, r, "make %s/%s", s->path, name);
+    if (r < 0) return err_set(err, r, "cannot make %s/%s", s->path, name);
     *ret = openat(s->dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return *ret < 0 ? err_set(err, -errno, "open %s/%s", s->path, name) : 0;
+    return *ret < 0 ? err_set(err, -errno, "cannot open %s/%s", s->path, name) : 0;
 }
 
 /* Nobody but root gets into the store: layers hold set-user-id files of other worlds. */
 static int open_root(struct image_store *s, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, s->path, 0700);
-    if (r < 0) return err_set(err, r, "make %s", s->path);
+    if (r < 0) return err_set(err, r, "cannot make %s", s->path);
     s->dir = open(s->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (s->dir < 0 || fchmod(s->dir, 0700) < 0) return err_set(err, -errno, "open %s", s->path);
+    if (s->dir < 0 || fchmod(s->dir, 0700) < 0)
+        return err_set(err, -errno, "cannot open %s", s->path);
     auto_free char *lock = mem_printf("%s/lock", s->path);
-    return lock ? fd_lock_file(lock, &s->lock, err) : err_set(err, -ENOMEM, "open %s", s->path);
+    return lock ? fd_lock_file(lock, &s->lock, err)
+                : err_set(err, -ENOMEM, "cannot open %s", s->path);
 }
 
 /* All but the parts of blobs, with which the next pull goes on. */
@@ -39,7 +41,7 @@ static int clear_tmp(struct image_store *s, struct err *err) {
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
         if (!str_eq(e->d_name, IMAGE_PARTS_NAME)) r = fd_remove_tree(s->tmp, e->d_name);
     image__parts_expire(s);
-    return r < 0 ? err_set(err, r, "clear %s/tmp", s->path) : 0;
+    return r < 0 ? err_set(err, r, "cannot clear %s/tmp", s->path) : 0;
 }
 
 /* Other tools can then read the store as an OCI image layout. */
@@ -47,7 +49,7 @@ static int mark_layout(struct image_store *s, struct err *err) {
     static const char text[] = "{\"imageLayoutVersion\":\"1.0.0\"}";
     if (faccessat(s->dir, "oci-layout", F_OK, 0) == 0) return 0;
     int r = fd_replace_file(s->dir, "oci-layout", text, sizeof text - 1, 0600);
-    return r < 0 ? err_set(err, r, "write %s/oci-layout", s->path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s/oci-layout", s->path) : 0;
 }
 
 static int open_all(struct image_store *s, struct err *err) {
@@ -135,9 +137,9 @@ int image__store_read(struct image_store *s, const char *hex, char **ret, size_t
     char found[IMAGE_HEX_MAX];
     size_t n = 0;
     int r = fd_read_file(s->blobs, hex, IMAGE_JSON_MAX, &text, &n);
-    if (r < 0) return err_set(err, r, "read blob sha256:%s", hex);
+    if (r < 0) return err_set(err, r, "cannot read blob sha256:%s", hex);
     r = image__hash_bytes(text, n, found);
-    if (r < 0) return err_set(err, r, "hash blob sha256:%s", hex);
+    if (r < 0) return err_set(err, r, "cannot hash blob sha256:%s", hex);
     if (!str_eq(found, hex))
         return err_set(err, -EBADMSG, "blob sha256:%s is damaged on the disk", hex);
     *ret = steal_ptr(&text);

@@ -175,11 +175,12 @@ static int set_up(struct anchor *a, const struct anchor_config *cfg, struct err 
     r = fd_mkdirs(AT_FDCWD, paths_run(&a->paths, "logs", logs), 0750);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, a->paths.state, 0700);
     if (r < 0)
-        return err_set(err, r, "make the directories of %s and %s", a->paths.run, a->paths.state);
+        return err_set(err, r, "cannot make the directories of %s and %s", a->paths.run,
+                       a->paths.state);
     uint64_t soft, hard;
     r = process_raise_nofile(&soft,
                              &hard); /* before anything is held: with too few, bytes get lost */
-    if (r < 0) return err_set(err, r, "raise the limit on descriptors");
+    if (r < 0) return err_set(err, r, "cannot raise the limit on descriptors");
     process_raise_user_limits();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0) return err_set(err, -errno, "subreaper");
     r = records_open(&a->records, a->paths.run, err);

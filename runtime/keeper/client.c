@@ -15,9 +15,9 @@ struct keeper_client {
 
 int keeper_client_open(const char *socket, struct keeper_client **ret, struct err *err) {
     auto_fd int fd = packet_connect(socket);
-    if (fd < 0) return err_set(err, fd, "connect to %s", socket);
+    if (fd < 0) return err_set(err, fd, "cannot connect to %s", socket);
     struct keeper_client *c = mem_alloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "connect to %s", socket);
+    if (!c) return err_set(err, -ENOMEM, "cannot connect to %s", socket);
     c->fd = steal_fd(&fd);
     *ret = c;
     return 0;
@@ -60,11 +60,11 @@ static int send_message(struct keeper_client *c, const ProtobufCMessage *m, cons
         return err_say(err, -EMSGSIZE, "too large for one packet: %zu bytes, %zu descriptors", len,
                        n_fds);
     auto_free uint8_t *data = mem_alloc(len ? len : 1);
-    if (!data) return err_set(err, -ENOMEM, "pack a request");
+    if (!data) return err_set(err, -ENOMEM, "cannot pack a request");
     protobuf_c_message_pack(m, data);
     int r = packet_send(c->fd, data, len, fds, n_fds);
     if (r == -EPIPE) r = -ECONNRESET;
-    return r < 0 ? err_set(err, r, "send to the container monitor") : 0;
+    return r < 0 ? err_set(err, r, "cannot send to the container monitor") : 0;
 }
 
 /* The bytes of one packet in c->packet; *ret_fd -1 or the first descriptor. */

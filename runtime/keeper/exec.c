@@ -277,7 +277,7 @@ void keeper__exec(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *
     if (r == 0) {
         relay_swap_terminal(&relay, &master);
         r = exec_add(p, req, a->start.pid, &proc, master, &relay);
-        if (r < 0) err_set(&err, r, "watch the process");
+        if (r < 0) err_set(&err, r, "cannot watch the process");
     }
     relay_close(&relay);
     if (r < 0) keeper__send_failed(p, req->id, r, "keeper", err.text);

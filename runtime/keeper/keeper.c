@@ -74,7 +74,7 @@ static void init_tables(struct keeper *k) {
 static int set_up(struct keeper *k, struct err *err) {
     init_tables(k);
     int r = process_raise_nofile(&k->nofile_soft, &k->nofile_hard);
-    if (r < 0) return err_set(err, r, "raise the limit on descriptors");
+    if (r < 0) return err_set(err, r, "cannot raise the limit on descriptors");
     r = records_open(&k->records, k->paths.run, err);
     if (r < 0) return r;
     r = budget_init(&k->budget);
@@ -82,7 +82,8 @@ static int set_up(struct keeper *k, struct err *err) {
     if (r == 0) r = keeper__pump_init(k);
     if (r < 0) return err_set(err, r, "set up");
     r = watch_signals(k, err);
-    if (r == 0 && (r = keeper__orphans_init(k)) < 0) (void) err_set(err, r, "watch children");
+    if (r == 0 && (r = keeper__orphans_init(k)) < 0)
+        (void) err_set(err, r, "cannot watch children");
     if (r == 0) r = keeper__fifo_mount(&k->paths, err);
     if (r == 0) r = keeper__hold_listen(k, err);
     if (r == 0) r = keeper__recover(k, err);

@@ -27,9 +27,10 @@ void lease_set_inherit(struct lease *l, bool yes) {
 int lease_open(const char *path, struct lease **ret, struct err *err) {
     uint64_t boot = 0;
     int r = this_boot(&boot);
-    if (r < 0) return err_set(err, r, "read the kernel's boot id");
+    if (r < 0) return err_set(err, r, "cannot read the kernel's boot id");
     auto_fd int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0 || ftruncate(fd, sizeof **ret) < 0) return err_set(err, -errno, "open %s", path);
+    if (fd < 0 || ftruncate(fd, sizeof **ret) < 0)
+        return err_set(err, -errno, "cannot open %s", path);
     void *page = mmap(NULL, sizeof **ret, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (page == MAP_FAILED) return err_set(err, -errno, "map %s", path);
     struct lease *l = page;

@@ -93,7 +93,7 @@ static int start(struct keeper *k, struct err *err) {
     int pair[2];
     pid_t first;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "create the lease watchdog's socket");
+        return err_set(err, -errno, "cannot create the lease watchdog's socket");
     k->fuse.conn = pair[0];
     const struct lease *l = k->lease; /* K is not there for the copy */
     keeper__hide_memory(k, true);
@@ -112,7 +112,7 @@ static int start(struct keeper *k, struct err *err) {
     if (r == 0) r = k->fuse.first = sys_pidfd_open(first, 0);
     if (r >= 0) return 0;
     leave(k);
-    return err_set(err, r, "start the lease watchdog");
+    return err_set(err, r, "cannot start the lease watchdog");
 }
 
 static bool is_whole(const struct keeper *k) {

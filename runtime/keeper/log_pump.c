@@ -155,12 +155,12 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     char path[PATHS_FULL_MAX];
     keeper__fifo_path(k, s, path);
     auto_fd int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0) return err_set(err, -errno, "open %s", path);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
     struct stat st;
     if (fstat(fd, &st) < 0 || !S_ISFIFO(st.st_mode))
         return err_set(err, -EIO, "%s is not a FIFO", path);
     int r = loop_add(&k->pump.loop, &s->source, fd, EPOLLIN | EPOLLET, on_fifo);
-    if (r < 0) return err_set(err, r, "watch %s", path);
+    if (r < 0) return err_set(err, r, "cannot watch %s", path);
     fd = -1; /* the loop's */
     if (s->owner->start.flags & RECORD_START_RELAYED) greet(path);
     s->rate = (struct ratelimit){0};
@@ -364,7 +364,7 @@ int keeper__fifo_mount(const struct paths *p, struct err *err) {
     if (mounted(dir, p->run)) return 0;
     int r = sys_mount("orlop-fifo", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
                       "mode=0700,size=1m");
-    return r < 0 ? err_set(err, r, "mount a tmpfs on %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot mount a tmpfs on %s", dir) : 0;
 }
 
 void keeper__fifo_unmount(const struct paths *p) {

@@ -130,15 +130,15 @@ int log_writer_open(struct sink *s, const char *dir, uint64_t max_bytes, uint32_
     if (new.max_bytes > LOG_OFFSET_MAX / 2) new.max_bytes = LOG_OFFSET_MAX / 2;
     if (!dir) {
         new.data = open("/dev/null", O_WRONLY | O_CLOEXEC);
-        if (new.data < 0) return err_set(err, -errno, "open /dev/null");
+        if (new.data < 0) return err_set(err, -errno, "cannot open /dev/null");
         *s = new;
         return 0;
     }
     const int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW;
     auto_fd int fd = open(dir, flags);
     int r = fd < 0 && errno == ENOENT ? fd_mkdirs(AT_FDCWD, dir, 0700) : 0;
-    if (r < 0) return err_set(err, r, "make %s", dir);
-    if (fd < 0 && (fd = open(dir, flags)) < 0) return err_set(err, -errno, "open %s", dir);
+    if (r < 0) return err_set(err, r, "cannot make %s", dir);
+    if (fd < 0 && (fd = open(dir, flags)) < 0) return err_set(err, -errno, "cannot open %s", dir);
     new.dir = mem_strdup(dir);
     r = new.dir ? open_dir(&new, fd) : -ENOMEM;
     if (r < 0) {

@@ -422,7 +422,7 @@ int log_reader_next(struct log_reader *r, bool flush, struct log_line *ret, stru
 
 int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps, struct log_line *ret,
                            struct err *err) {
-    if (wake(r) < 0) return err_set(err, -ENOMEM, "read the log");
+    if (wake(r) < 0) return err_set(err, -ENOMEM, "cannot read the log");
     for (bool asked = false;;) {
         if (r->completes && !in_a_line(r)) return 0; /* also behind a line that is left out */
         int n = step(r, ret);
@@ -432,7 +432,7 @@ int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps, st
             --*steps;
             continue;
         }
-        if (n != -EAGAIN) return err_set(err, n, "read the log");
+        if (n != -EAGAIN) return err_set(err, n, "cannot read the log");
         if (!asked) {
             asked = !logfile__refresh(r);
             continue;
@@ -530,7 +530,7 @@ int log_reader_go_to(struct log_reader *r, const struct log_place *p, struct err
             offset = r->from.of[i].offset;
     r->missed = number != lower;
     int e = logfile__stand_at(r, number, r->missed ? 0 : offset);
-    return e < 0 ? err_set(err, e, "read the log") : 0;
+    return e < 0 ? err_set(err, e, "cannot read the log") : 0;
 }
 
 bool log_reader_missed(struct log_reader *r) {
@@ -541,21 +541,21 @@ bool log_reader_missed(struct log_reader *r) {
 
 static int set_up(struct log_reader *r, const char *dir, struct err *err) {
     r->dir = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    if (r->dir < 0) return err_set(err, -errno, "open %s", dir);
+    if (r->dir < 0) return err_set(err, -errno, "cannot open %s", dir);
     int e = wake(r);
-    return e < 0 ? err_set(err, e, "read %s", dir) : 0;
+    return e < 0 ? err_set(err, e, "cannot read %s", dir) : 0;
 }
 
 int log_reader_open(const char *dir, int64_t since_unix_ns, int64_t tail, struct log_reader **ret,
                     struct err *err) {
     struct log_reader *r = mem_zalloc(sizeof *r);
-    if (!r) return err_set(err, -ENOMEM, "read %s", dir);
+    if (!r) return err_set(err, -ENOMEM, "cannot read %s", dir);
     r->dir = r->data = r->index = -1;
     r->since = since_unix_ns > 0 ? since_unix_ns : INT64_MIN;
     int e = set_up(r, dir, err);
     if (e == 0 && tail >= 0) {
         e = logfile__seek_tail(r, tail < TAIL_MAX ? tail : TAIL_MAX);
-        if (e < 0) err_set(err, e, "read %s", dir);
+        if (e < 0) err_set(err, e, "cannot read %s", dir);
     }
     if (e < 0) {
         log_reader_free(r);

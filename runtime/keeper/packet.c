@@ -61,7 +61,7 @@ int packet_listen(const char *path, struct err *err) {
     umask(mask);
     if (r == 0 && listen(fd, 64) < 0) r = -errno;
     if (r == 0 && rename(fresh, path) < 0) r = -errno;
-    if (r < 0) return err_set(err, r, "listen on %s", path);
+    if (r < 0) return err_set(err, r, "cannot listen on %s", path);
     return steal_fd(&fd);
 }
 

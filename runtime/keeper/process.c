@@ -24,7 +24,7 @@ enum { EXECUTABLE_MAX = 256 << 20 };
 
 int process_take_lock(const struct paths *p, const char *name, int *ret_fd, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, p->run, 0755);
-    if (r < 0) return err_set(err, r, "make %s", p->run);
+    if (r < 0) return err_set(err, r, "cannot make %s", p->run);
     char path[PATHS_FULL_MAX];
     return fd_lock_file(paths_run(p, name, path), ret_fd, err);
 }

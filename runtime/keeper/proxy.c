@@ -138,7 +138,7 @@ static int set_up(struct proxy *p, struct err *err) {
     init_tables(p);
     uint64_t soft, hard;
     int r = process_raise_nofile(&soft, &hard);
-    if (r < 0) return err_set(err, r, "raise the limit on descriptors");
+    if (r < 0) return err_set(err, r, "cannot raise the limit on descriptors");
     size_t room = (size_t) sysconf(_SC_OPEN_MAX);
     size_t most = room > PROXY_FDS_RESERVED + PROXY_SESSIONS_MAX
                       ? (room - PROXY_FDS_RESERVED - PROXY_SESSIONS_MAX) / PROXY_FDS_PER_CONNECTION

@@ -75,12 +75,12 @@ int records_open(struct records *r, const char *run_dir, struct err *err) {
     auto_free char *boot_id = NULL;
     size_t len;
     int e = fd_read_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 64, &boot_id, &len);
-    if (e < 0) return err_set(err, e, "read the kernel's boot id");
+    if (e < 0) return err_set(err, e, "cannot read the kernel's boot id");
     auto_fd int dir = open(run_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) return err_set(err, -errno, "open %s", run_dir);
+    if (dir < 0) return err_set(err, -errno, "cannot open %s", run_dir);
     int unstarted = openat(dir, files[RECORDS_UNSTARTED].name,
                            O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (unstarted < 0) return err_set(err, -errno, "open %s/unstarted", run_dir);
+    if (unstarted < 0) return err_set(err, -errno, "cannot open %s/unstarted", run_dir);
     *r = (struct records){steal_fd(&dir), unstarted, str_hash(boot_id, len)};
     return 0;
 }

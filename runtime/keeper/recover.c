@@ -166,7 +166,7 @@ int keeper__recover(struct keeper *k, struct err *err) {
     if (r == 0) r = records_read_starts(&k->records, read_start, &v);
     if (r == 0) r = v.error;
     map_fini(&v.forgotten);
-    if (r < 0) return err_set(err, r, "read the start records in %s", k->paths.run);
+    if (r < 0) return err_set(err, r, "cannot read the start records in %s", k->paths.run);
     each_living(&v, find_process);
     each_living(&v, find_streams);
     keeper__read_exits(k);

@@ -202,7 +202,7 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
 
 int relay_add(struct relay *r, int stream, struct err *err) {
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->far[stream] = ends[stream ? 1 : 0];
     r->near[stream] = ends[stream ? 0 : 1];
     return 0;
@@ -215,9 +215,10 @@ int relay_add_terminal(struct relay *r, uint32_t rows, uint32_t cols, struct err
     if ((r->master = open("/dev/ptmx", flags)) < 0 || ioctl(r->master, TIOCSPTLCK, &unlocked) < 0 ||
         (r->slave = ioctl(r->master, TIOCGPTPEER, flags)) < 0 || fchmod(r->slave, 0) < 0 ||
         ioctl(r->slave, TIOCSWINSZ, &size) < 0 || tcgetattr(r->slave, &raw) < 0)
-        return err_set(err, -errno, "make a terminal");
+        return err_set(err, -errno, "cannot make a terminal");
     cfmakeraw(&raw);
-    return tcsetattr(r->slave, TCSANOW, &raw) < 0 ? err_set(err, -errno, "make a terminal") : 0;
+    return tcsetattr(r->slave, TCSANOW, &raw) < 0 ? err_set(err, -errno, "cannot make a terminal")
+                                                  : 0;
 }
 
 void relay_swap_terminal(struct relay *r, int *master) {
@@ -237,15 +238,15 @@ static int name_input(struct relay *r) {
 
 pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
     int gate[2], named = name_input(r);
-    if (named < 0) return err_set(err, named, "open the pipe of its input");
-    if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
+    if (named < 0) return err_set(err, named, "cannot open the pipe of its input");
+    if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->gate = gate[1];
     struct clone_args args = {.flags = sibling ? CLONE_PARENT : 0,
                               .exit_signal = sibling ? 0 : SIGCHLD};
     pid_t pid = sys_clone3(&args, sizeof args);
     if (pid == 0) run(*r, gate[0], over, sibling);
     fd_close(&gate[0]);
-    return pid < 0 ? err_set(err, pid, "start the relay of its streams") : pid;
+    return pid < 0 ? err_set(err, pid, "cannot start the relay of its streams") : pid;
 }
 
 void relay_close(struct relay *r) {

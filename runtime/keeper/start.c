@@ -93,7 +93,7 @@ static int take_resumed(struct keeper *k, struct attempt *a, pid_t pid, struct e
     next.flags ^= RECORD_START_RESUMES | RECORD_START_RESUMED;
     if ((r = records_add_start(&k->records, &next)) < 0) {
         fd_close(&p.pidfd);
-        return err_set(err, r, "write the start record");
+        return err_set(err, r, "cannot write the start record");
     }
     keeper__kill(a);
     (void) !waitpid(a->start.pid, NULL, 0); /* a moment */
@@ -172,7 +172,7 @@ static int start_relay(struct keeper *k, struct attempt *a, struct relay *relay,
         relay->outer[i] = fifo[i] =
             open(i ? keeper__fifo_path(k, &a->out[i - 1], path) : keeper__stdin_path(k, a, path),
                  (i ? O_WRONLY : O_RDWR) | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
-        if (fifo[i] < 0) r = err_set(err, -errno, "open %s", path);
+        if (fifo[i] < 0) r = err_set(err, -errno, "cannot open %s", path);
     }
     keeper__hide_memory(k, true);
     if (r == 0) r = relay_start(relay, pidfd, true, err);
@@ -200,7 +200,7 @@ static void adopt_child(struct keeper *k, struct attempt *a, struct container_pr
     if (log < 0) {
         abort_start(a, p->pidfd, log, "log", err.text);
     } else if (r < 0) {
-        (void) err_set(&err, r, "write the start record");
+        (void) err_set(&err, r, "cannot write the start record");
         abort_start(a, p->pidfd, r, "record", err.text);
     } else {
         keeper__hold_stream(k, &a->out[0]);

@@ -27,7 +27,7 @@ int keeper__terminal_open(struct keeper *k, struct attempt *a, int master, struc
         r = loop_add(&k->pump.loop, &a->terminal.master, master, EPOLLIN | EPOLLET, on_terminal);
     if (r < 0) {
         fd_close(&master);
-        return err_set(err, r, "read the terminal");
+        return err_set(err, r, "cannot read the terminal");
     }
     a->terminal.fifo = steal_fd(&fifo);
     return 0;

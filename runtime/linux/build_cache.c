@@ -21,13 +21,13 @@ int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *e
     char path[PATHS_FULL_MAX];
     auto_fd int lock = open(paths_state(p, "build/lock", path), O_RDWR | O_CLOEXEC);
     *ret_freed = 0;
-    if (lock < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", path);
+    if (lock < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", path);
     if (flock(lock, LOCK_EX | LOCK_NB) < 0)
         return err_say(err, -EBUSY, "a build is running; remove the build cache after it finishes");
     uint64_t before = build_cache_bytes(p);
     for (size_t i = 0; i < array_len(parts); i++) {
         int r = fd_remove_tree(AT_FDCWD, paths_state(p, parts[i], path));
-        if (r < 0) return err_set(err, r, "remove %s", path);
+        if (r < 0) return err_set(err, r, "cannot remove %s", path);
     }
     *ret_freed = before - build_cache_bytes(p);
     return 0;

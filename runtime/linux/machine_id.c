@@ -43,7 +43,7 @@ int machine_id_replace(int root, const char *id, struct err *err) {
     if (strlen(id) != MACHINE_ID_DIGITS) return err_say(err, -EINVAL, "a machine-id has 32 digits");
     for (size_t i = 0; i < array_len(paths); i++) {
         int r = replace_id_in(root, paths[i], id);
-        if (r < 0) return err_set(err, r, "write /%s", paths[i]);
+        if (r < 0) return err_set(err, r, "cannot write /%s", paths[i]);
     }
     return 0;
 }

@@ -133,9 +133,9 @@ static int make_new(int dirfd, const char *name) {
 static int open_file(int dirfd, const char *name, int *ret, struct err *err) {
     int r = faccessat(dirfd, name, F_OK, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
     if (r == -ENOENT) r = make_new(dirfd, name);
-    if (r < 0) return err_set(err, r, "create %s", name);
+    if (r < 0) return err_set(err, r, "cannot create %s", name);
     *ret = openat(dirfd, name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-    return *ret < 0 ? err_set(err, -errno, "open %s", name) : 0;
+    return *ret < 0 ? err_set(err, -errno, "cannot open %s", name) : 0;
 }
 
 int storelog_open(struct storelog *l, int dirfd, const char *name, storelog_cb cb, void *ctx,
@@ -147,15 +147,15 @@ int storelog_open(struct storelog *l, int dirfd, const char *name, storelog_cb c
     auto_free char *file = NULL;
     size_t size = 0;
     r = fd_read_file(dirfd, name, STORELOG_FILE_MAX, &file, &size);
-    if (r < 0) return err_set(err, r, "read %s", name);
+    if (r < 0) return err_set(err, r, "cannot read %s", name);
     r = load(&new, file, size, cb, ctx, ret_torn, err);
     if (r < 0) return r;
     new.fd = fd;
     new.stale = *ret_torn;
     if (*ret_torn && (r = clear_end(&new)) < 0)
-        return err_set(err, r, "discard the incomplete last record of %s", name);
+        return err_set(err, r, "cannot discard the incomplete last record of %s", name);
     /* A writer that was killed may not have synced what was just read, or the file's name. */
-    if (fsync(fd) < 0 || fsync(dirfd) < 0) return err_set(err, -errno, "sync %s", name);
+    if (fsync(fd) < 0 || fsync(dirfd) < 0) return err_set(err, -errno, "cannot sync %s", name);
     fd = -1;
     *l = new;
     return 0;
@@ -227,7 +227,7 @@ int storelog_append(struct storelog *l, const void *data, size_t len, bool sync,
     if (r == 0 && sync && fdatasync(l->fd) < 0) r = -errno;
     if (r < 0) {
         (void) !clear_end(l); /* the next one does it, too; a torn end is recognised as such */
-        return err_set(err, r, "write %s", l->name);
+        return err_set(err, r, "cannot write %s", l->name);
     }
     l->stale = 0;
     l->end += HEADER_BYTES + len;
@@ -249,12 +249,12 @@ int storelog_rewrite(struct storelog *l, struct buf *records, struct err *err) {
     size_t end = records->len;
     int r = buf_add(records, zeros, sizeof zeros);
     if (r == 0) r = fd_replace_file(l->dirfd, l->name, records->data, records->len, 0600);
-    if (r < 0) return err_set(err, r, "rewrite %s", l->name);
+    if (r < 0) return err_set(err, r, "cannot rewrite %s", l->name);
     fd_close(
         &l->fd); /* the old file: when the new one can't be opened every append fails, loudly */
     l->fd = openat(l->dirfd, l->name, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     if (l->fd < 0) {
-        (void) err_set(err, -errno, "open %s", l->name);
+        (void) err_set(err, -errno, "cannot open %s", l->name);
         return -EIO;
     }
     l->end = end;

@@ -62,7 +62,7 @@ static int open_netlink(void) {
 
 int attach_host_open(struct attach_host *ret, struct err *err) {
     int fd = open_netlink();
-    if (fd < 0) return err_set(err, fd, "open rtnetlink");
+    if (fd < 0) return err_set(err, fd, "cannot open rtnetlink");
     ret->netlink = fd;
     return 0;
 }
@@ -99,7 +99,7 @@ static void add_veth(struct attach_batch *b, const Orlop__SandboxLink *l, int ne
 /* IFLA_NET_NS_FD needs the new namespace as a descriptor of the sender. */
 static int own_namespace(struct err *err) {
     int fd = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    return fd < 0 ? err_set(err, -errno, "open the new network namespace") : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot open the new network namespace") : fd;
 }
 
 static int make_pair(int netlink, const Orlop__SandboxLink *l, struct err *err) {
@@ -405,7 +405,7 @@ static int attach_one(const struct attach_host *host, int inside, const Orlop__S
 int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *links, size_t n,
                  struct err *err) {
     auto_fd int inside = open_netlink();
-    if (inside < 0) return err_set(err, inside, "open rtnetlink");
+    if (inside < 0) return err_set(err, inside, "cannot open rtnetlink");
     int r = bring_lo_up(inside, err);
     for (size_t i = 0; r == 0 && i < n; i++) {
         r = attach_one(host, inside, links[i], err);
@@ -417,7 +417,7 @@ int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *link
 /* The route to the gateway says which link it is. */
 int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     auto_fd int inside = open_netlink();
-    if (inside < 0) return err_set(err, inside, "open rtnetlink");
+    if (inside < 0) return err_set(err, inside, "cannot open rtnetlink");
     for (size_t i = 0; i < n; i++) {
         const Orlop__SandboxLink *l = links[i];
         struct attach_batch b;
@@ -447,7 +447,7 @@ static int clear_inside(int netlink, const Orlop__SandboxLink *l, struct err *er
 
 int attach_readdress(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     auto_fd int inside = open_netlink();
-    int r = inside < 0 ? err_set(err, inside, "open rtnetlink") : 0;
+    int r = inside < 0 ? err_set(err, inside, "cannot open rtnetlink") : 0;
     for (size_t i = 0; r == 0 && i < n; i++) r = clear_inside(inside, links[i], err);
     for (size_t i = 0; r == 0 && i < n; i++) {
         Orlop__SandboxLink device = *links[i];

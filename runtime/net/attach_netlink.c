@@ -95,13 +95,14 @@ static uint32_t read_acks(const struct attach_batch *b, const char *buf, size_t 
 
 int attach_batch_run(struct attach_batch *b, int netlink, struct err *err) {
     if (b->too_long) return err_say(err, -EMSGSIZE, "the request is too long");
-    if (send(netlink, b->data, b->n, 0) < 0) return err_set(err, -errno, "send to rtnetlink");
+    if (send(netlink, b->data, b->n, 0) < 0)
+        return err_set(err, -errno, "cannot send to rtnetlink");
     struct nlmsgerr failed = {.error = 0};
     for (uint32_t acks = 0; acks < b->seq;) {
         _Alignas(struct nlmsghdr) char buf[4096];
         ssize_t n = recv(netlink, buf, sizeof buf, 0);
         if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "receive from rtnetlink");
+        if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "cannot receive from rtnetlink");
         acks += read_acks(b, buf, (size_t) n, &failed);
     }
     if (failed.error == 0) return 0;

@@ -264,7 +264,7 @@ int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, str
         r = netlink_dump(&c->dump, begin_dump(buf, v->address, true), look_at_entry, &l);
     if (r == -E2BIG) r = 0; /* the rest is found by the next look */
     if (c->fastpath) (void) fastpath_forget(c->fastpath, goes_or_counts, &l);
-    return r < 0 ? err_set(err, r, "list conntrack entries") : 0;
+    return r < 0 ? err_set(err, r, "cannot list conntrack entries") : 0;
 }
 
 /* Before Linux 6.12 the tuple is taken for that of one entry, and refused as incomplete. Without a tuple
@@ -320,7 +320,7 @@ int conntrack_forget(struct conntrack *c, conntrack_wrong_cb wrong, const void *
     int r = netlink_dump(&c->dump, begin(buf, IPCTNL_MSG_CT_GET, 0), forget_if_wrong, &s);
     if (r == -E2BIG) r = 0;
     if (c->fastpath) s.deleted += fastpath_forget(c->fastpath, wrong, arg);
-    return r < 0 ? err_set(err, r, "delete conntrack entries") : s.deleted;
+    return r < 0 ? err_set(err, r, "cannot delete conntrack entries") : s.deleted;
 }
 
 struct subnet {

@@ -85,11 +85,11 @@ static int take_list(struct devices *d, uint16_t type, size_t extra, netlink_eac
 
 static int snapshot_take(struct devices *d, struct snapshot *s, struct err *err) {
     int r = take_list(d, RTM_GETLINK, sizeof(struct ifinfomsg), on_link, &s->n_links, s);
-    if (r < 0) return err_set(err, r, "list the links");
+    if (r < 0) return err_set(err, r, "cannot list the links");
     r = take_list(d, RTM_GETADDR, sizeof(struct ifaddrmsg), on_address, &s->n_addresses, s);
-    if (r < 0) return err_set(err, r, "list the addresses");
+    if (r < 0) return err_set(err, r, "cannot list the addresses");
     r = take_list(d, RTM_GETNEIGH, sizeof(struct ndmsg), on_neighbour, &s->n_neighbours, s);
-    return r < 0 ? err_set(err, r, "list the neighbours") : 0;
+    return r < 0 ? err_set(err, r, "cannot list the neighbours") : 0;
 }
 
 static const struct netlink_link *link_named(const struct snapshot *s, const char *name) {
@@ -174,7 +174,7 @@ static int ensure_address(struct devices *d, const struct snapshot *s, uint32_t 
     }
     if (found) return 0;
     int r = address_change(d, true, index, n->gateway);
-    if (r < 0) return err_set(err, r, "give %s its gateway address", name);
+    if (r < 0) return err_set(err, r, "cannot give %s its gateway address", name);
     note(log, "address of", name);
     return 0;
 }
@@ -188,15 +188,15 @@ static int ensure_gateway(struct devices *d, const struct snapshot *s, const str
     int r = 0;
     if (!l) {
         r = link_create(d, name, n->id);
-        if (r < 0) return err_set(err, r, "make the gateway device %s", name);
+        if (r < 0) return err_set(err, r, "cannot make the gateway device %s", name);
         index = ifname_index(name);
-        if (index == 0) return err_set(err, -ENODEV, "find the gateway device %s", name);
+        if (index == 0) return err_set(err, -ENODEV, "cannot find the gateway device %s", name);
         note(log, "device", name);
     } else if (!str_eq(l->kind, "bridge")) {
         return err_say(err, -EEXIST, "device %s already exists and is not a bridge", name);
     } else if (l->group != n->id || !l->up) {
         r = link_set(d, index, n->id);
-        if (r < 0) return err_set(err, r, "set up the gateway device %s", name);
+        if (r < 0) return err_set(err, r, "cannot set up the gateway device %s", name);
         note(log, "state of", name);
     }
     return ensure_address(d, s, index, n, name, log, err);
@@ -306,7 +306,7 @@ int devices_ensure(struct devices *d, const struct net__state *want, struct buf 
     for (size_t i = 0; r == 0 && i < s.n_links; i++) {
         if (!our_gateway(&s.links[i]) || wanted_gateway(want, &s.links[i])) continue;
         r = remove_gateway(d, &s, &s.links[i]);
-        if (r < 0) r = err_set(err, r, "remove the gateway device %s", s.links[i].name);
+        if (r < 0) r = err_set(err, r, "cannot remove the gateway device %s", s.links[i].name);
     }
     snapshot_fini(&s);
     return r;
@@ -333,7 +333,7 @@ int devices_remove(struct devices *d, struct err *err) {
         if (l->group >> 16 != NET__GROUP_BASE >> 16) continue;
         int gone = group_delete(d, l->group); /* -ENODEV: gone with another of its group */
         if (gone < 0 && gone != -ENODEV)
-            r = err_set(err, gone, "remove the devices of %s's network", l->name);
+            r = err_set(err, gone, "cannot remove the devices of %s's network", l->name);
     }
     snapshot_fini(&s);
     if (r == 0) r = iproute_remove(&d->rt, err);

@@ -68,17 +68,18 @@ static void add_open(struct firewall *f, const char *entries, size_t size) {
 int firewall__scan_legacy(struct firewall *f, struct err *err) {
     if (!has_legacy_filter()) return 0;
     auto_fd int fd = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
-    if (fd < 0) return err_set(err, -errno, "open a socket for iptables-legacy's rules");
+    if (fd < 0) return err_set(err, -errno, "cannot open a socket for iptables-legacy's rules");
     int r = -EAGAIN; /* the table grew between the two questions */
     for (int i = 0; r == -EAGAIN && i < LOOK_TRIES; i++) {
         struct ipt_getinfo info = {.name = "filter"};
         socklen_t n = sizeof info;
         if (getsockopt(fd, IPPROTO_IP, IPT_SO_GET_INFO, &info, &n) < 0)
             return err_set(err, -errno, "ask for iptables-legacy's rules");
-        if (info.size > TABLE_MAX) return err_set(err, -EFBIG, "read iptables-legacy's rules");
+        if (info.size > TABLE_MAX)
+            return err_set(err, -EFBIG, "cannot read iptables-legacy's rules");
         n = (socklen_t) (sizeof(struct ipt_get_entries) + info.size);
         auto_free struct ipt_get_entries *all = mem_zalloc(n);
-        if (!all) return err_set(err, -ENOMEM, "read iptables-legacy's rules");
+        if (!all) return err_set(err, -ENOMEM, "cannot read iptables-legacy's rules");
         memcpy(all->name, info.name, sizeof all->name);
         all->size = info.size;
         r = getsockopt(fd, IPPROTO_IP, IPT_SO_GET_ENTRIES, all, &n) < 0 ? -errno : 0;
@@ -89,5 +90,5 @@ int firewall__scan_legacy(struct firewall *f, struct err *err) {
         add_legacy(f, &info, entries, NF_INET_FORWARD, "FORWARD");
         add_legacy(f, &info, entries, NF_INET_LOCAL_OUT, "OUTPUT");
     }
-    return r < 0 ? err_set(err, r, "read iptables-legacy's rules") : 0;
+    return r < 0 ? err_set(err, r, "cannot read iptables-legacy's rules") : 0;
 }

@@ -248,6 +248,6 @@ int firewall_scan(struct firewall *ret, struct err *err) {
         }
     }
     netlink_close(&n);
-    if (r < 0 && r != -EINTR) return err_set(err, r, "list the firewall's rules");
+    if (r < 0 && r != -EINTR) return err_set(err, r, "cannot list the firewall's rules");
     return firewall__scan_legacy(ret, err);
 }

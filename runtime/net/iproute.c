@@ -131,7 +131,7 @@ static int survey_route(const struct nlmsghdr *h, void *arg) {
 static int remove_one(struct netlink *rt, uint32_t subnet, uint32_t prefix_len, struct err *err) {
     int r = unreachable(rt, false, subnet, prefix_len);
     /* It may have been there twice in the dump, or be gone already. */
-    return r < 0 && r != -ESRCH ? err_set(err, r, "remove an unreachable route") : 0;
+    return r < 0 && r != -ESRCH ? err_set(err, r, "cannot remove an unreachable route") : 0;
 }
 
 static int remove_strays(struct netlink *rt, const struct survey *s, struct err *err) {
@@ -149,7 +149,8 @@ static int settle(struct netlink *rt, const struct place *p, struct buf *log, st
     int r = unreachable(rt, true, n->subnet, n->prefix_len);
     if (r == -EEXIST) return 0;
     str_from_ipv4(n->subnet, ip);
-    if (r < 0) return err_set(err, r, "add the unreachable route of %s/%u", ip, n->prefix_len);
+    if (r < 0)
+        return err_set(err, r, "cannot add the unreachable route of %s/%u", ip, n->prefix_len);
     buf_printf(log, "%sunreachable route of %s/%u", log->len ? "; " : "", ip, n->prefix_len);
     return 0;
 }
@@ -158,7 +159,7 @@ static int survey_take(struct netlink *rt, const struct net__state *want, struct
                        struct err *err) {
     int r = survey_init(ret, want);
     if (r == 0) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), survey_route, ret);
-    return r < 0 ? err_set(err, r, "list the routes") : 0;
+    return r < 0 ? err_set(err, r, "cannot list the routes") : 0;
 }
 
 int iproute_ensure(struct netlink *rt, const struct net__state *want, struct buf *log,
@@ -237,7 +238,7 @@ int iproute_find_reached(struct netlink *rt, const struct net_config *cfg, struc
                          struct err *err) {
     struct near f = {.cfg = cfg};
     int r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_reached, &f);
-    if (r < 0) return err_set(err, r, "list the routes");
+    if (r < 0) return err_set(err, r, "cannot list the routes");
     if (f.found.n > 1) qsort(f.found.parts, f.found.n, sizeof *f.found.parts, by_subnet);
     *ret = f.found;
     return 0;
@@ -272,7 +273,7 @@ int iproute_check_free(struct netlink *rt, uint32_t subnet, uint32_t prefix_len,
                        struct err *err) {
     struct look l = {.subnet = subnet, .prefix_len = prefix_len, .least = widest};
     int r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_meeting, &l);
-    if (r < 0) return err_set(err, r, "list the routes");
+    if (r < 0) return err_set(err, r, "cannot list the routes");
     if (!l.any) return 0;
     char ip[STR_IPV4_MAX], there[STR_IPV4_MAX], name[IF_NAMESIZE] = "a route";
     if (l.found.link) (void) if_indextoname(l.found.link, name);

@@ -58,8 +58,9 @@ static int dump(struct netlink *n, uint8_t family, struct walk *w) {
 /* A socket belongs to the namespace in which it was made. */
 static int open_in(int netns, struct netlink *ret, struct err *err) {
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(err, -errno, "open the network namespace of this thread");
-    if (setns(netns, CLONE_NEWNET) < 0) return err_set(err, -errno, "enter a network namespace");
+    if (own < 0) return err_set(err, -errno, "cannot open the network namespace of this thread");
+    if (setns(netns, CLONE_NEWNET) < 0)
+        return err_set(err, -errno, "cannot enter a network namespace");
     int r = netlink_open(ret, NETLINK_SOCK_DIAG, err);
     ensure(setns(own, CLONE_NEWNET) == 0); /* else all that follows would happen there */
     return r;

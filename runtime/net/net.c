@@ -72,7 +72,7 @@ static void report(struct net *n, const char *text) {
 /* Run what is in n->text. */
 static int commit(struct net *n, struct err *err) {
     int r = buf_error(&n->text);
-    if (r < 0) return err_set(err, r, "write nftables commands");
+    if (r < 0) return err_set(err, r, "cannot write nftables commands");
     if (n->text.len == 0) return 0;
     /* The library learns all tables anew for each command, into ten hash tables of 128 KiB. They are kept
      * for the next one while commands follow each other; not from the first, since what the agent takes
@@ -342,7 +342,7 @@ static void forget_far_when_due(struct net *n) {
 static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     copy_uplinks(n, wanted);
     int r = net__state_settle(wanted, n->loaded, clock_mono_ms());
-    if (r < 0) return err_set(err, r, "compare the network with what is loaded");
+    if (r < 0) return err_set(err, r, "cannot compare the network with what is loaded");
     r = load(n, wanted, err);
     if (r < 0) return r;
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, wanted);
@@ -390,7 +390,7 @@ static int refuse_taken(struct net *n, struct net__state *wanted, struct err *er
         ifname_of_gateway(w->id, gateway);
         if (is_never_refused(n, w) || net_link_exists(gateway)) continue;
         int r = check_free(n, w, NULL);
-        if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "list the routes");
+        if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "cannot list the routes");
         if (r < 0) w->refused = NET__TAKEN;
     }
     net__state_drop_refused(wanted);
@@ -624,7 +624,7 @@ bool net_link_exists(const char *name) {
 int net_link_delete(const char *name, struct err *err) {
     unsigned index = ifname_index(name);
     int r = index ? link_remove(index) : 0;
-    return r < 0 ? err_set(err, r, "delete the link %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot delete the link %s", name) : 0;
 }
 
 int net_connections(struct net *n, struct net_connections *v, size_t n_v, struct err *err) {

@@ -23,13 +23,13 @@ enum {
 int netlink_open(struct netlink *n, int bus, struct err *err) {
     *n = (struct netlink){0};
     struct mnl_socket *s = mnl_socket_open2(bus, SOCK_CLOEXEC);
-    if (!s) return err_set(err, -errno, "open a netlink socket");
+    if (!s) return err_set(err, -errno, "cannot open a netlink socket");
     const struct timeval patience = {.tv_sec = ANSWER_S};
     if (mnl_socket_bind(s, 0, MNL_SOCKET_AUTOPID) < 0 ||
         setsockopt(mnl_socket_get_fd(s), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) < 0) {
         int r = -errno;
         mnl_socket_close(s);
-        return err_set(err, r, "bind a netlink socket");
+        return err_set(err, r, "cannot bind a netlink socket");
     }
     n->socket = s;
     return 0;

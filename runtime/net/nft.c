@@ -22,7 +22,7 @@
  * after our death, and the next agent would find the table taken. */
 static int close_on_exec(struct err *err) {
     auto_dir DIR *dir = opendir("/proc/self/fd");
-    if (!dir) return err_set(err, -errno, "list the open descriptors");
+    if (!dir) return err_set(err, -errno, "cannot list the open descriptors");
     int r = 0;
     for (struct dirent *e; r == 0 && (e = fd_next_entry(dir));) {
         uint32_t fd;
@@ -32,7 +32,8 @@ static int close_on_exec(struct err *err) {
         if (getsockopt((int) fd, SOL_SOCKET, SO_PROTOCOL, &protocol, &n) < 0) continue;
         if (getsockopt((int) fd, SOL_SOCKET, SO_DOMAIN, &domain, &n) < 0) continue;
         if (domain != AF_NETLINK || protocol != NETLINK_NETFILTER) continue;
-        if (fcntl((int) fd, F_SETFD, FD_CLOEXEC) < 0) r = err_set(err, -errno, "close on exec");
+        if (fcntl((int) fd, F_SETFD, FD_CLOEXEC) < 0)
+            r = err_set(err, -errno, "cannot close on exec");
     }
     return r;
 }

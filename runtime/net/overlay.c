@@ -57,7 +57,7 @@ static int underlay_mtu(const struct host_ip *address, struct err *err) {
     struct ifaddrs *list = NULL;
     char ip[HOST_IP_MAX];
     int r = -EADDRNOTAVAIL;
-    if (getifaddrs(&list) < 0) return err_set(err, -errno, "list the addresses");
+    if (getifaddrs(&list) < 0) return err_set(err, -errno, "cannot list the addresses");
     for (const struct ifaddrs *i = list; i && r == -EADDRNOTAVAIL; i = i->ifa_next)
         if (has_address(i, address))
             r = i->ifa_flags & IFF_LOOPBACK ? ETHERNET_MTU : mtu_of(i->ifa_name);
@@ -98,7 +98,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
     if (r == -EOPNOTSUPP)
         return err_say(err, r,
                        "this kernel has no VXLAN: containers on other nodes are unreachable");
-    return r < 0 ? err_set(err, r, "make the device " OVERLAY_DEVICE) : 0;
+    return r < 0 ? err_set(err, r, "cannot make the device " OVERLAY_DEVICE) : 0;
 }
 
 /* --- what hangs on a machine --- */
@@ -317,7 +317,7 @@ int overlay_remove(struct netlink *rt, struct err *err) {
     if (r == 0 && d.index) r = gone(link_delete(rt, d.index));
     if (r == 0) r = gone(wireguard_remove(rt));
     if (r == 0) r = remove_strays(rt, &nothing);
-    return r < 0 ? err_set(err, r, "remove the device " OVERLAY_DEVICE) : 0;
+    return r < 0 ? err_set(err, r, "cannot remove the device " OVERLAY_DEVICE) : 0;
 }
 
 static int put_all(struct change *c, const struct net__state *want) {
@@ -341,7 +341,7 @@ int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct
     struct change c = begin(rt, wireguard, want);
     r = remove_strays(rt, want);
     if (r == 0) r = put_all(&c, want);
-    if (r < 0) return err_set(err, r, "add the IP routes to other nodes");
+    if (r < 0) return err_set(err, r, "cannot add the IP routes to other nodes");
     if (c.n_made) note(log, "routes to other nodes");
     return 0;
 }

@@ -142,7 +142,7 @@ int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err) {
     if (r == 0) r = add_address(rt, &is_new);
     if (r == 0) r = add_neighbour(rt, &is_new);
     if (r == 0) r = add_route(rt, &is_new);
-    if (r < 0) return err_set(err, r, "make the devices " OUT " and " REINJECT_IN);
+    if (r < 0) return err_set(err, r, "cannot make the devices " OUT " and " REINJECT_IN);
     if (is_new) buf_printf(log, "%sdevice " REINJECT_IN, log->len ? "; " : "");
     return 0;
 }

@@ -138,7 +138,7 @@ int net__state_part(const struct net_config *cfg, const struct net__state *loade
         if (r == 0 && loaded->n_opens - p.old->n_opens + p.new->n_opens > NET__TARGETS_MAX)
             r = -EAGAIN;
         if (r == 0) r = net__state_settle(p.new, p.old, now_mono_ms);
-        if (r == -ENOMEM) (void) err_set(err, r, "compare the network with what is loaded");
+        if (r == -ENOMEM) (void) err_set(err, r, "cannot compare the network with what is loaded");
     }
     if (r < 0) {
         net__part_fini(&p);

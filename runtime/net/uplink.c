@@ -80,7 +80,7 @@ static int write_record(const struct devices *d, struct err *err) {
     int r = buf_error(&b);
     if (r == 0) r = fd_replace_file(AT_FDCWD, d->record, buf_str(&b), b.len, 0600);
     buf_fini(&b);
-    return r < 0 ? err_set(err, r, "write %s", d->record) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", d->record) : 0;
 }
 
 static bool remembered(const struct devices *d, const char *name) {
@@ -101,7 +101,7 @@ int uplink_forward(struct devices *d, const char *name, struct buf *log, struct 
     }
     r = uplink_set_forwarding(name, true);
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "enable forwarding on %s", name);
+    if (r < 0) return err_set(err, r, "cannot enable forwarding on %s", name);
     buf_printf(log, "%sforwarding of %s", log->len ? "; " : "", name);
     return 0;
 }
@@ -118,7 +118,7 @@ int uplink_recall(struct devices *d, struct err *err) {
     if (!d->record) return 0;
     int r = fd_read_file(AT_FDCWD, d->record, RECORD_MAX, &text, &n);
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "read %s", d->record);
+    if (r < 0) return err_set(err, r, "cannot read %s", d->record);
     for (char *name = text, *end; (end = strchr(name, '\n')); name = end + 1) {
         *end = 0;
         if (!usable(name) || remembered(d, name)) continue;
@@ -133,10 +133,10 @@ int uplink_restore(struct devices *d, struct err *err) {
         const char *name = d->uplinks[d->n_uplinks - 1].name;
         /* On a host that has become a router meanwhile, its forwarding is not ours to end. */
         int r = forwards("all") == 1 ? 0 : uplink_set_forwarding(name, false);
-        if (r < 0 && r != -ENOENT) return err_set(err, r, "disable forwarding on %s", name);
+        if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot disable forwarding on %s", name);
         forget(d, d->n_uplinks - 1);
     }
     if (d->record && unlink(d->record) < 0 && errno != ENOENT)
-        return err_set(err, -errno, "remove %s", d->record);
+        return err_set(err, -errno, "cannot remove %s", d->record);
     return 0;
 }

@@ -44,11 +44,11 @@ int watch_open(struct watch *w, struct err *err) {
     *w = (struct watch){0};
     int r = 0;
     w->nft = subscribe(NETLINK_NETFILTER, nft_groups, array_len(nft_groups), &r);
-    if (!w->nft) return err_set(err, r, "listen to changes of nftables");
+    if (!w->nft) return err_set(err, r, "cannot listen to changes of nftables");
     w->rt = subscribe(NETLINK_ROUTE, rt_groups, array_len(rt_groups), &r);
     if (!w->rt) {
         watch_close(w);
-        return err_set(err, r, "listen to changes of links");
+        return err_set(err, r, "cannot listen to changes of links");
     }
     r = netlink_open(&w->ask, NETLINK_NETFILTER, err);
     if (r < 0) watch_close(w);

@@ -274,7 +274,7 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
         for (size_t i = 0; r == 0 && i < l->n; i++)
             r = change_peer(w, l->strays[i], WGPEER_F_REMOVE_ME, NULL);
     } while (r == 0 && l->n == STRAYS_MAX);
-    return r < 0 ? err_set(err, r, "make the device " WIREGUARD_DEVICE) : 0;
+    return r < 0 ? err_set(err, r, "cannot make the device " WIREGUARD_DEVICE) : 0;
 }
 
 int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err) {

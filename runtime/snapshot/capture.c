@@ -56,13 +56,13 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     struct statfs fs;
     s->folder = openat(from->folder, ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (s->folder < 0 || fstatfs(s->folder, &fs) < 0)
-        return err_set(err, -errno, "open a directory");
+        return err_set(err, -errno, "cannot open a directory");
     s->honest_times = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
                       fs.f_type == BTRFS_SUPER_MAGIC;
     if (!from->only) return 0;
     if (!listing_is_name(from->only)) return err_say(err, -EINVAL, "invalid file name");
     s->only = mem_strdup(from->only);
-    return s->only ? 0 : err_set(err, -ENOMEM, "open a directory");
+    return s->only ? 0 : err_set(err, -ENOMEM, "cannot open a directory");
 }
 
 static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
@@ -70,7 +70,7 @@ static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
     if (r == 0 && mkdirat(c->shelf.work, c->reflinks_name, 0700) < 0) r = -errno;
     if (r == 0) c->reflinks = openat(c->shelf.work, c->reflinks_name, O_PATH | O_CLOEXEC);
     if (r == 0 && c->reflinks < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "write to the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
 }
 
 static int estimate(struct snapstore_capture *c, struct err *err) {
@@ -87,11 +87,11 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
 int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources, size_t n,
                     struct snapstore_capture **ret, struct err *err) {
     struct snapstore_capture *c = mem_alloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "begin a snapshot");
+    if (!c) return err_set(err, -ENOMEM, "cannot begin a snapshot");
     *c = (struct snapstore_capture){.shelf = SNAPDIR_CLOSED, .reflinks = -1};
     c->sources = mem_array(n + 1, sizeof *c->sources);
     int r = c->sources ? snapdir_open(&c->shelf, s, SNAPDIR_WRITE, err)
-                       : err_set(err, -ENOMEM, "begin a snapshot");
+                       : err_set(err, -ENOMEM, "cannot begin a snapshot");
     if (!s->memory_bytes) c->shelf.options.memory_bytes = &c->memory_bytes;
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
@@ -211,7 +211,7 @@ static int list_source(const struct chunks *chunks, const struct source *s, stru
     }
     size_t len = b.len;
     /* What a restore would refuse is no snapshot. */
-    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "list the files")
+    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot list the files")
                               : listing_parse(buf_take(&b), len, ret, err);
     buf_fini(&b);
     return r;
@@ -224,7 +224,7 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     if (r < 0) return r;
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
-    if (r < 0) return err_set(err, r, "list the files");
+    if (r < 0) return err_set(err, r, "cannot list the files");
     r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
     if (r == 0) stat_cache_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
     return r;

@@ -134,11 +134,11 @@ static int load(struct chunks *c) {
 
 int chunks_open(const struct snapdir *s, struct chunks **ret, struct err *err) {
     auto_chunks struct chunks *c = mem_zalloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "read the snapshot store");
+    if (!c) return err_set(err, -ENOMEM, "cannot read the snapshot store");
     *c = (struct chunks){.shelf = s, .lock = PTHREAD_MUTEX_INITIALIZER, .new_fd = -1};
     int r = getrandom(&c->salt, sizeof c->salt, 0) < 0 ? -errno : grow(c);
     if (r == 0) r = load(c);
-    if (r < 0) return err_set(err, r, "read the snapshot store");
+    if (r < 0) return err_set(err, r, "cannot read the snapshot store");
     c->first_new = c->n;
     *ret = steal_ptr(&c);
     return 0;
@@ -177,7 +177,7 @@ int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number, str
     int r = number == CHUNK_NONE ? -EBADMSG : fetch(c, h, &c->all[number], &id);
     if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
     if (r == -EBADMSG) return err_say(err, r, "the snapshot store on this node is damaged");
-    return r < 0 ? err_set(err, r, "read the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot read the snapshot store") : 0;
 }
 
 /* ---- new ones ---- */
@@ -202,7 +202,7 @@ static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struc
     int r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
     if (r == 0) r = append(c, is, has_id);
-    if (r < 0) return err_set(err, r, "add to the snapshot store");
+    if (r < 0) return err_set(err, r, "cannot add to the snapshot store");
     c->new_bytes = is->at + is->len;
     return 0;
 }
@@ -214,7 +214,7 @@ static int write_chunk(const struct chunks *c, const struct chunk_io *h,
     int r = crosses ? snapdir_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
     if (r < 0) return r;
     r = fd_pwrite_all(c->new_fd, h->data, is->len, is->at);
-    if (r < 0) return err_set(err, r, "write to the snapshot store");
+    if (r < 0) return err_set(err, r, "cannot write to the snapshot store");
     if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
         (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,
                                SYNC_FILE_RANGE_WRITE);
@@ -225,7 +225,7 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
                struct err *err) {
     struct chunk_record is = {.len = len};
     int r = fingerprint_compute(&h->printer, h->data, len, &is.print);
-    if (r < 0) return err_set(err, r, "add to the snapshot store");
+    if (r < 0) return err_set(err, r, "cannot add to the snapshot store");
     pthread_mutex_lock(&c->lock);
     uint32_t number = *place_of_print(c, &is.print);
     bool is_new = number == CHUNK_NONE;
@@ -249,7 +249,7 @@ int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct
     struct chunk *k = &c->all[number];
     int r = fetch(c, h, k, &k->is.id);
     k->has_id = r == 0;
-    return r < 0 ? err_set(err, r, "read back from the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot read back from the snapshot store") : 0;
 }
 
 int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
@@ -264,7 +264,8 @@ int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
 int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk_record *is = &c->all[number].is;
     int r = fingerprint_compute(&h->printer, h->data, is->len, &is->print);
-    return r < 0 ? err_set(err, r, "add to the snapshot store") : write_chunk(c, h, is, false, err);
+    return r < 0 ? err_set(err, r, "cannot add to the snapshot store")
+                 : write_chunk(c, h, is, false, err);
 }
 
 /* ---- keeping the used ones of a segment, whose chunks are FROM to TO ---- */
@@ -321,7 +322,7 @@ static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
             bytes += (uint64_t) st.st_blocks * 512;
     }
     strv_fini(&names);
-    if (r < 0) return err_set(err, r, "read the snapshot store");
+    if (r < 0) return err_set(err, r, "cannot read the snapshot store");
     if (n <= most + bytes / SMALL_BYTES) return 0;
     return err_say(err, -EDQUOT,
                    "the tenant's snapshots would have too many small files on a node: remove some "
@@ -344,7 +345,7 @@ int chunks_commit(struct chunks *c, struct err *err) {
     }
     /* Also with nothing new: we may count on an index whose writer has not come this far. */
     if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "write to the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
 }
 
 static uint32_t end_of_segment(const struct chunks *c, uint32_t from) {
@@ -407,5 +408,5 @@ int chunks_prune(struct chunks *c, struct err *err) {
         to = end_of_segment(c, from);
         r = thin_out(c, from, to);
     }
-    return r < 0 ? err_set(err, r, "clean up the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot clean up the snapshot store") : 0;
 }

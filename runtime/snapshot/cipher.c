@@ -9,7 +9,7 @@ static int turn(const struct snapstore_cipher *c, uint8_t *to, const uint8_t *fr
                 struct err *err) {
     int done;
     bool ok = n <= INT_MAX && EVP_EncryptUpdate(c->ctx, to, &done, from, (int) n) == 1;
-    return ok ? 0 : err_set(err, -EIO, "encrypt the snapshot");
+    return ok ? 0 : err_set(err, -EIO, "cannot encrypt the snapshot");
 }
 
 static int read_through(void *ctx, void *data, size_t n, struct err *err) {
@@ -35,7 +35,7 @@ int snapstore_cipher_init(struct snapstore_cipher *c, const uint8_t key[static S
     static const uint8_t counter[16];
     *c = (struct snapstore_cipher){.below = *pipe, .ctx = EVP_CIPHER_CTX_new()};
     if (!c->ctx || EVP_EncryptInit_ex(c->ctx, EVP_aes_256_ctr(), NULL, key, counter) != 1)
-        return err_set(err, -ENOMEM, "encrypt the snapshot");
+        return err_set(err, -ENOMEM, "cannot encrypt the snapshot");
     *pipe = (struct snapstore_pipe){.read = read_through, .write = write_through, .ctx = c};
     return 0;
 }

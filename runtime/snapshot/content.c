@@ -45,7 +45,7 @@ static int write_back(int fd, uint64_t at, uint64_t len, struct err *err) {
                         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
                             SYNC_FILE_RANGE_WAIT_AFTER) == 0)
         return 0;
-    return err_set(err, -errno, "write a file back to its disk");
+    return err_set(err, -errno, "cannot write a file back to its disk");
 }
 
 static bool is_zeros(const uint8_t *p, size_t n) {
@@ -60,7 +60,7 @@ static int read_span(const struct crew_job *job, struct chunk_io *h, struct err 
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
         uint32_t len = listing_piece_len(job->from, k);
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
-        if (n < 0) return err_set(err, (int) n, "read a file");
+        if (n < 0) return err_set(err, (int) n, "cannot read a file");
         memset(h->data + n, 0, len - (size_t) n); /* it has shrunk, and the next pass sees that */
         if (!is_zeros(h->data, len))
             r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
@@ -91,7 +91,7 @@ static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struc
         if (r <= 0) return r < 0 ? err_set(err, r, "look for the holes of a file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
         job.what = content_new_span(&tail, place, (uint32_t) n);
-        if (!job.what) return err_set(err, -ENOMEM, "read a file");
+        if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");
         job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
         r = h ? read_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
         if (r == 0) r = snapdir_check_cancel(&c->shelf, err);
@@ -121,7 +121,7 @@ static int reflink_file(const struct crew_job *job, struct chunk_io *h, struct e
     bool again = c->step == CAPTURE_WARM;
     auto_fd int copy = open_reflink(c, i->reflink.number, O_RDWR | O_CREAT);
     int r = copy < 0 ? -errno : reflink_follow(&i->reflink, copy, job->fd, again);
-    if (r == -EIO) return err_set(err, r, "write a file back to its disk");
+    if (r == -EIO) return err_set(err, r, "cannot write a file back to its disk");
     i->reflink.unread = r == 0 && !again;
     /* btrfs refuses those that are marked not to be copied on write. */
     return r < 0 ? read_file(c, i, job->fd, h, err) : 0;
@@ -139,5 +139,5 @@ int content_take(struct snapstore_capture *c, struct source *s, struct inode *i,
 
 int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {
     auto_fd int fd = open_reflink(c, i->reflink.number, O_RDONLY);
-    return fd < 0 ? err_set(err, -errno, "open a reflink") : read_file(c, i, fd, NULL, err);
+    return fd < 0 ? err_set(err, -errno, "cannot open a reflink") : read_file(c, i, fd, NULL, err);
 }

@@ -9,13 +9,13 @@
 
 static int read_fd(void *ctx, void *data, size_t n, struct err *err) {
     ssize_t got = fd_read_full(*(int *) ctx, data, n);
-    if (got < 0) return err_set(err, (int) got, "read the snapshot");
+    if (got < 0) return err_set(err, (int) got, "cannot read the snapshot");
     return (size_t) got < n ? err_say(err, -ENODATA, "the snapshot is truncated") : 0;
 }
 
 static int write_fd(void *ctx, const void *data, size_t n, struct err *err) {
     int r = fd_write_all(*(int *) ctx, data, n);
-    return r < 0 ? err_set(err, r, "send the snapshot") : 0;
+    return r < 0 ? err_set(err, r, "cannot send the snapshot") : 0;
 }
 
 struct snapstore_pipe snapstore_pipe_of(int *fd) {
@@ -39,7 +39,7 @@ static int packer_init(struct packer *p, const struct snapstore *s, const struct
     int r = snapdir_open(&p->shelf, s, use, err);
     if (r == 0) r = chunks_open(&p->shelf, &p->chunks, err);
     if (r == 0 && chunk_io_init(&p->hand, &p->shelf) < 0)
-        r = err_set(err, -ENOMEM, "open the store");
+        r = err_set(err, -ENOMEM, "cannot open the store");
     return r;
 }
 
@@ -90,7 +90,7 @@ static int send_tree(struct packer *p, const struct snapstore_id *id) {
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, &l, NULL);
     auto_free uint8_t *wanted = mem_alloc(bits_len(&l));
-    if (!wanted) return err_set(p->err, -ENOMEM, "send the snapshot");
+    if (!wanted) return err_set(p->err, -ENOMEM, "cannot send the snapshot");
     r = p->pipe->read(p->pipe->ctx, wanted, bits_len(&l), p->err);
     return r < 0 ? r : send_chunks(p, &l, wanted);
 }
@@ -109,7 +109,7 @@ static int check_digest(const struct packer *p, const void *data, size_t len,
                         const struct snapstore_id *id) {
     struct snapstore_id found;
     int r = snapstore__digest(data, len, &found);
-    if (r < 0) return err_set(p->err, r, "check the snapshot");
+    if (r < 0) return err_set(p->err, r, "cannot check the snapshot");
     if (snapstore_id_eq(&found, id)) return 0;
     return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
 }
@@ -126,7 +126,7 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
         uint32_t n = listing_piece_len(len - b.len, 0);
         r = p->pipe->read(p->pipe->ctx, p->hand.data, n, p->err);
         if (r == 0 && buf_add(&b, p->hand.data, n) < 0)
-            r = err_set(p->err, buf_error(&b), "receive the snapshot");
+            r = err_set(p->err, buf_error(&b), "cannot receive the snapshot");
     }
     if (r == 0) r = check_digest(p, b.data, b.len, id);
     if (r == 0) r = listing_parse(buf_take(&b), len, ret, p->err);
@@ -154,7 +154,7 @@ static int choose(struct packer *p, const struct listing *l, uint8_t *coming) {
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
     auto_free uint8_t *coming = mem_zalloc(bits_len(l));
-    int r = coming ? choose(p, l, coming) : err_set(p->err, -ENOMEM, "receive the snapshot");
+    int r = coming ? choose(p, l, coming) : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
     if (r == 0 && p->pack->dialogue) r = p->pipe->write(p->pipe->ctx, coming, bits_len(l), p->err);
     size_t i = 0;
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(l, &k); i++) {

@@ -34,7 +34,7 @@ static int fail_on(const struct restore *t, int code, const char *name) {
     char shown[NAME_MAX + 1];
     snprintf(shown, sizeof shown, "%s", name);
     str_make_printable(shown, "");
-    return err_set(t->err, code, "restore \"%.100s\"", shown);
+    return err_set(t->err, code, "cannot restore \"%.100s\"", shown);
 }
 
 static void touch(struct restore *t, uint32_t entry) {
@@ -59,7 +59,7 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
         int r = chunks_read(t->chunks, h, chunks_find(t->chunks, &p[k].id, len), err);
         if (r < 0) return r;
         r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
-        if (r < 0) return err_set(err, r, "restore a file");
+        if (r < 0) return err_set(err, r, "cannot restore a file");
     }
     if (job->to - job->from < PIECES_A_JOB) return 0;
     /* A head start; the sync hears of failures. */
@@ -205,7 +205,8 @@ static int check_empty(const struct restore *t) {
     struct strv names = {0};
     int r = snapdir_names(t->top, 0, &names);
     strv_fini(&names);
-    return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "restore into a directory") : 0;
+    return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "cannot restore into a directory")
+                 : 0;
 }
 
 static int prepare(struct restore *t, const struct snapstore *s,
@@ -221,7 +222,7 @@ static int prepare(struct restore *t, const struct snapstore *s,
     if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
     if (r < 0) return r;
     t->touched = mem_array(t->to.n, sizeof *t->touched);
-    return t->touched ? 0 : err_set(t->err, -ENOMEM, "restore a directory");
+    return t->touched ? 0 : err_set(t->err, -ENOMEM, "cannot restore a directory");
 }
 
 static int write_all(struct restore *t) {
@@ -231,7 +232,7 @@ static int write_all(struct restore *t) {
     if (r == 0) r = each_touched(t, t->top, 0, restore_attrs);
     if (r < 0) return r;
     if (t->n_touched <= SYNC_EACH_MAX) return each_touched(t, t->top, 0, sync_entry);
-    return syncfs(t->top) < 0 ? err_set(t->err, -errno, "sync what was restored") : 0;
+    return syncfs(t->top) < 0 ? err_set(t->err, -errno, "cannot sync what was restored") : 0;
 }
 
 /* Who is asked how full the disk is: a folder with a quota would tell the room of that. */
@@ -244,7 +245,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
                       struct err *err) {
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
     auto_fd int disk = top < 0 ? top : open_disk(top);
-    if (disk < 0) return err_set(err, disk, "restore into a directory");
+    if (disk < 0) return err_set(err, disk, "cannot restore into a directory");
     struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .err = err};
     int r = prepare(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);

@@ -70,7 +70,7 @@ static int fail_at(const struct scan *w, int code, const char *name) {
     char shown[NAME_MAX + 1];
     snprintf(shown, sizeof shown, "%s", name);
     str_make_printable(shown, "");
-    return err_set(w->err, code, "read \"%.100s\"", shown);
+    return err_set(w->err, code, "cannot read \"%.100s\"", shown);
 }
 
 static int too_much(const struct scan *w) {
@@ -263,7 +263,7 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) 
 
 int scan_source(struct snapstore_capture *c, struct source *s, struct err *err) {
     auto_free char *space = mem_alloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
-    if (!space) return err_set(err, -ENOMEM, "read a directory");
+    if (!space) return err_set(err, -ENOMEM, "cannot read a directory");
     struct scan w = {
         .capture = c, .source = s, .names = space, .value = space + XATTR_LIST_MAX, .err = err};
     forget_names(s);

@@ -21,7 +21,7 @@ int snapdir_check_cancel(const struct snapdir *s, struct err *err) {
 
 int snapdir_fits(const struct snapdir *s, int fd, uint64_t bytes, struct err *err) {
     struct statvfs v;
-    if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "check free disk space");
+    if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "cannot check free disk space");
     uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->options.keep_free_bytes;
     if (free_bytes >= keep && free_bytes - keep >= bytes) return 0;
     return err_say(
@@ -136,7 +136,7 @@ int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_
     if (r == 0) r = open_folder(s->top, "work", make, &s->work);
     if (r == 0 && make) r = make_key(s);
     if (r == 0) r = read_key(s);
-    return r < 0 ? err_set(err, r, "open the snapshot store %s", options->path) : 0;
+    return r < 0 ? err_set(err, r, "cannot open the snapshot store %s", options->path) : 0;
 }
 
 void snapdir_close(struct snapdir *s) {
@@ -157,7 +157,7 @@ int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id, st
     int r = fd_read_file(s->trees, snapstore_id_hex(id, hex), LISTING_MAX, &data, &len);
     if (r == -ENOENT) return err_say(err, r, "snapshot data %.12s is not on this node", hex);
     if (r == 0) r = snapstore__digest(data, len, &found);
-    if (r < 0) return err_set(err, r, "read the list of files %.12s", hex);
+    if (r < 0) return err_set(err, r, "cannot read the list of files %.12s", hex);
     if (!snapstore_id_eq(id, &found))
         return err_say(err, -EBADMSG, "the list of files %.12s is damaged", hex);
     return listing_parse(steal_ptr(&data), len, ret, err);
@@ -171,7 +171,7 @@ int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, con
     clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
     now[1] = now[0];
     if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "write the list of files") : 0;
+    return r < 0 ? err_set(err, r, "cannot write the list of files") : 0;
 }
 
 int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,

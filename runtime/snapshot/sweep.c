@@ -33,17 +33,17 @@ static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what,
     struct stat st;
     if (snapstore_id_parse(name, &id) < 0) return 0;
     if (is_root(what, &id)) return mark_tree(s, chunks, &id, err);
-    if (fstatat(s->trees, name, &st, 0) < 0) return err_set(err, -errno, "stat %s", name);
+    if (fstatat(s->trees, name, &st, 0) < 0) return err_set(err, -errno, "cannot stat %s", name);
     int64_t ms =
         st.st_mtim.tv_sec * 1000 + (st.st_mtim.tv_nsec ? st.st_mtim.tv_nsec / 1000000 : 999);
     if (ms >= what->spare_since_unix_ms) {
         /* A date from a clock that was ahead would spare the tree until that day. */
         if (st.st_mtim.tv_sec > clock_unix_ms() / 1000 && utimensat(s->trees, name, NULL, 0) < 0)
-            return err_set(err, -errno, "set the time of %s", name);
+            return err_set(err, -errno, "cannot set the time of %s", name);
         swept->spared++;
         return mark_tree(s, chunks, &id, err);
     }
-    return unlinkat(s->trees, name, 0) < 0 ? err_set(err, -errno, "remove %s", name) : 0;
+    return unlinkat(s->trees, name, 0) < 0 ? err_set(err, -errno, "cannot remove %s", name) : 0;
 }
 
 static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what,
@@ -51,13 +51,14 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
     const struct snapdir *s = chunks->shelf;
     struct strv names = {0};
     int r = snapdir_names(s->trees, SIZE_MAX, &names);
-    if (r < 0) err_set(err, r, "read the snapshot store");
+    if (r < 0) err_set(err, r, "cannot read the snapshot store");
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         r = snapdir_check_cancel(s, err);
         if (r == 0) r = judge_tree(chunks, what, names.v[i], swept, err);
     }
     strv_fini(&names);
-    if (r == 0 && fsync(s->trees) < 0) r = err_set(err, -errno, "clean up the snapshot store");
+    if (r == 0 && fsync(s->trees) < 0)
+        r = err_set(err, -errno, "cannot clean up the snapshot store");
     return r;
 }
 
@@ -67,7 +68,7 @@ static int sweep_leavings(const struct snapdir *s, struct err *err) {
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
     strv_fini(&names);
     if (r == 0) r = stat_cache_sweep(s);
-    return r < 0 ? err_set(err, r, "clean up the snapshot store") : 0;
+    return r < 0 ? err_set(err, r, "cannot clean up the snapshot store") : 0;
 }
 
 int snapstore_sweep(const struct snapstore *s, const struct snapstore_sweep *what,

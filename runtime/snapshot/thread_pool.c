@@ -84,7 +84,7 @@ static int hire(struct thread_pool *c) {
 int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_pool **ret,
                     struct err *err) {
     struct thread_pool *c = mem_alloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "start threads");
+    if (!c) return err_set(err, -ENOMEM, "cannot start threads");
     *c = (struct thread_pool){.shelf = s,
                               .obey_quotas = obey_quotas,
                               .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -94,7 +94,7 @@ int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_poo
     for (size_t n = threads_wanted(); r == 0 && n > 0; n--) r = hire(c);
     if (r < 0) {
         thread_pool_free(c);
-        return err_set(err, r, "start threads");
+        return err_set(err, r, "cannot start threads");
     }
     *ret = c;
     return 0;

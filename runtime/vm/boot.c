@@ -16,7 +16,7 @@ static int open_file(const char *folder, const char *name, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", folder, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    return fd < 0 ? err_set(err, -errno, "open %s", path) : fd;
+    return fd < 0 ? err_set(err, -errno, "cannot open %s", path) : fd;
 }
 
 /* "VERSION KERNEL INITRD", as orlop-vm-boot prints it. */
@@ -45,15 +45,16 @@ int vm_boot_open(const char *folder, const char *kernel, struct vm_boot *ret, st
     if (r == 0) r = program_find(guest_name, "../runtime/guest", guest, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, folder, 0700);
-    if (r < 0) return err_set(err, r, "make %s", folder);
+    if (r < 0) return err_set(err, r, "cannot make %s", folder);
     auto_free char *own_folder = mem_strdup(folder);
     auto_free char *own_kernel = kernel ? mem_strdup(kernel) : NULL;
-    if (!own_folder || (kernel && !own_kernel)) return err_set(err, -ENOMEM, "start %s", name);
+    if (!own_folder || (kernel && !own_kernel))
+        return err_set(err, -ENOMEM, "cannot start %s", name);
     char *argv[] = {name, own_folder, guest, own_kernel, NULL};
     r = program_run(program, argv, "", TIMEOUT_MS, said, sizeof said);
     bool reads_disks = str_ends(said, "\nreads-disks\n");
     said[strcspn(said, "\n")] = 0;
-    if (r < 0) return err_set(err, r, "run %s", program);
+    if (r < 0) return err_set(err, r, "cannot run %s", program);
     if (r > 0) return err_say(err, -ENOENT, "%s", *said ? said : "orlop-vm-boot failed");
     r = open_files(folder, said, ret, err);
     if (r == 0) ret->reads_disks = reads_disks;

@@ -72,14 +72,15 @@ static int find_facts(const struct saved_machine *m, struct facts *f, struct err
     add(f, "its memory was saved with other disks, networks or secrets", "devices %zu %zu %zu",
         o->n_disks, o->n_taps, o->start->n_files);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(f, o->disks[i]);
-    return r < 0 ? err_set(err, r, "inspect the disks") : 0;
+    return r < 0 ? err_set(err, r, "cannot inspect the disks") : 0;
 }
 
 static int write_facts(const struct saved_machine *m, int fd, struct err *err) {
     struct facts f;
     int r = find_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++)
-        if (dprintf(fd, "%s\n", f.v[i].line) < 0) r = err_set(err, -errno, "write its memory");
+        if (dprintf(fd, "%s\n", f.v[i].line) < 0)
+            r = err_set(err, -errno, "cannot write its memory");
     return r;
 }
 
@@ -109,7 +110,8 @@ int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
     if (m->memory >= 0) r = template_copy_data(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
-    return r < 0 ? err_set(err, r, "write its memory") : write_facts(m, files[VM_SAVED_FACTS], err);
+    return r < 0 ? err_set(err, r, "cannot write its memory")
+                 : write_facts(m, files[VM_SAVED_FACTS], err);
 }
 
 int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
@@ -119,7 +121,7 @@ int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
     if (r < 0) return r;
     if (m->memory >= 0)
         r = template_copy_data(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
-    if (r < 0) return err_set(err, r, "read its memory");
+    if (r < 0) return err_set(err, r, "cannot read its memory");
     r = m->vmm->load(m->monitor, s->fd_state, err);
     return r < 0 ? r : m->vmm->go_on(m->monitor, err);
 }

@@ -62,7 +62,7 @@ int vm_jail_files(struct strv *ret, struct err *err) {
     if (access(qemu, X_OK) < 0 || access(firmware, R_OK) < 0)
         return err_say(err, -ENOENT, "QEMU is missing on this node: install qemu-system-x86");
     auto_free char *said = mem_zalloc(SAID_MAX);
-    int r = said ? check_version(said, err) : err_set(err, -ENOMEM, "check QEMU");
+    int r = said ? check_version(said, err) : err_set(err, -ENOMEM, "cannot check QEMU");
     if (r == 0) r = strv_add(ret, qemu);
     if (r == 0) r = strv_add(ret, firmware);
     if (r == 0) r = add_libraries(said, ret, err);

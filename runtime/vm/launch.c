@@ -45,7 +45,7 @@ static int open_pairs(struct pairs *p, struct err *err) {
     if (r == 0) return 0;
     close_pairs(p, OURS);
     close_pairs(p, THEIRS);
-    return err_set(err, r, "make sockets");
+    return err_set(err, r, "cannot make sockets");
 }
 
 static int keep(int fd) {
@@ -71,7 +71,7 @@ static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, int memory,
     if (r == 0 &&
         (dup2(null, 0) < 0 || dup2(p->errors[THEIRS], 1) < 0 || dup2(p->errors[THEIRS], 2) < 0))
         r = -errno;
-    return r < 0 ? err_set(err, r, "pass descriptors to QEMU") : 0;
+    return r < 0 ? err_set(err, r, "cannot pass descriptors to QEMU") : 0;
 }
 
 /* Disks are all the files that the monitor writes to: it maps its memory, and its state goes through a socket. */
@@ -80,7 +80,8 @@ static int find_largest_disk(const Orlop__VmOrder *o, uint64_t *ret, struct err 
     for (size_t i = 0; i < o->n_disks; i++) {
         struct stat st;
         if (o->disks[i]->read_only) continue;
-        if (fstat(o->disks[i]->fd, &st) < 0) return err_set(err, -errno, "inspect the disks");
+        if (fstat(o->disks[i]->fd, &st) < 0)
+            return err_set(err, -errno, "cannot inspect the disks");
         if ((uint64_t) st.st_size > *ret) *ret = (uint64_t) st.st_size;
     }
     return 0;
@@ -95,7 +96,7 @@ _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], cons
     int r = hand_over(p, o, memory, &err);
     if (r == 0) r = find_largest_disk(o, &file_bytes, &err);
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
-        r = err_set(&err, -errno, "set the parent-death signal");
+        r = err_set(&err, -errno, "cannot set the parent-death signal");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
     if (r == 0)
         r = vm_sandbox_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
@@ -126,7 +127,7 @@ int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launch
     const struct vmm_ends ends = {p.control[THEIRS], p.monitor[THEIRS], p.console[THEIRS], memory};
     if (r == 0) {
         r = vmm->arguments(order, &ends, &argv);
-        if (r < 0) err_set(err, r, "build QEMU's arguments");
+        if (r < 0) err_set(err, r, "cannot build QEMU's arguments");
     }
     pid_t pid = r < 0 ? r : fork();
     if (pid == 0) become(vmm, argv.v, &p, order, memory);

@@ -21,7 +21,7 @@ int link_send(struct link *l, const Orlop__GuestDown *m, struct err *err) {
     if (r < 0) return r;
     r = guest_channel_add(&l->channel, &m->base);
     if (r == -ENOBUFS) return err_say(err, r, "the guest is not reading its control channel");
-    return r < 0 ? err_set(err, r, "send to the guest") : 0;
+    return r < 0 ? err_set(err, r, "cannot send to the guest") : 0;
 }
 
 static uint32_t input_credit(const struct link *l, const struct relay *r) {

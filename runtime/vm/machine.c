@@ -534,7 +534,7 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
                          .link = {.channel = {.fd = -1}},
                          .report = ORLOP__VM_REPORT__INIT};
     m.signals = open_signals();
-    if (m.signals < 0) err_set(&err, -errno, "receive signals");
+    if (m.signals < 0) err_set(&err, -errno, "cannot receive signals");
     if (!err.code) (void) !execs_init(&m.execs, socket, &err);
     if (!err.code) m.saves = packet_listen(save_socket, &err);
     make_raw(order);

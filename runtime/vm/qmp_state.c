@@ -51,7 +51,7 @@ struct flow {
 static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct err *err) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        return err_set(err, -errno, "create a socket for the VM state");
+        return err_set(err, -errno, "cannot create a socket for the VM state");
     *f = (struct flow){.socket = pair[0], .file = file, .out = out};
     *ret_other = pair[1];
     return 0;

@@ -308,7 +308,7 @@ static int limit(uint64_t file_bytes, struct err *err) {
     const struct rlimit size = {file_bytes, file_bytes};
     if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0 ||
         setrlimit(RLIMIT_FSIZE, &size) < 0)
-        return err_set(err, -errno, "set QEMU's resource limits");
+        return err_set(err, -errno, "cannot set QEMU's resource limits");
     return 0;
 }
 
@@ -324,7 +324,7 @@ int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint
     struct sock_fprog filter = {.len = (unsigned short) cage.n, .filter = cage.program};
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
         syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter) < 0)
-        return err_set(err, -errno, "load the seccomp program");
+        return err_set(err, -errno, "cannot load the seccomp program");
     syscall(SYS_execve, program, argv, no_environment, key.words[0], key.words[1], key.words[2]);
     return err_set(err, -errno, "%s", program);
 }

@@ -50,12 +50,12 @@ static int check(const Orlop__VmOrder *o, struct err *err) {
 
 int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err) {
     struct stat st;
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "read the micro-VM spec");
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot read the micro-VM spec");
     if (st.st_size <= 0 || st.st_size > GUEST_DOWN_MAX)
         return err_say(err, -EFBIG, "invalid micro-VM spec size: %jd bytes", (intmax_t) st.st_size);
     size_t n = (size_t) st.st_size;
     auto_free char *bytes = mem_alloc(n);
-    if (!bytes) return err_set(err, -ENOMEM, "read the micro-VM spec");
+    if (!bytes) return err_set(err, -ENOMEM, "cannot read the micro-VM spec");
     if (pread(fd, bytes, n, 0) != (ssize_t) n)
         return err_say(err, -EIO, "cannot read the micro-VM spec");
     Orlop__VmOrder *o = arena_unpack(a, &orlop__vm_order__descriptor, bytes, n);

@@ -183,7 +183,7 @@ static int save_members(const struct init_call *c, const char *dir, struct err *
 static int sign_own(const struct cluster *c, const Orlop__StoredPrincipal *self, struct err *err) {
     const struct state *s = &c->sched->state;
     auto_free char *cas = sign_trusted(s), *request = NULL, *cert = NULL;
-    if (!cas) return err_set(err, -ENOMEM, "write STATE/cluster");
+    if (!cas) return err_set(err, -ENOMEM, "cannot write STATE/cluster");
     char *key = NULL;
     int r = c->identity ? identity_key(c->identity, &key, err) : cert_new_key(&key, err);
     if (!r) r = cert_request(key, &request, err);
@@ -246,7 +246,7 @@ static int propose_init(struct init_call *c, struct err *err) {
     Orlop__Entry *list[] = {&entries[0], &entries[1]};
     int r = new_ca_init(&ca, NULL, sched_now_ms(s), err);
     if (!r && getrandom(&self.id, sizeof self.id, 0) != sizeof self.id)
-        r = err_set(err, -EIO, "generate a random ID");
+        r = err_set(err, -EIO, "cannot generate a random ID");
     self.name = c->node;
     self.role = (char *) (uintptr_t) role_name(ROLE_SCHEDULER);
     self.key = (ProtobufCBinaryData){sizeof no_key, no_key};

@@ -67,7 +67,7 @@ static int expect_key(const struct cluster *c, struct err *err) {
 int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,
                 struct err *err) {
     struct cluster *c = mem_zalloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "load the cluster membership");
+    if (!c) return err_set(err, -ENOMEM, "cannot load the cluster membership");
     c->sched = s;
     c->ops = &ops;
     c->port_ops = port_ops;

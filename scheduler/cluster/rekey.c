@@ -64,7 +64,7 @@ static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t 
 /* One for each CA, however often it is tried. */
 static int make_key(struct cluster *c, const char *ca, struct err *err) {
     if (!str_eq(c->rekey.ca, ca) && getrandom(c->rekey.key, SEAL_KEY_LEN, 0) != SEAL_KEY_LEN)
-        return err_set(err, -EIO, "generate a key");
+        return err_set(err, -EIO, "cannot generate a key");
     snprintf(c->rekey.ca, sizeof c->rekey.ca, "%s", ca);
     return seal_add(c->sched->seal, c->rekey.key, err);
 }

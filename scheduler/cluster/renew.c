@@ -135,7 +135,7 @@ static void answer(const struct sched *s, struct bus_stream *stream,
     Orlop__RenewAnswer m = ORLOP__RENEW_ANSWER__INIT;
     struct err err = {0};
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
-    int r = cas ? 0 : err_set(&err, -ENOMEM, "renew a certificate");
+    int r = cas ? 0 : err_set(&err, -ENOMEM, "cannot renew a certificate");
     if (!r && *request) r = check_request(p, request, &err);
     if (!r && *request) r = sign_issue(&s->state, p, request, &cert, &err);
     if (r < 0) {

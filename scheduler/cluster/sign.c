@@ -25,7 +25,7 @@ int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const cha
     int r = cert_issue(ca->cert, ca->key, request, &grant, &cert, err);
     if (r < 0) return r;
     *ret = mem_printf("%s%s", cert, ca->joined);
-    return *ret ? 0 : err_set(err, -ENOMEM, "sign a certificate");
+    return *ret ? 0 : err_set(err, -ENOMEM, "cannot sign a certificate");
 }
 
 char *sign_trusted(const struct state *s) {

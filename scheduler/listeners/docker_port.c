@@ -94,7 +94,7 @@ static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
     char name[32], dir[PATHS_FULL_MAX];
     snprintf(name, sizeof name, "docker-tls/%td", t - p->seats);
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->paths, name, dir), 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     const struct desk_config c = {.loop = s->loop,
                                   .bus = s->bus,
                                   .dir = dir,
@@ -204,7 +204,7 @@ static int add_client(struct docker_port *p, int accepted, struct err *err) {
                       sizeof on); /* who is gone leaves its seat */
     auto_free struct client_of_port *k = mem_zalloc(sizeof *k);
     if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
-    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "cannot accept a connection");
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->clients, &steal_ptr(&k)->link);
@@ -221,7 +221,8 @@ static void on_coming(uv_poll_t *h, int status, int events) {
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     if (!timer_active(&p->look))
         timer_repeat(&p->look, p->sched->loop, LOOK_MS, LOOK_MS, on_look, p);
-    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_client(p, fd, &err)) == 0)
+    if ((fd < 0 ? err_set(&err, -errno, "cannot accept a connection") : add_client(p, fd, &err)) ==
+        0)
         return;
     log_warn("docker.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
     (void) uv_poll_stop(h);
@@ -238,7 +239,7 @@ static int set_up(struct docker_port *p, const char *wish, struct err *err) {
     if (r < 0) return r;
     p->listener = listen_everywhere(port);
     r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->coming, p->listener);
-    return r < 0 ? err_set(err, r, "listen on port %u", port) : 0;
+    return r < 0 ? err_set(err, r, "cannot listen on port %u", port) : 0;
 }
 
 static void port_free(struct docker_port *p) {

@@ -166,13 +166,13 @@ static int listen_plain(struct http_port *p, struct err *err) {
     if (!str_empty(wish)) rest = listen_parse(wish, &port);
     if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
     if (fd == -EADDRINUSE && str_empty(wish))
         return err_say(err, fd,
                        "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
                        HTTP_PORT_LOWEST, HTTP_PORT_DEFAULT);
-    if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
+    if (fd < 0) return err_set(err, fd, "cannot listen on 127.0.0.1:%u", port);
     r = open_desk(p, dir, &fd, &p->plain, err);
     if (r < 0) return r;
     p->port = port;
@@ -241,9 +241,9 @@ static int read_given(const struct http_port *p, struct tls_contexts *ret, struc
     char *key = NULL;
     size_t len;
     int r = fd_read_file(AT_FDCWD, p->cert_file, PEM_MAX, &chain, &len);
-    if (r < 0) return err_set(err, r, "read %s", p->cert_file);
+    if (r < 0) return err_set(err, r, "cannot read %s", p->cert_file);
     r = fd_read_file(AT_FDCWD, p->key_file, PEM_MAX, &key, &len);
-    if (r < 0) return err_set(err, r, "read %s", p->key_file);
+    if (r < 0) return err_set(err, r, "cannot read %s", p->key_file);
     r = tls_contexts_init_public(ret, chain, key, err);
     cert_forget_key(key);
     return r < 0 ? err_wrap(err, r, "use %s", p->cert_file) : 0;
@@ -296,7 +296,7 @@ static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
                       sizeof on); /* who is gone leaves its place */
     auto_free struct tls_client *k = mem_zalloc(sizeof *k);
     if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
-    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "cannot accept a connection");
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->shaking, &steal_ptr(&k)->link);
@@ -312,7 +312,8 @@ static void on_tls_coming(uv_poll_t *h, int status, int events) {
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     keep_watch(p);
-    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_tls_client(p, fd, &err)) == 0)
+    if ((fd < 0 ? err_set(&err, -errno, "cannot accept a connection")
+                : add_tls_client(p, fd, &err)) == 0)
         return;
     log_warn("http.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
     (void) uv_poll_stop(h);
@@ -341,9 +342,9 @@ static int listen_secure(struct http_port *p, const char *wish, struct err *err)
     int r = choose_certificate(p, names, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "https", dir), 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     auto_fd int fd = listen_everywhere(port);
-    if (fd < 0) return err_set(err, fd, "listen on port %u", port);
+    if (fd < 0) return err_set(err, fd, "cannot listen on port %u", port);
     r = open_desk(p, dir, NULL, &p->secure, err);
     if (r < 0) return r;
     p->listener = steal_fd(&fd);

@@ -72,7 +72,7 @@ static int make(const Orlop__StoredCa *ca, const char *trusted, const char *name
     if (r == 0)
         r = cert_issue_server(ca->cert, ca->key, key, names, clock_unix_ms() / 1000, &cert, err);
     if (r == 0 && !(chain = mem_printf("%s%s", cert, ca->joined)))
-        r = err_set(err, -ENOMEM, "sign a certificate");
+        r = err_set(err, -ENOMEM, "cannot sign a certificate");
     if (r == 0 && !public) r = identity_new(trusted, chain, key, &id, err);
     if (r == 0)
         r = public ? tls_contexts_init_public(ret, chain, key, err)
@@ -87,7 +87,7 @@ int server_cert_update(struct server_cert *f, const struct state *s, int fd, str
     struct tls_contexts next;
     if (!ca) return err_say(err, -ENOKEY, "the cluster has no CA; run 'orlop init' first");
     auto_free char *trusted = sign_trusted(s), *names = names_for(f, s, fd);
-    if (!trusted || !names) return err_set(err, -ENOMEM, "sign a certificate");
+    if (!trusted || !names) return err_set(err, -ENOMEM, "cannot sign a certificate");
     const uint64_t parts[] = {str_hash(trusted, strlen(trusted)), str_hash(names, strlen(names)),
                               (uint64_t) (clock_unix_ms() / 1000 / DAY_S)};
     uint64_t mark = str_hash(parts, sizeof parts);

@@ -39,7 +39,7 @@ static int other_files(int dirfd, bool wipe) {
 
 static int make_new(int dirfd, const char *dir, struct err *err) {
     int others = other_files(dirfd, false);
-    if (others < 0) return err_set(err, others, "read %s", dir);
+    if (others < 0) return err_set(err, others, "cannot read %s", dir);
     if (others > 0)
         return err_say(
             err, -EEXIST,
@@ -47,14 +47,14 @@ static int make_new(int dirfd, const char *dir, struct err *err) {
             "deleted; move the directory away, or put the marker back with the word 'ready'",
             dir);
     int r = fd_replace_file(dirfd, MARKER, MARKER_NEW, sizeof MARKER_NEW - 1, 0600);
-    return r < 0 ? err_set(err, r, "write %s/" MARKER, dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s/" MARKER, dir) : 0;
 }
 
 int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "create %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     auto_fd int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open %s", dir);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", dir);
     auto_free char *text = NULL;
     r = fd_read_file(fd, MARKER, 64, &text, NULL);
     if (r == 0 && str_eq(text, MARKER_READY)) {
@@ -63,9 +63,9 @@ int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
     }
     if (r == 0 && !str_eq(text, MARKER_NEW))
         return err_say(err, -EBADMSG, "%s/" MARKER " is damaged: expected 'ready'", dir);
-    if (r < 0 && r != -ENOENT) return err_set(err, r, "read %s/" MARKER, dir);
+    if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot read %s/" MARKER, dir);
     /* Who wrote the marker may have been killed before its name was on the disk, where no other file may be first. */
-    if (r == 0 && fsync(fd) < 0) return err_set(err, -errno, "sync %s", dir);
+    if (r == 0 && fsync(fd) < 0) return err_set(err, -errno, "cannot sync %s", dir);
     /* "new": nothing was ever acknowledged from here, the half-made log can go. */
     r = r == 0 ? other_files(fd, true) : make_new(fd, dir, err);
     if (r < 0) return err && err->code ? r : err_set(err, r, "empty %s", dir);
@@ -75,7 +75,7 @@ int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
 
 int datadir_ready(int dirfd, struct err *err) {
     int r = fd_replace_file(dirfd, MARKER, MARKER_READY, sizeof MARKER_READY - 1, 0600);
-    return r < 0 ? err_set(err, r, "write " MARKER) : 0;
+    return r < 0 ? err_set(err, r, "cannot write " MARKER) : 0;
 }
 
 int datadir_member(int dirfd, struct datadir_member *ret, struct err *err) {
@@ -83,7 +83,7 @@ int datadir_member(int dirfd, struct datadir_member *ret, struct err *err) {
     int r = fd_read_file(dirfd, MEMBER, 64, &text, NULL);
     *ret = (struct datadir_member){.id = 1};
     if (r == -ENOENT) return 0;
-    if (r < 0) return err_set(err, r, "read " MEMBER);
+    if (r < 0) return err_set(err, r, "cannot read " MEMBER);
     ret->no_entry = text[0] == '+';
     text[strcspn(text, "\n")] = 0;
     if (str_to_u64(text + ret->no_entry, UINT64_MAX, &ret->id) == 0 && ret->id) return 0;
@@ -94,7 +94,7 @@ int datadir_set_member(int dirfd, const struct datadir_member *m, struct err *er
     char text[32];
     int n = snprintf(text, sizeof text, "%s%" PRIu64 "\n", m->no_entry ? "+" : "", m->id);
     int r = fd_replace_file(dirfd, MEMBER, text, (size_t) n, 0600);
-    return r < 0 ? err_set(err, r, "write " MEMBER) : 0;
+    return r < 0 ? err_set(err, r, "cannot write " MEMBER) : 0;
 }
 
 int datadir_set_recover(int dirfd, bool on, struct err *err) {
@@ -103,7 +103,7 @@ int datadir_set_recover(int dirfd, bool on, struct err *err) {
         r = fd_replace_file(dirfd, RECOVER, "", 0, 0600);
     else if ((unlinkat(dirfd, RECOVER, 0) < 0 && errno != ENOENT) || fsync(dirfd) < 0)
         r = -errno;
-    return r < 0 ? err_set(err, r, on ? "write " RECOVER : "delete " RECOVER) : 0;
+    return r < 0 ? err_set(err, r, on ? "cannot write " RECOVER : "delete " RECOVER) : 0;
 }
 
 bool datadir_is_recovering(int dirfd) {

@@ -356,7 +356,7 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
     if (r == 0) return 0;
     raftlog_found_fini(&io->found);
     raftlog_close(&io->log);
-    return err_set(err, r, "start the Raft log thread");
+    return err_set(err, r, "cannot start the Raft log thread");
 }
 
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx) {

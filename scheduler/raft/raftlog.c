@@ -55,7 +55,8 @@ void raftlog_snapshot_name(const struct raftlog_base *b, char ret[static 64]) {
 int raftlog_make(int dirfd, struct buf *records, struct err *err) {
     struct storelog file = {.dirfd = dirfd, .fd = -1, .name = raftlog_name};
     int r = buf_error(records);
-    r = r < 0 ? err_set(err, r, "write %s", raftlog_name) : storelog_rewrite(&file, records, err);
+    r = r < 0 ? err_set(err, r, "cannot write %s", raftlog_name)
+              : storelog_rewrite(&file, records, err);
     storelog_close(&file);
     return r;
 }
@@ -86,14 +87,14 @@ int raftlog_sync(struct raftlog *l, struct err *err) {
     if (!l->record.len) return 0;
     uint64_t at = l->file.end;
     int r = buf_error(&l->record);
-    if (r < 0) return err_set(err, r, "write %s", raftlog_name);
+    if (r < 0) return err_set(err, r, "cannot write %s", raftlog_name);
     r = storelog_append(&l->file, l->record.data, l->record.len, true, err);
     if (r < 0) return r;
     if (l->record.cap > SPARE_BYTES) buf_fini(&l->record);
     if (!l->record.data) buf_init(&l->record, STORELOG_RECORD_MAX);
     buf_reset(&l->record);
     r = raftlog_mark(l, l->first, at);
-    return r < 0 ? err_set(err, r, "write %s", raftlog_name) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", raftlog_name) : 0;
 }
 
 static int add_one(struct raftlog *l, uint64_t idx, const struct raft_entry *e, struct err *err) {
@@ -106,7 +107,7 @@ static int add_one(struct raftlog *l, uint64_t idx, const struct raft_entry *e, 
         r = raftlog_begin(&l->record, idx);
     }
     if (r == 0) r = raftlog_put(&l->record, e->term, e->type, e->buf.base, e->buf.len);
-    if (r < 0) return err_set(err, r, "write entry %" PRIu64, idx);
+    if (r < 0) return err_set(err, r, "cannot write entry %" PRIu64, idx);
     l->next = idx + 1;
     return 0;
 }
@@ -217,7 +218,7 @@ static int go_on_from(struct raftlog *l, struct raftlog_base *b, unsigned traili
     if (r == 0) r = add_base(&file, b);
     size_t heads = file.len;
     if (r == 0) r = add_tail(l, from, &file);
-    r = r < 0 ? err_set(err, r, "rewrite %s", raftlog_name)
+    r = r < 0 ? err_set(err, r, "cannot rewrite %s", raftlog_name)
               : storelog_rewrite(&l->file, &file, err);
     buf_fini(&file);
     if (r < 0) return r;
@@ -240,7 +241,8 @@ int raftlog_save_step(struct raftlog *l, struct raftlog_save *s, struct err *err
     raftlog_snapshot_name(&s->base, name);
     if (r == 0 && renameat(l->dirfd, new_snapshot, l->dirfd, name) < 0) r = -errno;
     if (r == 0 && fsync(l->dirfd) < 0) r = -errno; /* before `log` names it */
-    r = r < 0 ? err_set(err, r, "write %s", name) : go_on_from(l, &s->base, s->trailing, err);
+    r = r < 0 ? err_set(err, r, "cannot write %s", name)
+              : go_on_from(l, &s->base, s->trailing, err);
     raftlog_save_stop(s);
     if (r < 0) (void) unlinkat(l->dirfd, new_snapshot, 0); /* room for others */
     if (r != -EIO) raftlog_sweep(l); /* or `log` may name the new one already */

@@ -97,7 +97,7 @@ static int load_record(void *ctx, const uint8_t *data, size_t len, struct err *e
                                      : -EBADMSG;
     x->at += storelog_size(len);
     return r == -EBADMSG ? err_say(err, r, "the record is malformed or out of sequence")
-           : r < 0       ? err_set(err, r, "read the record")
+           : r < 0       ? err_set(err, r, "cannot read the record")
                          : 0;
 }
 
@@ -112,14 +112,14 @@ static int go_back(struct raftlog *l, struct raftlog_found *f, const char *name,
                        name);
     snprintf(aside, sizeof aside, "damaged-%s", name);
     if (renameat(l->dirfd, name, l->dirfd, aside) < 0 && errno != ENOENT)
-        return err_set(err, -errno, "rename %s", name);
+        return err_set(err, -errno, "cannot rename %s", name);
     auto_free char *text = mem_printf(
         "%s is damaged or missing: recovering from older data (renamed to %s)", name, aside);
     r = text ? strv_add(said, text) : -ENOMEM;
     raft_free(l->newest.conf.base);
     l->newest = l->before;
     l->before = (struct raftlog_base){0};
-    return r < 0 ? err_set(err, r, "read %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot read %s", name) : 0;
 }
 
 static int load_snapshot(struct raftlog *l, struct raftlog_found *f, struct strv *said,
@@ -129,7 +129,7 @@ static int load_snapshot(struct raftlog *l, struct raftlog_found *f, struct strv
     raftlog_snapshot_name(&l->newest, name);
     int r = raftlog_read(l->dirfd, &l->newest, &f->state);
     if (r == -EBADMSG || r == -ENOENT) return go_back(l, f, name, said, err);
-    return r < 0 ? err_set(err, r, "read %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot read %s", name) : 0;
 }
 
 static int check_ends(const struct raftlog *l, struct raftlog_found *f, struct err *err) {
@@ -159,9 +159,10 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
     *ret = (struct raftlog_found){0};
     *l = (struct raftlog){.dirfd = dirfd, .file = {.fd = -1}};
     buf_init(&l->record, STORELOG_RECORD_MAX);
-    int r = raftlog_exists(dirfd) ? 0 : err_set(err, -ENOENT, "open %s", raftlog_name);
+    int r = raftlog_exists(dirfd) ? 0 : err_set(err, -ENOENT, "cannot open %s", raftlog_name);
     if (r == 0) r = storelog_open(&l->file, dirfd, raftlog_name, load_record, &x, &torn, err);
-    if (r == 0 && say_torn(l, torn, said) < 0) r = err_set(err, -ENOMEM, "read %s", raftlog_name);
+    if (r == 0 && say_torn(l, torn, said) < 0)
+        r = err_set(err, -ENOMEM, "cannot read %s", raftlog_name);
     if (r == 0) r = load_snapshot(l, ret, said, err);
     if (r == 0) r = check_ends(l, ret, err);
     if (r < 0) {

@@ -62,7 +62,7 @@ static int go_on_alone(struct store *s, struct strv *said, struct err *err) {
     e.term = s->term.now.term;
     raft_configuration_init(&conf);
     if (conf_add(&conf, s->id, RAFT_VOTER) != 0 || raft_configuration_encode(&conf, &e.buf) != 0)
-        r = err_set(err, -ENOMEM, "recover as the only member");
+        r = err_set(err, -ENOMEM, "cannot recover as the only member");
     if (r == 0) r = raftlog_add(&log, log.next, &e, 1, err);
     if (r == 0) r = raftlog_sync(&log, err);
     raft_configuration_close(&conf);

@@ -17,10 +17,10 @@ static int begin_anew(struct storelog *file, const struct term *t, struct err *e
     struct buf b;
     buf_init(&b, LONG);
     int r = storelog_frame(&b, t, sizeof *t);
-    r = r < 0 ? err_set(err, r, "write %s", file->name) : storelog_rewrite(file, &b, err);
+    r = r < 0 ? err_set(err, r, "cannot write %s", file->name) : storelog_rewrite(file, &b, err);
     buf_fini(&b);
     if (r == 0 && (r = storelog_preallocate(file, LONG)) < 0)
-        return err_set(err, r, "write %s", file->name);
+        return err_set(err, r, "cannot write %s", file->name);
     return r;
 }
 
@@ -60,7 +60,8 @@ static bool is_newer(const struct term *a, const struct term *b) {
 static int write_anew(struct term_files *f, size_t i, int dirfd, const struct err *why,
                       struct strv *said, struct err *err) {
     auto_free char *text = mem_printf("%s: restored from the other copy", why->text);
-    if (!text || strv_add(said, text) < 0) return err_set(err, -ENOMEM, "write %s", names[i]);
+    if (!text || strv_add(said, text) < 0)
+        return err_set(err, -ENOMEM, "cannot write %s", names[i]);
     f->file[i] = (struct storelog){.dirfd = dirfd, .fd = -1, .name = names[i]};
     return begin_anew(&f->file[i], &f->now, err);
 }

@@ -22,7 +22,7 @@ static int open_simulation(const uint8_t *backup, size_t len, struct simulation 
     r = m ? sim__begin(m, backup ? &snapshot : NULL, why) : -ENOMEM;
     if (r == 0) *ret = m;
     if (r < 0) close_simulation(m);
-    return r == -ENOMEM ? err_set(why, r, "start the simulation") : r;
+    return r == -ENOMEM ? err_set(why, r, "cannot start the simulation") : r;
 }
 
 static int step(struct simulation *m, Orlop__SimStep *what, struct arena *a, Orlop__SimOutcome *ret,

@@ -144,7 +144,7 @@ static bool pass_all(struct call *c) {
         if (r < 0) break;
     }
     if (r < 0 && !t->holds) {
-        if (!err.code) (void) err_set(&err, r, "read the WebSocket");
+        if (!err.code) (void) err_set(&err, r, "cannot read the WebSocket");
         close_talk(c, &err);
     }
     http_rate_end(&work);

@@ -50,13 +50,13 @@ static int unpack_gzip(const char *to, struct err *err) {
     char path[PROGRAM_PATH_MAX], *argv[] = {(char[]){"gzip"}, (char[]){"-d"}, NULL};
     int ends[2];
     pid_t pid = -1;
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "create a pipe");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
     auto_fd int from = ends[0], into = ends[1];
     const struct program_fd fds[] = {
         {PEER, STDIN_FILENO}, {into, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
     int r = program_in_path("gzip", path);
     if (r == 0) r = program_spawn(path, argv, fds, array_len(fds), false, &pid);
-    if (r < 0) return err_set(err, r, "start gzip");
+    if (r < 0) return err_set(err, r, "cannot start gzip");
     fd_close(&into);
     r = unpack_from(from, to, err);
     if (r < 0) (void) kill(pid, SIGKILL);
@@ -65,7 +65,7 @@ static int unpack_gzip(const char *to, struct err *err) {
 
 static int unpack(const char *to, struct err *err) {
     unsigned char first[2] = {0};
-    if (mkdir(to, 0755) < 0) return err_set(err, -errno, "create %s", to);
+    if (mkdir(to, 0755) < 0) return err_set(err, -errno, "cannot create %s", to);
     (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL); /* less: it is no tar either */
     int r =
         first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
@@ -95,7 +95,7 @@ static int run_orlop(char *orlop, bool *ret_well, struct err *err) {
     const struct program_fd fds[] = {{PEER, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
     pid_t pid = -1;
     int r = program_spawn(orlop, argv, fds, array_len(fds), true, &pid);
-    if (r < 0) return err_set(err, r, "start %s", orlop);
+    if (r < 0) return err_set(err, r, "cannot start %s", orlop);
     auto_fd int ended = sys_pidfd_open(pid, 0);
     struct pollfd f[] = {{.fd = ended, .events = POLLIN},
                          {.fd = PEER, .events = 0}}; /* a hang-up is told always */
@@ -111,9 +111,9 @@ static int build(const json_t *wish, const struct paths *paths, char *orlop, boo
     auto_free char *dir = need(mem_printf("%s/XXXXXX", paths_state(paths, "contexts", all)));
     int r = fd_mkdirs(AT_FDCWD, all, 0700);
     if (r == 0 && !mkdtemp(dir)) r = -errno;
-    if (r < 0) return err_set(err, r, "create a directory in %s", all);
+    if (r < 0) return err_set(err, r, "cannot create a directory in %s", all);
     set_environment(dir);
-    r = chdir(dir) < 0 ? err_set(err, -errno, "enter %s", dir) : unpack("context", err);
+    r = chdir(dir) < 0 ? err_set(err, -errno, "cannot enter %s", dir) : unpack("context", err);
     if (r == 0) r = put("compose.json", docker_build_file(wish, "context"), err);
     if (r == 0) r = put("config.json", docker_build_logins(wish), err);
     if (r == 0) r = run_orlop(orlop, ret_well, err);

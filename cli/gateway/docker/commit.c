@@ -123,7 +123,7 @@ static void pass_on(struct call *c) {
     struct commit *x = c->data;
     struct err why = {0};
     if (buf_error(&x->out)) {
-        (void) err_set(&why, buf_error(&x->out), "create the image archive");
+        (void) err_set(&why, buf_error(&x->out), "cannot create the image archive");
         finish(c, &why);
         return;
     }
@@ -257,7 +257,7 @@ static void read_files(struct call *c) {
         return;
     }
     free_reading(r);
-    (void) err_set(&why, e, "send a request to the scheduler");
+    (void) err_set(&why, e, "cannot send a request to the scheduler");
     finish(c, &why);
 }
 

@@ -165,7 +165,7 @@ static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
 
 static void on_not_sent(void *ctx) {
     struct err err = {0};
-    (void) err_set(&err, -ENOTCONN, "send a request to the scheduler");
+    (void) err_set(&err, -ENOTCONN, "cannot send a request to the scheduler");
     settle(ctx, &err);
 }
 
@@ -383,7 +383,7 @@ static bool begin_feed(struct call *c) {
     } else if (r == -ENOBUFS && clock_mono_ms() < f->deadline_ms) {
         look_again_at(c);
     } else {
-        (void) err_set(&err, r, "send a request to the scheduler");
+        (void) err_set(&err, r, "cannot send a request to the scheduler");
         on_feed_closed(f, NULL, &err);
     }
     return r == 0;

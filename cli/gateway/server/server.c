@@ -412,7 +412,7 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
 int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, void *ctx,
                     struct http_server **ret, struct err *err) {
     struct http_server *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "create the HTTP server");
+    if (!s) return err_set(err, -ENOMEM, "cannot create the HTTP server");
     s->ops = ops;
     s->ctx = ctx;
     list_init(&s->requests);
@@ -430,7 +430,7 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
         return err_say(err, -EIO, "cannot start libmicrohttpd");
     }
     int r = watch(loop, s);
-    if (r < 0) return err_set(err, r, "watch the connections"); /* the process ends */
+    if (r < 0) return err_set(err, r, "cannot watch the connections"); /* the process ends */
     *ret = s;
     return 0;
 }

@@ -46,7 +46,7 @@ int worker_limit_memory(size_t mib, struct err *err) {
     int r = -pthread_setattr_default_np(&threads);
     (void) pthread_attr_destroy(&threads);
     if (r == 0 && setrlimit(RLIMIT_DATA, &most) < 0 && errno != EPERM) r = -errno; /* it has less */
-    return r < 0 ? err_set(err, r, "set the memory limit") : 0;
+    return r < 0 ? err_set(err, r, "cannot set the memory limit") : 0;
 }
 
 /* Without /dev/urandom jansson would take the time. Who guesses that can send keys that all collide, and stop the loop. */
@@ -100,7 +100,7 @@ static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why)
 static int dial(struct worker *w, const char *url, struct err *err) {
     static const struct bus_conn_ops ops = {NULL, on_down, NULL, on_dial_failed};
     int r = bus_new(&w->loop, &w->bus);
-    if (r < 0) return err_set(err, r, "create a connection");
+    if (r < 0) return err_set(err, r, "cannot create a connection");
     w->orlop.loop = &w->loop;
     list_init(&w->orlop.execs);
     list_init(&w->orlop.consoles);
@@ -145,7 +145,7 @@ int worker_run(int listener, int door, const struct http_ops *ops, const char *u
                struct err *err) {
     static struct worker w; /* the process ends with it */
     int r = uv_loop_init(&w.loop);
-    if (r < 0) return err_set(err, r, "create an event loop");
+    if (r < 0) return err_set(err, r, "cannot create an event loop");
     w.orlop.door = door;
     w.orlop.of_service = door < 0;
     r = connect_to_orlop(&w, url, err);

@@ -92,7 +92,7 @@ static void ask_for_tunnel(struct forwarded *k) {
     struct err err = {0};
     int r = client_request(k->f->client, ORLOP__METHOD__PORT_FORWARD, &k->f->request->base, &ops, k,
                            &k->stream);
-    if (r < 0 && err_set(&err, r, "send the request")) refused(k, &err);
+    if (r < 0 && err_set(&err, r, "cannot send the request")) refused(k, &err);
 }
 
 static void on_retry(void *ctx) {

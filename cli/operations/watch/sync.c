@@ -32,7 +32,7 @@ static int put_header(struct pack *p, const struct tar_member *m) {
     int r = tar_put(&b, m);
     if (r == 0) r = fd_write_all(p->out, b.data, b.len);
     buf_fini(&b);
-    return r < 0 ? err_set(&p->err, r, "pack %s", m->path) : 0;
+    return r < 0 ? err_set(&p->err, r, "cannot pack %s", m->path) : 0;
 }
 
 /* The folders above PATH, which may not be there yet; the container's own stay as they are. */
@@ -59,7 +59,7 @@ static int put_content(struct pack *p, int fd, uint64_t size) {
         memset(chunk, 0, n);
         ssize_t got = wanted ? fd_read_full(fd, chunk, wanted) : 0;
         int r = got < 0 ? (int) got : fd_write_all(p->out, chunk, n);
-        if (r < 0) return err_set(&p->err, r, "pack a file");
+        if (r < 0) return err_set(&p->err, r, "cannot pack a file");
         done += n;
     }
     return 0;
@@ -156,7 +156,7 @@ static int pack(struct pack *p, const struct strv *changed) {
     for (size_t i = 0; i < changed->n && r == 0; i++)
         if (!str_ends(changed->v[i], "/")) r = put_file(p, changed->v[i]);
     if (r == 0 && (r = fd_write_all(p->out, end, sizeof end)) < 0)
-        (void) err_set(&p->err, r, "pack the changes");
+        (void) err_set(&p->err, r, "cannot pack the changes");
     return r;
 }
 

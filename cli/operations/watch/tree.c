@@ -19,7 +19,7 @@ enum { DEPTH_MAX = 200, NUMBER_MAX = 16, QUIETS_MAX = 10 };
 
 int watch_tree_open(struct watch_tree *t, struct err *err) {
     t->fd = dirwatch_open();
-    return t->fd < 0 ? err_set(err, t->fd, "watch files") : 0;
+    return t->fd < 0 ? err_set(err, t->fd, "cannot watch files") : 0;
 }
 
 void watch_tree_close(struct watch_tree *t) {
@@ -67,7 +67,7 @@ static int add_watch(struct watch_tree *t, const char *path, struct err *err) {
         fprintf(stderr, "orlop: cannot watch %s: permission denied\n", path);
         return 0;
     }
-    if (wd < 0) return wd == -ENOENT ? 0 : err_set(err, wd, "watch %s", path);
+    if (wd < 0) return wd == -ENOENT ? 0 : err_set(err, wd, "cannot watch %s", path);
     snprintf(key, sizeof key, "%d", wd);
     if (!map_get(&t->folders, key))
         ensure(map_set(&t->folders, key, need(mem_zalloc(sizeof(struct strv)))) == 0);
@@ -96,7 +96,7 @@ static int add(struct watch_tree *t, const char *path, int depth, struct strv *s
 
 int watch_tree_add(struct watch_tree *t, const char *path, struct strv *seen, struct err *err) {
     struct stat st;
-    if (stat(path, &st) < 0) return err_set(err, -errno, "watch %s", path);
+    if (stat(path, &st) < 0) return err_set(err, -errno, "cannot watch %s", path);
     if (S_ISDIR(st.st_mode)) return add(t, path, 0, seen, err);
     note(t, seen, path);
     char *slash =
@@ -151,7 +151,7 @@ int watch_tree_wait(struct watch_tree *t, int quiet_ms, struct strv *changed, st
         if (latest && now >= until) return 0;
         int r = poll(&p, 1, latest ? (int) (until - now) : -1);
         if (r < 0 && errno == EINTR) continue;
-        if (r < 0) return err_set(err, -errno, "wait for changes");
+        if (r < 0) return err_set(err, -errno, "cannot wait for changes");
         unsigned news = t->news;
         if (r > 0) r = dirwatch_read(t->fd, on_event, &(struct batch){t, changed, err});
         if (r < 0) return r;

@@ -82,7 +82,7 @@ int image__bundle_init(struct image_bundle *b, int fd, struct err *err) {
     while ((r = image__tar_next(t, &e, err)) > 0) {
         b->empty = false;
         r = add(b, e, image__tar_position(t));
-        if (r < 0) return err_set(err, r, "list the archive");
+        if (r < 0) return err_set(err, r, "cannot list the archive");
     }
     return r;
 }
@@ -162,7 +162,7 @@ static int copy_data(struct image_tar *t, int out_fd, struct image_budget *budge
         if (r < 0) return r;
         r = image__hash_add(h, p, n);
         if (r == 0) r = fd_write_all(out_fd, p, n);
-        if (r < 0) return err_set(err, r, "write to the image store");
+        if (r < 0) return err_set(err, r, "cannot write to the image store");
         total += n;
     }
     *ret_n = total;
@@ -177,11 +177,11 @@ int image__bundle_copy(const struct image_bundle *b, const char *name, int out_f
     int r = open_member(b, name, &t, err);
     if (r < 0) return r;
     r = image__hash_init(&h);
-    if (r < 0) return err_set(err, r, "hash \"%.120s\"", name);
+    if (r < 0) return err_set(err, r, "cannot hash \"%.120s\"", name);
     r = copy_data(t, out_fd, budget, &h, ret_n, err);
     if (r == 0) {
         r = image__hash_end(&h, ret_hex);
-        if (r < 0) return err_set(err, r, "hash \"%.120s\"", name);
+        if (r < 0) return err_set(err, r, "cannot hash \"%.120s\"", name);
     }
     image__hash_fini(&h);
     return r < 0 ? err_wrap(err, r, "\"%.120s\"", name) : 0;

@@ -21,9 +21,9 @@ static int open_apart(const char *path, unsigned more, struct err *err) {
     struct mount_attr a = {.attr_set = inert | more};
     auto_fd int fd = sys_open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     int r = fd < 0 ? fd : sys_mount_setattr(fd, "", AT_EMPTY_PATH, &a);
-    if (r < 0) return err_set(err, r, "create a detached mount of %s", path);
+    if (r < 0) return err_set(err, r, "cannot create a detached mount of %s", path);
     int dir = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* the tree's own is O_PATH */
-    return dir < 0 ? err_set(err, -errno, "open %s", path) : dir;
+    return dir < 0 ? err_set(err, -errno, "cannot open %s", path) : dir;
 }
 
 /* SYS_ADMIN for trusted.overlay.opaque; the calls that it opens are not in the list. */

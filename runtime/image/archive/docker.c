@@ -42,7 +42,7 @@ static int import_parts(struct image_import *im, const char *config, const struc
     if (r == 0) r = stage_layers(im, layers, l, err);
     if (r < 0) return r;
     r = image__manifest_make(&c, l, layers->n, &manifest);
-    if (r < 0) return err_set(err, r, "make the image's manifest");
+    if (r < 0) return err_set(err, r, "cannot make the image's manifest");
     return image__import_image(im, manifest, strlen(manifest), tags, err);
 }
 

@@ -80,7 +80,7 @@ static int put(struct writer *w, uint64_t at, const void *data, size_t n, struct
     int r = image__budget_bytes(w->budget, n, err);
     if (r < 0) return r;
     r = fd_pwrite_all(w->out, data, n, at);
-    return r < 0 ? err_set(err, r, "write the disk") : 0;
+    return r < 0 ? err_set(err, r, "cannot write the disk") : 0;
 }
 
 /* The place of SIZE bytes in whole blocks. */
@@ -102,7 +102,7 @@ static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) 
     for (uint64_t done = 0; done < size;) {
         ssize_t n = fd_read_full(fd, w->chunk, CHUNK);
         if (n <= 0 || done + (uint64_t) n > size)
-            return err_set(err, n < 0 ? (int) n : -EIO, "read a file of the image");
+            return err_set(err, n < 0 ? (int) n : -EIO, "cannot read a file of the image");
         int r = put(w, at + done, w->chunk, (size_t) n, err);
         if (r < 0) return r;
         done += (uint64_t) n;
@@ -202,7 +202,7 @@ static int add_link(struct writer *w, int dir, const char *name, const struct st
     char target[IMAGE_PATH_BYTES_MAX + 1];
     ssize_t n = readlinkat(dir, name, target, sizeof target);
     if (n < 0 || n == sizeof target)
-        return err_set(err, n < 0 ? -errno : -ENAMETOOLONG, "read the link %s", name);
+        return err_set(err, n < 0 ? -errno : -ENAMETOOLONG, "cannot read the link %s", name);
     int r = add_inode(w, st, -1, ret, err);
     return r < 0 ? r : put_bytes(w, *ret, target, (size_t) n, err);
 }
@@ -218,7 +218,7 @@ static int add_file(struct writer *w, int dir, const char *name, const struct st
         return 0;
     }
     auto_fd int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open %s of the image", name);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s of the image", name);
     int r = add_inode(w, st, fd, ret, err);
     if (r == 0 && st->st_nlink > 1 && map_set(&w->links, key, (void *) (uintptr_t) *ret) < 0)
         r = err_set(err, -ENOMEM, "links");
@@ -278,7 +278,7 @@ static int read_names(int fd, struct entries *ret, struct err *err) {
     ret->inodes = mem_array(ret->names.n + 1, sizeof *ret->inodes);
     ret->types = mem_array(ret->names.n + 1, sizeof *ret->types);
     if (r == 0 && (!ret->inodes || !ret->types)) r = -ENOMEM;
-    return r < 0 ? err_set(err, r, "read a directory of the image") : 0;
+    return r < 0 ? err_set(err, r, "cannot read a directory of the image") : 0;
 }
 
 static uint8_t type_of(mode_t mode) {
@@ -299,13 +299,13 @@ static int add(struct writer *w, int dir, const char *name, uint64_t parent, int
                uint64_t *ret, uint8_t *ret_type, struct err *err) {
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(err, -errno, "stat %s in the image", name);
+        return err_set(err, -errno, "cannot stat %s in the image", name);
     *ret_type = type_of(st.st_mode);
     if (S_ISREG(st.st_mode)) return add_file(w, dir, name, &st, ret, err);
     if (S_ISLNK(st.st_mode)) return add_link(w, dir, name, &st, ret, err);
     if (!S_ISDIR(st.st_mode)) return add_inode(w, &st, -1, ret, err);
     auto_fd int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open %s of the image", name);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s of the image", name);
     inode(w, parent)->links++;
     return add_folder(w, fd, parent, depth + 1, ret, err);
 }
@@ -316,7 +316,7 @@ static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint
     struct entries e = {{0}, NULL, NULL};
     struct stat st;
     if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "directories are nested too deeply");
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "stat a directory of the image");
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat a directory of the image");
     int r = add_inode(w, &st, fd, ret, err);
     if (r == 0) r = read_names(fd, &e, err);
     for (size_t i = 0; r == 0 && i < e.names.n; i++) {
@@ -346,7 +346,7 @@ static int finish(struct writer *w, uint64_t root, struct err *err) {
     int r = put(w, at, w->inodes.data, w->inodes.len, err);
     if (r == 0) r = put(w, SUPER_AT, &s, sizeof s, err);
     if (r == 0 && ftruncate(w->out, (off_t) (w->blocks * BLOCK)) < 0)
-        r = err_set(err, -errno, "write the disk");
+        r = err_set(err, -errno, "cannot write the disk");
     return r;
 }
 
@@ -357,7 +357,7 @@ int image__write_erofs(int root, int out, struct image_budget *budget, struct er
     buf_init(&w.inodes, INODES_BYTES);
     w.chunk = mem_alloc(CHUNK);
     int r = w.chunk ? buf_add(&w.inodes, no_inode, sizeof no_inode) : -ENOMEM;
-    if (r < 0) err_set(err, r, "make a disk");
+    if (r < 0) err_set(err, r, "cannot make a disk");
     if (r == 0) r = add_folder(&w, root, 0, 0, &number, err);
     if (r == 0) r = finish(&w, number, err);
     buf_fini(&w.inodes);

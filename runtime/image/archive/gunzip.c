@@ -37,7 +37,7 @@ static int refill(struct image_gunzip *g, struct err *err) {
     const void *p = NULL;
     if (g->z.avail_in) return 0;
     ssize_t n = g->source(g->ctx, &p);
-    if (n < 0) return err_set(err, (int) n, "read the archive");
+    if (n < 0) return err_set(err, (int) n, "cannot read the archive");
     g->z.next_in = (uint8_t *) (uintptr_t) p; /* only read */
     g->z.avail_in = (uint32_t) n;
     return 0;

@@ -49,7 +49,7 @@ static int open_store(char *path, const char *stage, struct image_store *s, stru
     s->blobs = openat(s->dir, "blobs/sha256", flags);
     s->layers = openat(s->dir, "layers", flags);
     g->store = s;
-    return s->blobs < 0 || s->layers < 0 ? err_set(err, -errno, "open %s", path) : 0;
+    return s->blobs < 0 || s->layers < 0 ? err_set(err, -errno, "cannot open %s", path) : 0;
 }
 
 int main(int argc, char *argv[]) {

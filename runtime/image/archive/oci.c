@@ -27,7 +27,7 @@ static int read_document(const struct image_import *im, const struct image_descr
         image__bundle_read(&im->bundle, blob_name(d->hex, name), IMAGE_JSON_MAX, &text, &n, err);
     if (r < 0) return r;
     r = image__hash_bytes(text, n, hex);
-    if (r < 0) return err_set(err, r, "hash \"%s\"", name);
+    if (r < 0) return err_set(err, r, "cannot hash \"%s\"", name);
     if (!str_eq(hex, d->hex) || n != d->size)
         return err_set(err, -EBADMSG, "\"%s\" does not match its digest or size", name);
     *ret = steal_ptr(&text);

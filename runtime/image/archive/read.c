@@ -39,7 +39,7 @@ static int check_begin(const struct image_import *im, struct err *err) {
     static const unsigned char zeros[TAR_BLOCK];
     unsigned char first[TAR_BLOCK];
     ssize_t n = pread(im->spool, first, TAR_BLOCK, 0);
-    if (n < 0) return err_set(err, -errno, "read the archive");
+    if (n < 0) return err_set(err, -errno, "cannot read the archive");
     if (n == TAR_BLOCK && memcmp(first, zeros, TAR_BLOCK) == 0)
         return err_set(err, -EINVAL, "the archive is empty");
     return n != TAR_BLOCK || !image__tar_is_header(first) ? say_no_tar(im, err) : 0;
@@ -48,7 +48,7 @@ static int check_begin(const struct image_import *im, struct err *err) {
 static int copy_stream(struct image_stream *from, struct image_import *im,
                        struct image_budget *budget, struct err *err) {
     auto_free char *chunk = mem_alloc(CHUNK);
-    if (!chunk) return err_set(err, -ENOMEM, "receive the archive");
+    if (!chunk) return err_set(err, -ENOMEM, "cannot receive the archive");
     bool begun = false;
     for (;;) {
         ssize_t n = image__stream_read(from, chunk, CHUNK, err);
@@ -56,7 +56,7 @@ static int copy_stream(struct image_stream *from, struct image_import *im,
         int r = image__budget_bytes(budget, (uint64_t) n, err);
         if (r < 0) return r;
         r = fd_write_all(im->spool, chunk, (size_t) n);
-        if (r < 0) return err_set(err, r, "write to the image store");
+        if (r < 0) return err_set(err, r, "cannot write to the image store");
         im->spool_bytes += (uint64_t) n;
         if (begun || im->spool_bytes < TAR_BLOCK) continue;
         begun = true;
@@ -73,7 +73,7 @@ static int check_end(struct image_import *im, struct err *err) {
     if (im->spool_bytes == 0) return err_set(err, -EINVAL, "the archive is empty");
     if (im->spool_bytes < TAR_BLOCK || im->spool_bytes % TAR_BLOCK) return say_no_tar(im, err);
     ssize_t n = pread(im->spool, last, TAR_BLOCK, (off_t) im->spool_bytes - TAR_BLOCK);
-    if (n < 0) return err_set(err, -errno, "read the archive");
+    if (n < 0) return err_set(err, -errno, "cannot read the archive");
     im->ended |= n == TAR_BLOCK && memcmp(last, zeros, TAR_BLOCK) == 0;
     return 0;
 }
@@ -111,7 +111,7 @@ int image__import_layer_type(struct image_import *im, const char *hex, char ret[
     const char *type = IMAGE_TYPE_LAYER;
     auto_fd int fd = image__stage_blob(im->stage, hex);
     ssize_t n = fd < 0 ? fd : fd_read_full(fd, magic, sizeof magic);
-    if (n < 0) return err_set(err, (int) n, "read blob sha256:%s", hex);
+    if (n < 0) return err_set(err, (int) n, "cannot read blob sha256:%s", hex);
     if (memcmp(magic, gzip, sizeof gzip) == 0) type = IMAGE_TYPE_LAYER_GZIP;
     if (memcmp(magic, zstd, sizeof zstd) == 0) type = IMAGE_TYPE_LAYER_ZSTD;
     (void) snprintf(ret, 128, "%s", type);
@@ -125,7 +125,7 @@ static int read_staged(struct image_import *im, const struct image_descriptor *d
     if (fd < 0) return err_set(err, fd, "blob sha256:%s", d->hex);
     (void) snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     int r = fd_read_file(AT_FDCWD, path, IMAGE_JSON_MAX, ret, ret_n);
-    if (r < 0) return err_set(err, r, "read blob sha256:%s", d->hex);
+    if (r < 0) return err_set(err, r, "cannot read blob sha256:%s", d->hex);
     if (*ret_n == d->size) return 0;
     mem_free(steal_ptr(ret));
     return err_set(err, -EBADMSG, "blob sha256:%s does not match its declared size", d->hex);
@@ -260,7 +260,7 @@ static int save_index(const struct image_import *im, struct err *err) {
             struct image_entry marks = {.name = g->names.v[k]};
             memcpy(marks.platforms, g->platforms, sizeof marks.platforms);
             if ((r = image__index_add(&x, g->hex, g->size, g->type, g->names.v[k])) < 0)
-                (void) err_set(err, r, "write the index");
+                (void) err_set(err, r, "cannot write the index");
             image__index_mark(&x, &marks);
         }
     }

@@ -40,14 +40,14 @@ static int make_image(struct image_import *im, const char *cmd, int64_t created,
     struct image_descriptor c = {.type = IMAGE_TYPE_CONFIG}, l = {.type = IMAGE_TYPE_LAYER};
     const struct strv no_names = {0};
     int r = image__config_make(im->spool_hex, cmd, created, &config);
-    if (r < 0) return err_set(err, r, "make the image's config");
+    if (r < 0) return err_set(err, r, "cannot make the image's config");
     c.size = strlen(config);
     r = image__stage_document(im->stage, config, strlen(config), c.hex, err);
     if (r < 0) return r;
     memcpy(l.hex, im->spool_hex, sizeof l.hex);
     l.size = im->spool_bytes;
     r = image__manifest_make(&c, &l, 1, &manifest);
-    if (r < 0) return err_set(err, r, "make the image's manifest");
+    if (r < 0) return err_set(err, r, "cannot make the image's manifest");
     return image__import_image(im, manifest, strlen(manifest), &no_names, err);
 }
 
@@ -62,6 +62,6 @@ int image__import_rootfs(struct image_import *im, struct err *err) {
     if (r == 0) r = image__layer_unpack(im->stage, &im->budget, im->spool_hex, im->spool_hex, err);
     if (r < 0) return r;
     auto_fd int root = image__stage_open_layer(im->stage, im->spool_hex);
-    if (root < 0) return err_set(err, root, "open the layer");
+    if (root < 0) return err_set(err, root, "cannot open the layer");
     return make_image(im, default_command(root), created, err);
 }

@@ -58,7 +58,7 @@ static la_ssize_t source_read(struct archive *a, void *ctx, const void **ret) {
 }
 
 static int unpacker_error(struct image_stream *s, struct err *err) {
-    if (s->error) return err_set(err, s->error, "read the archive");
+    if (s->error) return err_set(err, s->error, "cannot read the archive");
     const char *why = archive_error_string(s->unpacker);
     if (archive_errno(s->unpacker) == ENOMEM) return err_set(err, -ENOMEM, "decompress");
     return err_set(err, -EBADMSG, "damaged compressed data: %.120s", why ? why : "unknown");
@@ -116,7 +116,7 @@ static int stream_new(int fd, const struct image_budget *budget, bool checked, b
     if (r == 0 && checked) r = image__hash_init(&s->input);
     if (r < 0) return err_set(err, r, "archive");
     ssize_t n = fd_read_full(fd, s->block, MAGIC_MAX);
-    if (n < 0) return err_set(err, (int) n, "read the archive");
+    if (n < 0) return err_set(err, (int) n, "cannot read the archive");
     s->peeked = (size_t) n;
     r = open_packed(s, (size_t) n, archive, err);
     if (r < 0) return r;
@@ -159,13 +159,14 @@ int image__stream_input(struct image_stream *s, char ret_hex[static IMAGE_HEX_MA
     while ((n = fd_read_full(s->fd, s->block, sizeof s->block)) > 0)
         if ((n = hash_input(s, s->block, n)) < 0) break;
     int r = n < 0 ? (int) n : image__hash_end(&s->input, ret_hex);
-    return r < 0 ? err_set(err, r, "hash the archive") : 0;
+    return r < 0 ? err_set(err, r, "cannot hash the archive") : 0;
 }
 
 static ssize_t plain_read(struct image_stream *s, void *buf, size_t n, struct err *err) {
     if (s->peeked) {
         size_t k = s->peeked < n ? s->peeked : n;
-        if (hash_input(s, s->block, (ssize_t) k) < 0) return err_set(err, -EIO, "hash the archive");
+        if (hash_input(s, s->block, (ssize_t) k) < 0)
+            return err_set(err, -EIO, "cannot hash the archive");
         memcpy(buf, s->block, k);
         memmove(s->block, s->block + k, s->peeked - k);
         s->peeked -= k;
@@ -173,8 +174,9 @@ static ssize_t plain_read(struct image_stream *s, void *buf, size_t n, struct er
     }
     for (;;) {
         ssize_t k = read(s->fd, buf, n);
-        if (k >= 0) return hash_input(s, buf, k) < 0 ? err_set(err, -EIO, "hash the archive") : k;
-        if (errno != EINTR) return err_set(err, -errno, "read the archive");
+        if (k >= 0)
+            return hash_input(s, buf, k) < 0 ? err_set(err, -EIO, "cannot hash the archive") : k;
+        if (errno != EINTR) return err_set(err, -errno, "cannot read the archive");
     }
 }
 
@@ -196,7 +198,7 @@ ssize_t image__stream_read(struct image_stream *s, void *buf, size_t n, struct e
     if (k <= 0) return k;
     s->out_bytes += (uint64_t) k;
     int r = image__hash_add(&s->hash, buf, (size_t) k);
-    return r < 0 ? err_set(err, r, "hash the archive") : k;
+    return r < 0 ? err_set(err, r, "cannot hash the archive") : k;
 }
 
 int image__stream_end(struct image_stream *s, uint64_t max, char ret_hex[static IMAGE_HEX_MAX],
@@ -211,5 +213,5 @@ int image__stream_end(struct image_stream *s, uint64_t max, char ret_hex[static 
         max -= (uint64_t) n;
     }
     int r = image__hash_end(&s->hash, ret_hex);
-    return r < 0 ? err_set(err, r, "hash the archive") : 0;
+    return r < 0 ? err_set(err, r, "cannot hash the archive") : 0;
 }

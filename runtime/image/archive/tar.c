@@ -43,7 +43,8 @@ static la_ssize_t source_read(struct archive *a, void *ctx, const void **ret) {
     while (!t->stream && n == -EINTR) {
         n = pread(t->fd, t->block, sizeof t->block, (off_t) t->position);
         if (n < 0) n = -errno;
-        if (n < 0 && n != -EINTR) (void) err_set(&t->source_err, (int) n, "read the archive");
+        if (n < 0 && n != -EINTR)
+            (void) err_set(&t->source_err, (int) n, "cannot read the archive");
     }
     if (n < 0) {
         t->source_code = (int) n;
@@ -73,7 +74,7 @@ static int tar_error(struct image_tar *t, struct err *err) {
         if (err) *err = t->source_err;
         return t->source_code;
     }
-    if (archive_errno(t->reader) == ENOMEM) return err_set(err, -ENOMEM, "read the archive");
+    if (archive_errno(t->reader) == ENOMEM) return err_set(err, -ENOMEM, "cannot read the archive");
     const char *why = archive_error_string(t->reader);
     return err_set(err, -EBADMSG, "not a valid tar archive: %.120s", why ? why : "damaged");
 }
@@ -81,17 +82,17 @@ static int tar_error(struct image_tar *t, struct err *err) {
 static int tar_new(struct image_stream *s, int fd, uint64_t offset, struct image_tar **ret,
                    struct err *err) {
     auto_tar struct image_tar *t = mem_alloc(sizeof *t);
-    if (!t) return err_set(err, -ENOMEM, "read the archive");
+    if (!t) return err_set(err, -ENOMEM, "cannot read the archive");
     memset(t, 0, offsetof(struct image_tar, block));
     t->stream = s;
     t->fd = fd;
     t->start = t->position = offset;
     struct stat st;
-    if (!s && fstat(fd, &st) < 0) return err_set(err, -errno, "read the archive");
+    if (!s && fstat(fd, &st) < 0) return err_set(err, -errno, "cannot read the archive");
     if (!s) t->size = (uint64_t) st.st_size;
     t->c_locale = newlocale(LC_CTYPE_MASK, "C", (locale_t) 0);
     t->reader = archive_read_new();
-    if (!t->reader || !t->c_locale) return err_set(err, -ENOMEM, "read the archive");
+    if (!t->reader || !t->c_locale) return err_set(err, -ENOMEM, "cannot read the archive");
     if (archive_read_support_format_tar(t->reader) != ARCHIVE_OK ||
         archive_read_set_read_callback(t->reader, source_read) != ARCHIVE_OK ||
         archive_read_set_skip_callback(t->reader, source_skip) != ARCHIVE_OK ||

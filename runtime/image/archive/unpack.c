@@ -66,7 +66,7 @@ static int make_dir(int above, const char *name) {
  * the root; one that leads to nothing is an error. */
 static int make_dirs(struct image_unpack *u, char *path, struct err *err) {
     auto_fd int above = open_dir(u, "");
-    if (above < 0) return err_set(err, above, "open the layer's root");
+    if (above < 0) return err_set(err, above, "cannot open the layer's root");
     for (char *p = path;; p++) {
         if (*p && *p != '/') continue;
         char end = *p;
@@ -116,7 +116,7 @@ static int enter_parent(struct image_unpack *u, const char *path, size_t n, stru
 static int set_opaque(int dirfd, const char *name, struct err *err) {
     auto_fd int fd = openat(dirfd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fsetxattr(fd, IMAGE_OPAQUE_XATTR, "y", 1, 0) < 0)
-        return err_set(err, -errno, "mark the directory opaque");
+        return err_set(err, -errno, "cannot mark the directory opaque");
     return 0;
 }
 
@@ -140,7 +140,7 @@ static int drop_links(int root, struct err *err) {
     int r = fstat(root, &st) < 0 ? -errno : fd_remove_tree(root, links_name);
     const struct timespec times[2] = {st.st_atim, st.st_mtim};
     if (r == 0 && futimens(root, times) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "remove \"%s\"", links_name) : 0;
+    return r < 0 ? err_set(err, r, "cannot remove \"%s\"", links_name) : 0;
 }
 
 /* NAME (without its prefix) of the layers below is hidden. What this layer itself has of that name
@@ -158,7 +158,7 @@ static int make_whiteout(struct image_unpack *u, struct archive_entry *e, const 
     if (fstatat(u->parent, hidden, &st, AT_SYMLINK_NOFOLLOW) == 0)
         return S_ISDIR(st.st_mode) ? set_opaque(u->parent, hidden, err) : 0;
     if (errno != ENOENT || mknodat(u->parent, hidden, S_IFCHR, makedev(0, 0)) < 0)
-        return err_set(err, -errno, "make a whiteout");
+        return err_set(err, -errno, "cannot make a whiteout");
     return 0;
 }
 
@@ -193,7 +193,7 @@ static int clear_way(struct image_unpack *u, const char *name, bool want_dir, bo
     *ret_hides = is_whiteout(&st);
     u->parent_valid = false; /* its path may lead through what goes away now */
     int r = fd_remove_tree(u->parent, name);
-    return r < 0 ? err_set(err, r, "replace an earlier entry") : 0;
+    return r < 0 ? err_set(err, r, "cannot replace an earlier entry") : 0;
 }
 
 /* A hard link of a name to itself, or to what its own clearing would remove, must not lose the
@@ -225,7 +225,7 @@ static int unpack_entry(struct image_unpack *u, struct image_tar *t, struct arch
     if (target) return make_link(u, target, name, err);
     bool fresh = r == 0;
     if (fresh && is_dir && mkdirat(u->parent, name, 0700) < 0)
-        return err_set(err, -errno, "make the directory");
+        return err_set(err, -errno, "cannot make the directory");
     if (is_dir && hides && (r = set_opaque(u->parent, name, err)) < 0) return r;
     return image__unpack_node(u, t, e, name, err);
 }

@@ -83,7 +83,7 @@ static int set_xattrs(int fd, struct archive_entry *e, struct err *err) {
         if (n > IMAGE_XATTR_BYTES_MAX)
             return err_set(err, -EINVAL, "the extended attribute \"%.60s\" is too large", name);
         if (fsetxattr(fd, name, value, n, 0) < 0)
-            return err_set(err, -errno, "set the extended attribute \"%.60s\"", name);
+            return err_set(err, -errno, "cannot set the extended attribute \"%.60s\"", name);
     }
     return 0;
 }
@@ -94,13 +94,13 @@ static int set_attributes(int fd, struct archive_entry *e, struct err *err) {
     struct timespec times[2];
     int r = owner_of(e, &uid, &gid, err);
     if (r < 0) return r;
-    if (fchown(fd, uid, gid) < 0) return err_set(err, -errno, "set the owner");
+    if (fchown(fd, uid, gid) < 0) return err_set(err, -errno, "cannot set the owner");
     r = set_xattrs(fd, e, err);
     if (r < 0) return r;
     if (fchmod(fd, archive_entry_perm(e) & MODE_BITS) < 0)
-        return err_set(err, -errno, "set the mode");
+        return err_set(err, -errno, "cannot set the mode");
     times_of(e, times);
-    if (futimens(fd, times) < 0) return err_set(err, -errno, "set the time");
+    if (futimens(fd, times) < 0) return err_set(err, -errno, "cannot set the time");
     return 0;
 }
 
@@ -118,13 +118,13 @@ static int set_attributes_at(int dirfd, const char *name, struct archive_entry *
     if (r == 0) r = set_xattrs(-1, e, err);
     if (r < 0) return r;
     if (fchownat(dirfd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(err, -errno, "set the owner");
+        return err_set(err, -errno, "cannot set the owner");
     if (archive_entry_filetype(e) != AE_IFLNK &&
         fchmodat(dirfd, name, archive_entry_perm(e) & MODE_BITS, 0) < 0)
-        return err_set(err, -errno, "set the mode");
+        return err_set(err, -errno, "cannot set the mode");
     times_of(e, times);
     if (utimensat(dirfd, name, times, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(err, -errno, "set the time");
+        return err_set(err, -errno, "cannot set the time");
     return 0;
 }
 
@@ -147,7 +147,7 @@ static int write_data(struct image_unpack *u, struct image_tar *t, int fd, uint6
         if (r < 0) return err_set(err, r, "write");
     }
     if (r < 0) return r;
-    return ftruncate(fd, (off_t) size) < 0 ? err_set(err, -errno, "set the size") : 0;
+    return ftruncate(fd, (off_t) size) < 0 ? err_set(err, -errno, "cannot set the size") : 0;
 }
 
 static int make_file(struct image_unpack *u, struct image_tar *t, struct archive_entry *e,
@@ -157,7 +157,7 @@ static int make_file(struct image_unpack *u, struct image_tar *t, struct archive
         return err_say(err, -EFBIG, "a file of %lld bytes", (long long) size);
     auto_fd int fd =
         openat(u->parent, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return err_set(err, -errno, "make the file");
+    if (fd < 0) return err_set(err, -errno, "cannot make the file");
     int r = write_data(u, t, fd, (uint64_t) size, err);
     return r < 0 ? r : set_attributes(fd, e, err);
 }
@@ -167,7 +167,8 @@ static int make_symlink(struct image_unpack *u, struct archive_entry *e, const c
     const char *target = archive_entry_symlink(e);
     if (!target || !*target || strlen(target) > IMAGE_PATH_BYTES_MAX)
         return err_set(err, -EINVAL, "invalid symlink target");
-    if (symlinkat(target, u->parent, name) < 0) return err_set(err, -errno, "make the symlink");
+    if (symlinkat(target, u->parent, name) < 0)
+        return err_set(err, -errno, "cannot make the symlink");
     return set_attributes_at(u->parent, name, e, err);
 }
 
@@ -183,14 +184,14 @@ static int make_special(struct image_unpack *u, struct archive_entry *e, mode_t 
     if (kind == S_IFCHR && dev == 0)
         return err_set(err, -EINVAL, "the character device 0/0 would be a whiteout");
     if (mknodat(u->parent, name, kind | 0600, dev) < 0)
-        return err_set(err, -errno, "make the %s", kind == S_IFIFO ? "FIFO" : "device");
+        return err_set(err, -errno, "cannot make the %s", kind == S_IFIFO ? "FIFO" : "device");
     return set_attributes_at(u->parent, name, e, err);
 }
 
 static int fill_dir(struct image_unpack *u, struct archive_entry *e, const char *name,
                     struct err *err) {
     auto_fd int fd = openat(u->parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "open the directory");
+    if (fd < 0) return err_set(err, -errno, "cannot open the directory");
     return set_attributes(fd, e, err);
 }
 

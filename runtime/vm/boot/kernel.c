@@ -72,7 +72,7 @@ static int unpack_payload(const uint8_t *in, size_t n, uint8_t **ret, size_t *re
     if (size < sizeof(Elf64_Ehdr) || size > VMLINUX_MAX || size / RATIO_MAX > n)
         return no_kernel(err);
     auto_free uint8_t *out = mem_alloc(size);
-    if (!out) return err_set(err, -ENOMEM, "unpack the kernel");
+    if (!out) return err_set(err, -ENOMEM, "cannot unpack the kernel");
     ptrdiff_t r = lz4_is_legacy(in, n) ? lz4_unpack_legacy(in, packed, out, size)
                                        : unpack(in, packed, out, size, err);
     if (r < 0) return err_say(err, (int) r, "the kernel's compression format is not supported");
@@ -85,7 +85,7 @@ static int unpack_payload(const uint8_t *in, size_t n, uint8_t **ret, size_t *re
 int kernel_unpack(const uint8_t *image, size_t n, uint8_t **ret, size_t *ret_len, struct err *err) {
     if (is_elf(image, n)) {
         *ret = mem_alloc(n);
-        if (!*ret) return err_set(err, -ENOMEM, "copy the kernel");
+        if (!*ret) return err_set(err, -ENOMEM, "cannot copy the kernel");
         memcpy(*ret, image, n);
         *ret_len = n;
         return 0;

@@ -89,7 +89,7 @@ static int write_new(const struct boot *b, const char *name, const void *data, s
     char path[PATH_SIZE];
     snprintf(path, sizeof path, "%s/%s", b->folder, name);
     int r = fd_replace_file(AT_FDCWD, path, data, n, 0444);
-    return r < 0 ? err_set(err, r, "write %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
 static bool is_there(const struct boot *b, const char *name) {
@@ -173,7 +173,8 @@ static int make_initrd(struct boot *b, struct buf *initrd, struct err *err) {
     cpio_add_file(initrd, "init", 0555, init, n);
     r = add_modules(b, initrd, err);
     cpio_end(initrd);
-    if (r == 0 && buf_error(initrd)) r = err_set(err, buf_error(initrd), "make the initramfs");
+    if (r == 0 && buf_error(initrd))
+        r = err_set(err, buf_error(initrd), "cannot make the initramfs");
     return r;
 }
 

@@ -37,7 +37,7 @@ static void end_order(struct certificates *c) {
 static int spawn_client(struct certificate_order *o, struct err *err) {
     int r = helper_start(&o->client, (const char *[]){"orlop-fetch", "acme", NULL}, -1, err);
     if (!r && send(o->client.control, &o->asked, sizeof o->asked, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-        r = err_set(err, -errno, "start orlop-fetch");
+        r = err_set(err, -errno, "cannot start orlop-fetch");
     return r;
 }
 

@@ -152,7 +152,7 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
     Orlop__SnapFileHead head;
     Orlop__Bucket bucket;
     uint8_t key[SNAP_FILE_KEY_BYTES];
-    if (getrandom(key, sizeof key, 0) < 0) return err_set(why, -errno, "generate a key");
+    if (getrandom(key, sizeof key, 0) < 0) return err_set(why, -errno, "cannot generate a key");
     int r = find_bucket(c, m, a, &bucket, why);
     if (r == 0) r = snap_file_make(a, &s->state, s->seal, m, key, &head, why);
     if (r < 0) return r;

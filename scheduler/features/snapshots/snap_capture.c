@@ -156,7 +156,7 @@ static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequ
     int r = node_call_start(t->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops,
                             leg, &leg->call);
     if (r == -ENOTCONN) return err_say(why, -EAGAIN, "node %s is not connected", node);
-    if (r < 0) return err_set(why, r, "send a request to node %s", node);
+    if (r < 0) return err_set(why, r, "cannot send a request to node %s", node);
     bus_stream_urgent(leg->call->stream);
     return 0;
 }

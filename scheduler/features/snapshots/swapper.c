@@ -150,7 +150,7 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
     if (conn && !n->call && clock_mono_ms() >= n->not_before_ms &&
         (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
         int r = ask_node(n, w, name);
-        if (r < 0) err_set(&n->said, r, "send the request");
+        if (r < 0) err_set(&n->said, r, "cannot send the request");
     }
     err_say(&p->waiting, -EAGAIN, "waiting for node %s%s%s", name,
             !conn || n->said.code ? ": " : "",

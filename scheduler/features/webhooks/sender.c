@@ -46,7 +46,7 @@ static void on_control(uv_poll_t *poll, int status, int events) {
 int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct sender **ret,
                  struct err *err) {
     auto_free struct sender *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "start orlop-fetch");
+    if (!s) return err_set(err, -ENOMEM, "cannot start orlop-fetch");
     int r = helper_start(&s->process, (const char *[]){"orlop-fetch", "webhook", NULL}, -1, err);
     if (r < 0) return r;
     s->heard = heard;
@@ -60,5 +60,5 @@ int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct send
 
 int sender_post(struct sender *s, const struct webhook_post *post, struct err *err) {
     if (send(s->process.control, post, sizeof *post, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) return 0;
-    return err_set(err, -errno, "send a request to orlop-fetch");
+    return err_set(err, -errno, "cannot send a request to orlop-fetch");
 }

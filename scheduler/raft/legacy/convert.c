@@ -91,11 +91,11 @@ static int compare(const void *a, const void *b) {
 
 static int collect(struct verify *v) {
     DIR *d = fd_entries(v->dirfd);
-    if (!d) return err_set(v->err, -errno, "read the directory");
+    if (!d) return err_set(v->err, -errno, "cannot read the directory");
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d));) r = collect_one(v, e->d_name);
     closedir(d);
-    if (r < 0) return err_set(v->err, r, "read the directory");
+    if (r < 0) return err_set(v->err, r, "cannot read the directory");
     if (v->closed.n) qsort(v->closed.v, v->closed.n, sizeof *v->closed.v, compare);
     if (v->open.n) qsort(v->open.v, v->open.n, sizeof *v->open.v, compare);
     if (v->snapshots.n) qsort(v->snapshots.v, v->snapshots.n, sizeof *v->snapshots.v, compare);
@@ -145,11 +145,11 @@ static int check_snapshots(struct verify *v) {
             v->snapshot_idx = p->v[1];
             return 0;
         }
-        if (r != -EBADMSG) return err_set(v->err, r, "read %s", p->name);
+        if (r != -EBADMSG) return err_set(v->err, r, "cannot read %s", p->name);
         r = say(v, "%s is damaged (%s): renamed to damaged-%s, recovering from older data", p->name,
                 why, p->name);
         if (r == 0) r = put_snapshot_aside(v, p);
-        if (r < 0) return err_set(v->err, r, "check %s", p->name);
+        if (r < 0) return err_set(v->err, r, "cannot check %s", p->name);
     }
     return 0;
 }
@@ -158,7 +158,7 @@ static int scan(struct verify *v, const struct piece *p, struct segment *ret) {
     auto_free char *data = NULL;
     size_t size = 0;
     int r = fd_read_file(v->dirfd, p->name, FILE_BYTES_MAX, &data, &size);
-    if (r < 0) return err_set(v->err, r, "read %s", p->name);
+    if (r < 0) return err_set(v->err, r, "cannot read %s", p->name);
     segment_scan((const uint8_t *) data, size, ret);
     return 0;
 }
@@ -177,7 +177,7 @@ static int put_closed_aside(struct verify *v, size_t i) {
                 v->closed.v[i].name, v->closed.v[i].name);
     v->next_idx = 0;
     v->closed_from = i + 1;
-    return r < 0 ? err_set(v->err, r, "check %s", v->closed.v[i].name) : 0;
+    return r < 0 ? err_set(v->err, r, "cannot check %s", v->closed.v[i].name) : 0;
 }
 
 static int refuse_gap(struct verify *v, uint64_t from, uint64_t to) {
@@ -230,7 +230,7 @@ static int check_open(struct verify *v, size_t i, const char **unfinished) {
                 ": closing it was interrupted, or later entries are lost",
                 p->name, s.entries);
     if (!s.entries || s.end == SEGMENT_TORN) *unfinished = p->name;
-    return r < 0 ? err_set(v->err, r, "check %s", p->name) : 0;
+    return r < 0 ? err_set(v->err, r, "cannot check %s", p->name) : 0;
 }
 
 static int check_segments(struct verify *v) {
@@ -274,7 +274,7 @@ static int carry_segment(struct verify *v, const struct piece *p, struct carryin
     size_t size = 0;
     int r = fd_read_file(v->dirfd, p->name, FILE_BYTES_MAX, &data, &size);
     if (r == 0) r = segment_each((const uint8_t *) data, size, carry_entry, c);
-    return r < 0 ? err_set(v->err, r, "convert %s", p->name) : 0;
+    return r < 0 ? err_set(v->err, r, "cannot convert %s", p->name) : 0;
 }
 
 /* The same file by its new name: there may be no room for a second one. */
@@ -293,7 +293,7 @@ static int carry_snapshot(struct verify *v, struct carrying *c) {
     if (r == 0 && unlinkat(v->dirfd, name, 0) < 0 && errno != ENOENT) r = -errno;
     if (r == 0 && linkat(v->dirfd, p->name, v->dirfd, name, 0) < 0) r = -errno;
     if (r == 0 && fsync(v->dirfd) < 0) r = -errno;
-    return r < 0 ? err_set(v->err, r, "convert %s", p->name) : 0;
+    return r < 0 ? err_set(v->err, r, "cannot convert %s", p->name) : 0;
 }
 
 /* The index of the first entry in the segments from FIRST on. */
@@ -311,7 +311,7 @@ static int carry_all(struct verify *v, bool may_be_empty) {
     for (size_t i = first; r == 0 && i < v->closed.n; i++)
         r = carry_segment(v, &v->closed.v[i], &c);
     for (size_t i = 0; r == 0 && i < v->open.n; i++) r = carry_segment(v, &v->open.v[i], &c);
-    if (r == 0 && (r = end_record(&c)) < 0) r = err_set(v->err, r, "convert the Raft log");
+    if (r == 0 && (r = end_record(&c)) < 0) r = err_set(v->err, r, "cannot convert the Raft log");
     if (r == 0 && !c.file.len && !may_be_empty)
         r = err_say(
             v->err, -EBADMSG,
@@ -329,7 +329,7 @@ static int put_aside(struct verify *v) {
         char name[NAME_SIZE + 32];
         snprintf(name, sizeof name, "damaged-%s", v->aside.v[i]);
         if (renameat(v->dirfd, v->aside.v[i], v->dirfd, name) < 0)
-            return err_set(v->err, -errno, "rename %s", v->aside.v[i]);
+            return err_set(v->err, -errno, "cannot rename %s", v->aside.v[i]);
     }
     return 0;
 }

@@ -73,9 +73,9 @@ int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) 
     int have_ours = load_ours(dirfd, &ours), have_theirs = load_raft(dirfd, &theirs);
     int r = 0;
     if (have_ours < 0 && have_ours != -EBADMSG)
-        return err_set(err, have_ours, "read %s", file_name);
+        return err_set(err, have_ours, "cannot read %s", file_name);
     if (have_theirs < 0 && have_theirs != -EBADMSG)
-        return err_set(err, have_theirs, "read metadata1 and metadata2");
+        return err_set(err, have_theirs, "cannot read metadata1 and metadata2");
     if (have_ours != 1 && have_theirs != 1)
         return err_say(err, -EBADMSG, "both %s and raft's metadata are damaged or missing",
                        file_name);
@@ -84,5 +84,5 @@ int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) 
         r = strv_add(said, "orlop-term was damaged: using the term and vote from raft's metadata");
     else if (have_ours == 1 && (have_theirs != 1 || memcmp(&ours, &theirs, sizeof ours) != 0))
         r = strv_add(said, "metadata1 and metadata2 disagree with orlop-term: using orlop-term");
-    return r < 0 ? err_set(err, r, "read term and vote") : 0;
+    return r < 0 ? err_set(err, r, "cannot read term and vote") : 0;
 }
