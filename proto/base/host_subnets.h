@@ -16,7 +16,7 @@ enum { HOST_SUBNETS_MAX = 256 + 64 + 16 + 2 + 1, HOST_SUBNETS_BY_MAX = 20 };
 
 struct host_subnet {
     uint32_t subnet, prefix_len;  /* host byte order */
-    char by[HOST_SUBNETS_BY_MAX]; /* a device, or "resolv.conf" */
+    char by[HOST_SUBNETS_BY_MAX]; /* where it was found: an interface, or "resolv.conf" */
 };
 struct host_subnets {
     struct host_subnet v[HOST_SUBNETS_MAX]; /* sorted and non-overlapping */

@@ -148,7 +148,7 @@ int image_name_parse(const char *text, char **ret, char *ret_hex, struct err *er
     if (!reg && name_n == IMAGE_HEX_LEN && !colon && image_is_hex(text, IMAGE_HEX_LEN))
         return bad(text, "64 hexadecimal digits would be taken for a digest", err);
     char *full = full_name(text, name_n, tag, tag_n);
-    if (!full) return err_set(err, -ENOMEM, "image name");
+    if (!full) return err_set(err, -ENOMEM, "cannot parse the image name");
     const char *why = strlen(full) - tag_n - 1 > NAME_MAX_BYTES ? "it is too long"
                       : !ret_hex && image_name_is_digest(full)  ? "a digest is not allowed here"
                                                                 : NULL;

@@ -28,7 +28,7 @@ bool image_name_is_digest(const char *name); /* full or short */
 
 bool image_is_hex(const char *s, size_t n); /* N lower-case hexadecimal digits */
 
-/* "sha256:<64 hex>" -> hex. -EINVAL; the sentence names TEXT. */
+/* Extracts the digits of "sha256:<64 hex>". -EINVAL, with a message that quotes TEXT. */
 must_use int image_digest_parse(const char *text, char ret_hex[static IMAGE_HEX_MAX],
                                 struct err *err);
 

@@ -88,7 +88,7 @@ static bool parse_one(struct bus_conn *c, size_t *ret_need) {
     }
     if (n > BUS_ANON_FRAME_MAX &&
         peer__is_anonymous(c)) { /* asks for a certificate: that is short */
-        conn__break(c, -EMSGSIZE, "a frame above %d bytes without a certificate",
+        conn__break(c, -EMSGSIZE, "the peer sent a frame above %d bytes without a certificate",
                     BUS_ANON_FRAME_MAX);
         return false;
     }

@@ -19,6 +19,7 @@
 /* Senders are hashed to lanes. Addresses and names use separate sets of lanes. */
 enum { MAILBOX_LANE_BITS = 8, MAILBOX_LANES = 2 << MAILBOX_LANE_BITS, MAILBOX_LANES_MS = 10 };
 
+/* One completion. */
 struct mail {
     struct mail *next;
     void (*deliver)(struct mail *m); /* [loop]; may free what M is in */
@@ -39,8 +40,8 @@ struct mailbox {
     atomic_uint waking; /* threads between the unlock and the end of their write to fd */
     size_t users;       /* [loop] objects that may still push */
     void (*drained)(struct mailbox *mb); /* after each round of deliveries */
-    struct list due;
-    uint64_t salt; /* prevents chosen lane collisions */
+    struct list due;                     /* non-empty lanes */
+    uint64_t salt;                       /* prevents chosen lane collisions */
     struct mail_lane lanes[MAILBOX_LANES];
 };
 

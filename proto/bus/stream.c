@@ -365,7 +365,8 @@ struct bus_conn *bus_stream_conn(struct bus_stream *s) {
 static void on_open(struct bus_conn *c, const struct frame *f) {
     bool peers = (f->stream & 1) != (c->next_id & 1);
     if (!peers || f->stream == 0 || f->stream <= c->peer_id) {
-        conn__break(c, -EPROTO, "OPEN of stream %llu out of order", (unsigned long long) f->stream);
+        conn__break(c, -EPROTO, "the peer opened stream %llu out of order",
+                    (unsigned long long) f->stream);
         return;
     }
     c->peer_id = f->stream;
@@ -389,7 +390,9 @@ static void on_open(struct bus_conn *c, const struct frame *f) {
 static void on_data(struct bus_stream *s, const struct frame *f) {
     bool fits = s->outstanding <= BUS_WINDOW / 2 || s->outstanding + f->len <= BUS_WINDOW;
     if (!fits || s->remote_end) {
-        conn__break(s->conn, -EPROTO, fits ? "DATA after END" : "DATA without credit");
+        conn__break(s->conn, -EPROTO,
+                    fits ? "the peer sent data after ending the stream"
+                         : "the peer sent data beyond the flow control window");
         return;
     }
     s->outstanding += f->len;
@@ -404,7 +407,7 @@ static void on_data(struct bus_stream *s, const struct frame *f) {
 
 static void on_credit(struct bus_stream *s, uint64_t n) {
     if (n > 2 * (uint64_t) BUS_FRAME_MAX || s->credit + (int64_t) n > BUS_WINDOW) {
-        conn__break(s->conn, -EPROTO, "CREDIT above the window");
+        conn__break(s->conn, -EPROTO, "the peer granted credit above the flow control window");
         return;
     }
     s->credit += (int64_t) n;
@@ -416,7 +419,7 @@ static void on_credit(struct bus_stream *s, uint64_t n) {
 /* Who opened the stream and asks for no more than the answer need not end its own direction. */
 static void on_end(struct bus_stream *s) {
     if (s->remote_end) {
-        conn__break(s->conn, -EPROTO, "END after END");
+        conn__break(s->conn, -EPROTO, "the peer ended a stream twice");
         return;
     }
     s->remote_end = true;
@@ -456,7 +459,8 @@ void stream__frame(struct bus_conn *c, const struct frame *f) {
     if (!s) {
         bool peers = (f->stream & 1) != (c->next_id & 1);
         bool past = f->stream != 0 && (peers ? f->stream <= c->peer_id : f->stream < c->next_id);
-        if (!past) conn__break(c, -EPROTO, "frame of a stream that was never opened");
+        if (!past)
+            conn__break(c, -EPROTO, "the peer sent a frame for a stream that was never opened");
         return; /* else: it was under way when the stream ended */
     }
     switch (f->kind) {
@@ -473,7 +477,7 @@ void stream__frame(struct bus_conn *c, const struct frame *f) {
         on_error(s, f);
         break;
     default:
-        conn__break(c, -EPROTO, "frame of unknown kind %u", f->kind);
+        conn__break(c, -EPROTO, "the peer sent a frame of unknown kind %u", f->kind);
     }
 }
 

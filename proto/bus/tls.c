@@ -264,7 +264,7 @@ int tls_contexts_init(struct tls_contexts *c, const struct identity *id, struct 
     *c = (struct tls_contexts){0};
     if (bio_method && pin_index >= 0 && make_dial(c, id) && make_listen(c, id)) return 0;
     tls_contexts_fini(c);
-    return err_wrap(err, explain(NULL, err), "prepare TLS");
+    return err_wrap(err, explain(NULL, err), "cannot prepare TLS");
 }
 
 static char no_password[] = ""; /* else the terminal is asked for one */

@@ -28,8 +28,8 @@ void tls_contexts_fini(struct tls_contexts *c);
 
 struct tls {
     struct ssl_ctx_st *ctx;
-    struct ssl_st *ssl; /* NULL until the first byte arrives */
-    bool listens;
+    struct ssl_st *ssl;   /* NULL until the first byte arrives */
+    bool listens;         /* we are the server */
     bool to_node;         /* the server may be any node of the cluster */
     bool up;              /* the handshake is done */
     bool dry;             /* `in` has no complete record */
@@ -38,7 +38,7 @@ struct tls {
 };
 
 must_use struct tls *tls_new(const struct tls_contexts *c, bool listens);
-/* Before the handshake: we dial a node, not a scheduler. */
+/* Accepts any node as the server, not only a scheduler. Call before the handshake. */
 void tls_expect_node(struct tls *t);
 void tls_free(struct tls *t); /* NULL allowed */
 

@@ -27,7 +27,7 @@ struct wire_pool {
     struct tls_contexts tls; /* for new connections */
     struct wire_bytes spare; /* cached empty send buffer */
     size_t held;             /* total bytes of send buffers */
-    size_t wires;
+    size_t wires;            /* number of streams */
     struct nng_aio *at_once; /* for non-blocking sends; exists while wires > 0 */
 };
 
@@ -74,7 +74,8 @@ must_use uint8_t *wire_reserve(struct wire *w, size_t n);
 void wire_flush(struct wire *w);
 size_t wire_queued(const struct wire *w);
 
-/* W belongs to the callee. On failure W is NULL, CODE and TEXT say why (borrowed). */
+/* Reports a new connection, which the callee owns. On failure W is NULL, and CODE and TEXT (borrowed) give the
+ * cause. */
 typedef void wire_made(void *owner, struct wire *w, int code, const char *text);
 
 enum {

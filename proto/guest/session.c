@@ -35,8 +35,8 @@ static int add(struct guest_session *s, uint64_t number, struct err *err) {
 
 static int give(uint32_t *credit, uint32_t more, struct err *err) {
     if (more == 0 || more > GUEST_CREDIT_MAX - *credit)
-        return err_say(err, -EPROTO, "invalid credit of %u bytes with %u outstanding", more,
-                       *credit);
+        return err_say(err, -EPROTO, "invalid flow control credit of %u bytes with %u outstanding",
+                       more, *credit);
     *credit += more;
     return 0;
 }
@@ -54,7 +54,8 @@ static int start(struct guest_session *s, const Orlop__GuestDown *m, struct err 
 static int begin_exec(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     const struct guest_process *workload = find(s, 0);
     if (!workload || !workload->started) return err_say(err, -ESRCH, "the workload is not running");
-    if (m->process <= s->last_exec) return err_say(err, -EPROTO, "exec number reused");
+    if (m->process <= s->last_exec)
+        return err_say(err, -EPROTO, "an exec in the micro-VM reuses a process number");
     int r = add(s, m->process, err);
     if (r == 0) s->last_exec = m->process;
     return r;
@@ -64,7 +65,8 @@ static int put_input(struct guest_process *p, size_t n, struct err *err) {
     if (p->input_ended) return err_say(err, -EPROTO, "input after end of file");
     if (n > GUEST_DATA_MAX)
         return err_say(err, -EPROTO, "input frame of %zu bytes is too large", n);
-    if (n > p->input) return err_say(err, -EAGAIN, "input without credit");
+    if (n > p->input)
+        return err_say(err, -EAGAIN, "input to the micro-VM exceeds the flow control window");
     p->input -= (uint32_t) n;
     p->input_ended = n == 0;
     return 0;
@@ -89,14 +91,16 @@ static int to_process(struct guest_session *s, const Orlop__GuestDown *m, struct
 
 /* To a copy of a machine, which knows of no workload yet. */
 static int greet_again(struct guest_session *s, struct err *err) {
-    if (s->asked) return err_say(err, -EPROTO, "a greeting after the start");
+    if (s->asked)
+        return err_say(err, -EPROTO, "handshake request after the micro-VM's workload started");
     s->greeted = false;
     return 0;
 }
 
 /* To a machine that was saved: of what it has had with another host only the workload is left. */
 static int resume(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
-    if (m->process != 0 || !m->resume->spec) return err_say(err, -EPROTO, "nothing to resume");
+    if (m->process != 0 || !m->resume->spec)
+        return err_say(err, -EPROTO, "invalid request to resume a micro-VM");
     *s = (struct guest_session){.greeted = true, .asked = true};
     return add(s, 0, err);
 }
@@ -110,7 +114,8 @@ static int ask_still(struct guest_session *s, struct err *err) {
 int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet_again(s, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(s, m, err);
-    if (!s->greeted) return err_say(err, -EPROTO, "a frame before the guest's hello");
+    if (!s->greeted)
+        return err_say(err, -EPROTO, "the host sent a frame before the guest's handshake");
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return ask_still(s, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(s, m, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(s, m, err);
@@ -120,7 +125,7 @@ int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struc
 /* --- up --- */
 
 static int greet(struct guest_session *s, const Orlop__GuestHello *h, struct err *err) {
-    if (s->greeted) return err_say(err, -EPROTO, "a second hello");
+    if (s->greeted) return err_say(err, -EPROTO, "the guest repeated its handshake");
     if (h->version != GUEST_VERSION)
         return err_say(err, -EPROTO, "the guest init uses protocol version %u, not %d", h->version,
                        GUEST_VERSION);

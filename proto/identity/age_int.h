@@ -24,12 +24,13 @@ bool age__hkdf(const uint8_t *key, size_t len, const uint8_t *salt, size_t salt_
 /* Encrypts LEN bytes and appends the tag. IN may equal OUT. */
 bool age__seal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, const uint8_t *in,
                size_t len, uint8_t *out);
-/* LEN: without the tag. */
+/* Decrypts and verifies. LEN excludes the tag. */
 bool age__unseal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, const uint8_t *in,
                  size_t len, uint8_t *out);
 /* Wrap and unwrap the file key for one recipient. */
 bool age__wrap(const uint8_t *key, const uint8_t *file_key, uint8_t *ret);
 bool age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret);
+/* Derives a key with scrypt, at a cost of 2^LOG. */
 bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], unsigned log,
                   uint8_t ret[static AGE_KEY_LEN]);
 bool age__public_of(const uint8_t *secret, uint8_t ret[static AGE_KEY_LEN]);

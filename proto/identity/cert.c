@@ -21,8 +21,8 @@ static int failed(struct err *err, const char *what) {
     char text[160];
     ERR_error_string_n(code, text, sizeof text);
     ERR_clear_error();
-    return memory ? err_set(err, -ENOMEM, "%s", what)
-                  : err_say(err, -EBADMSG, "%s: %s", what, text);
+    return memory ? err_set(err, -ENOMEM, "cannot %s", what)
+                  : err_say(err, -EBADMSG, "cannot %s: %s", what, text);
 }
 
 /* --- PEM ------------------------------------------------------------------------------------- */
@@ -171,7 +171,9 @@ static bool end_ca(X509 *x, X509 *issuer, EVP_PKEY *issuer_key) {
 
 int cert_new_ca(const char *key, char **ret_cert, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
-    if (!k) return err_say(err, -EBADMSG, "create a CA: its key is damaged");
+    if (!k)
+        return err_say(err, -EBADMSG,
+                       "cannot create a CA: the private key supplied for it is damaged");
     auto_x509 X509 *x = begin_ca(k);
     char name[CERT_NAME_MAX + 1];
     uint32_t id;
@@ -187,7 +189,7 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
     auto_x509 X509 *of = cert__parse(cert), *by = cert__parse(by_cert);
     auto_key EVP_PKEY *by_k = cert__parse_key(by_key);
     if (!of || !by || !by_k)
-        return err_say(err, -EBADMSG, "cross-sign a CA: a certificate or key is damaged");
+        return err_say(err, -EBADMSG, "cannot cross-sign a CA: a certificate or key is damaged");
     auto_x509 X509 *x = begin_ca(X509_get0_pubkey(of));
     if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !end_ca(x, by, by_k))
         return failed(err, "sign a CA");
@@ -196,7 +198,8 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
 
 int cert_request(const char *key, char **ret_request, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
-    if (!k) return err_say(err, -EBADMSG, "create a certificate request: the key is damaged");
+    if (!k)
+        return err_say(err, -EBADMSG, "cannot create a certificate request: the key is damaged");
     auto_req X509_REQ *r = X509_REQ_new();
     if (!r || X509_REQ_set_pubkey(r, k) != 1 || X509_REQ_sign(r, k, EVP_sha256()) <= 0)
         return failed(err, "create a certificate request");
@@ -228,7 +231,7 @@ int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
                const struct cert_grant *grant, char **ret_cert, struct err *err) {
     auto_x509 X509 *ca = cert__parse(ca_cert);
     auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = key_of_request(request);
-    if (!ca || !ca_k) return err_say(err, -EIO, "sign a certificate: the CA is damaged");
+    if (!ca || !ca_k) return err_say(err, -EIO, "cannot sign a certificate: the CA is damaged");
     if (!k) return err_say(err, -EBADMSG, "the request for a certificate is malformed");
     auto_x509 X509 *x = begin(k, grant->now_s, grant->days);
     X509_NAME *name = x ? X509_get_subject_name(x) : NULL;
@@ -249,7 +252,8 @@ int cert_issue_server(const char *ca_cert, const char *ca_key, const char *key, 
                       int64_t now_s, char **ret_cert, struct err *err) {
     auto_x509 X509 *ca = cert__parse(ca_cert);
     auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = cert__parse_key(key);
-    if (!ca || !ca_k || !k) return err_say(err, -EIO, "sign a certificate: a key is damaged");
+    if (!ca || !ca_k || !k)
+        return err_say(err, -EIO, "cannot sign a certificate: a key is damaged");
     auto_x509 X509 *x = begin(k, now_s, CERT_DAYS);
     if (!x || !add_name(X509_get_subject_name(x), "CN", "Docker's API") ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||

@@ -34,7 +34,7 @@ static int fill(struct identity *id, const char *cas, const char *cert, const ch
 int identity_new(const char *cas, const char *cert, const char *key, struct identity **ret,
                  struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
-    if (!id) return err_set(err, -ENOMEM, "cannot read an identity");
+    if (!id) return err_set(err, -ENOMEM, "cannot read the TLS certificate and key");
     int r = fill(id, cas, cert, key, err);
     if (r < 0)
         identity_free(id);
@@ -46,7 +46,7 @@ int identity_new(const char *cas, const char *cert, const char *key, struct iden
 int identity_new_pinned(const uint8_t pin[static CERT_PIN_LEN], struct identity **ret,
                         struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
-    if (!id) return err_set(err, -ENOMEM, "cannot create an identity");
+    if (!id) return err_set(err, -ENOMEM, "cannot create a TLS identity");
     memcpy(id->pin, pin, sizeof id->pin);
     id->pinned = true;
     *ret = id;

@@ -11,6 +11,7 @@
 
 enum { ROUTE_CERT_JWK_MAX = 160, ROUTE_CERT_THUMBPRINT_MAX = 44 };
 
+/* A certificate's validity period, in Unix seconds. */
 struct site_times {
     int64_t from_s, until_s;
 };

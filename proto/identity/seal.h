@@ -33,6 +33,7 @@ must_use int seal_save_others(const char *dir, const uint8_t *keys, size_t len, 
 /* Adds a decryption key. There is no limit, because a compromised scheduler could fill a fixed table to block
  * rotation. */
 must_use int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err);
+/* Computes the ID of KEY. */
 void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]);
 /* Encrypts with the key of this ID from now on. -ENOKEY: it was never added. */
 must_use int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err);

@@ -20,13 +20,13 @@ enum {
     LIMIT_NETWORKS = 32,
     LIMIT_SYSCTLS = 256,
     LIMIT_ULIMITS = 16, /* as many kinds as Linux has */
-    LIMIT_HOOKS = 64,   /* of devices */
+    LIMIT_HOOKS = 64,   /* CDI device hooks */
     LIMIT_HOOK_WORDS = 900,
     LIMIT_KEEP_FDS = 64, /* descriptors passed to a sandboxed program */
 
     /* A start request must fit one packet to the container monitor. */
-    LIMIT_WORDS = 4096,                     /* arguments; variables */
-    LIMIT_SERVICE_COMMAND_BYTES = 96 << 10, /* both */
+    LIMIT_WORDS = 4096,                     /* arguments, and likewise environment variables */
+    LIMIT_SERVICE_COMMAND_BYTES = 96 << 10, /* arguments and environment together */
     LIMIT_COMMAND_BYTES = 112 << 10,
     LIMIT_SERVICE_TEXT_BYTES = 40 << 10, /* paths of mounts and devices, sysctls, groups */
     LIMIT_PACKET_BYTES = 192 << 10,

@@ -19,7 +19,7 @@ uint64_t microvm_bytes(const Orlop__Service *s);
 
 struct microvm_refusal {
     const char *key; /* of the Compose file */
-    const char *why; /* a clause */
+    const char *why; /* the reason, as part of an error message */
 };
 
 /* Iterates over the unsupported settings of S. Start with *AT = 0. Returns false at the end. */

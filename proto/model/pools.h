@@ -30,7 +30,7 @@ must_use int pools_check(const struct pools *p, struct err *err);
 
 /* Returns POOLS_FIXED if M is NULL or invalid. */
 struct pools pools_take(const Orlop__Pools *m);
-void pools_put(const struct pools *p, Orlop__Pools *m);
+void pools_put(const struct pools *p, Orlop__Pools *m); /* converts to protobuf */
 bool pools_same(const struct pools *a, const struct pools *b);
 
 enum { POOLS_CIDR_MAX = 20, POOLS_TEXT_MAX = 256 };

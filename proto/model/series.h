@@ -24,7 +24,7 @@ struct series {
     struct arena *arena;
     struct map named;
     size_t points;
-    size_t most; /* series; SERIES_MAX, unless it is lowered */
+    size_t most; /* series limit; SERIES_MAX unless lowered */
 };
 
 struct series_name {
@@ -44,7 +44,7 @@ void series_fini(struct series *s);
 
 /* Finds or creates the series for NAME under the request's grouping. NULL: a limit is reached. */
 Orlop__UsageSeries *series_for(struct series *s, struct series_name name);
-int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind);
+int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind); /* the samples */
 void series_add(int64_t *sum, int64_t value);
 
 /* Adds the part of NODE's response that is within the time range of S. False: its step length differs. */

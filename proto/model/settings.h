@@ -9,8 +9,8 @@
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 
-/* ROW(kind, Compose key, field of Service, field of SandboxSpec, min and max of an INT,
- *     whether the monitor of a micro-VM has it too, when the service `s` is refused to a tenant and as what)
+/* ROW(kind, Compose key, Service field, SandboxSpec field, min and max of an INT, whether it also applies to a
+ * micro-VM's monitor, the condition on service `s` that tenants are denied, its description in the error)
  * Kinds: FLAG; TRISTATE, a flag whose `false` stays in the Compose model; INT; SIZE; DOMAIN. */
 /* clang-format off */
 #define SETTINGS(ROW)                                                                              \

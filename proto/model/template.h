@@ -41,7 +41,7 @@ bool template_has(const char *text, enum template_key key);
 
 /* A template token: literal text or one action. */
 enum template_kind {
-    TEMPLATE_TEXT,   /* S; also of {{"text"}}, which is how braces are written */
+    TEMPLATE_TEXT,   /* literal S; also {{"text"}}, which escapes braces */
     TEMPLATE_VALUE,  /* {{.Task.Slot}}: KEY */
     TEMPLATE_ENV,    /* {{env "S"}} */
     TEMPLATE_SECRET, /* {{secret "S"}}: by the name of its file in the task */

@@ -36,6 +36,7 @@ static inline bool tenant_owns(const struct tenant_id *id, const char *qualified
     return tenant_eq(id, &owner);
 }
 
+/* Returns FULL without its "<tenant>@" prefix. */
 static inline const char *tenant_bare(const char *full) {
     const char *at = strchr(full, '@');
     return at ? at + 1 : full;

@@ -19,8 +19,8 @@ struct zone_change {
 };
 
 struct zone {
-    const Orlop__Zone *def; /* borrowed; NULL: UTC */
-    int32_t winter_s, summer_s;
+    const Orlop__Zone *def;     /* borrowed; NULL: UTC */
+    int32_t winter_s, summer_s; /* UTC offsets: standard and daylight saving time */
     bool has_summer;
     struct zone_change begin, end; /* of daylight saving time */
 };

@@ -39,7 +39,7 @@ must_use int program_capture(const char *path, char *const argv[], const char *i
 /* NAME in an absolute directory of $PATH. -ENOENT. */
 must_use int program_in_path(const char *name, char ret[static PROGRAM_PATH_MAX]);
 
-/* Its status as waitpid(2) gives it, or negative errno. */
+/* Waits for PID. Returns its waitpid(2) status, or a negative errno. */
 int program_wait(pid_t pid);
 
 #endif

@@ -370,14 +370,16 @@ static int check_status(const Orlop__TaskStatus *t, struct err *err) {
     if (strlen(t->reason) > CHECK_TEXT_MAX || strlen(t->health_output) > CHECK_TEXT_MAX ||
         strlen(t->last_end) > CHECK_TEXT_MAX || strlen(t->command) > CHECK_TEXT_MAX ||
         strlen(t->not_resumed) > CHECK_TEXT_MAX)
-        return err_say(err, -EINVAL, "task %s: text above %d bytes", t->task, CHECK_TEXT_MAX);
+        return err_say(err, -EINVAL, "task %s: a status text exceeds %d bytes", t->task,
+                       CHECK_TEXT_MAX);
     int r = check_status_ports(t->task, t->silent_ports, t->n_silent_ports, err);
     return r < 0 ? r : check_status_ports(t->task, t->heard_ports, t->n_heard_ports, err);
 }
 
 int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err) {
     if (n > CHECK_REPORT_TASKS_MAX)
-        return err_say(err, -EINVAL, "%zu tasks; at most %d", n, CHECK_REPORT_TASKS_MAX);
+        return err_say(err, -EINVAL, "the node reports %zu tasks; at most %d", n,
+                       CHECK_REPORT_TASKS_MAX);
     for (size_t i = 0; i < n; i++) {
         int r = check_status(v[i], err);
         if (r < 0) return r;
@@ -388,17 +390,18 @@ int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err) {
 int check_hello(const Orlop__Hello *h, struct err *err) {
     if (!check_is_name(h->node, CHECK_NAME_MAX))
         return err_say(err, -EINVAL, "node name \"%.80s\" is not valid", h->node);
-    if (h->store.len != 16) return err_say(err, -EINVAL, "the store id must have 16 bytes");
-    if (h->boot == 0) return err_say(err, -EINVAL, "boot numbers start at 1");
+    if (h->store.len != 16) return err_say(err, -EINVAL, "the agent's store id must have 16 bytes");
+    if (h->boot == 0)
+        return err_say(err, -EINVAL, "the agent reports boot number 0; boot numbers start at 1");
     if (!h->inventory) return err_say(err, -EINVAL, "the node inventory is missing");
     if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > HOST_SUBNETS_MAX ||
         protobuf_c_message_get_packed_size(&h->inventory->base) > 64 << 10)
-        return err_say(err, -EINVAL, "the inventory is too large");
+        return err_say(err, -EINVAL, "the node inventory is too large");
     if (h->inventory->wireguard_key.len && h->inventory->wireguard_key.len != 32)
         return err_say(err, -EINVAL, "a WireGuard key must have 32 bytes");
     for (size_t i = 0; i < h->inventory->n_reaches; i++)
         if (h->inventory->reaches[i]->prefix_len > 32)
-            return err_say(err, -EINVAL, "a prefix must have at most 32 bits");
+            return err_say(err, -EINVAL, "a subnet prefix must have at most 32 bits");
     if (h->inventory->address6.len && h->inventory->address6.len != 16)
         return err_say(err, -EINVAL, "an IPv6 address must have 16 bytes");
     return 0;

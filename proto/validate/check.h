@@ -21,6 +21,7 @@ must_use int check_app_at(const Orlop__App *app, size_t *ret_service, struct err
 must_use int check_app_kept(const Orlop__App *a, struct err *err);
 /* Likewise for an app in a Raft snapshot written by any release. */
 must_use int check_app_stored(const Orlop__App *a, struct err *err);
+/* Validates registry credentials. */
 must_use int check_logins(Orlop__RegistryLogin *const *v, size_t n, struct err *err);
 
 /* Part of check_app: enforces LIMIT_TARGETS. */
@@ -37,7 +38,7 @@ must_use int check_node_label(const char *name, const char *value, struct err *e
 must_use int check_volume(const Orlop__Volume *v, struct err *err); /* a standalone volume */
 must_use int check_network(const Orlop__Network *n, struct err *err);
 
-must_use int check_hello(const Orlop__Hello *h, struct err *err);
+must_use int check_hello(const Orlop__Hello *h, struct err *err); /* an agent's first message */
 must_use int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err);
 
 /* -EINVAL if S is a scheduled job or autoscaled, and so cannot be scaled manually. */

@@ -32,7 +32,10 @@ static int check_schedule(const struct check_refs *refs, const Orlop__Service *s
     if ((unsigned) def->overlap > ORLOP__SCHEDULE__OVERLAP__REPLACE || !def->keep ||
         def->keep > SCHEDULE_KEEP_MAX || def->deadline_ms > CHECK_TIME_MAX_MS ||
         def->timeout_ms > CHECK_TIME_MAX_MS)
-        return err_say(err, -EINVAL, "overlap, keep, deadline or timeout is out of range");
+        return err_say(
+            err, -EINVAL,
+            "overlap, keep (at most %d), deadline or timeout (at most one day) is out of range",
+            SCHEDULE_KEEP_MAX);
     if (!refs->kept && *refs->app->tenant && when.every_s && when.every_s < SCHEDULE_TENANT_EVERY_S)
         return err_say(err, -EINVAL, "tenant %s must not run a job more often than once a minute",
                        refs->app->tenant);

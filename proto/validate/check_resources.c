@@ -49,7 +49,7 @@ int check__resources(const Orlop__Resources *r, struct err *err) {
             "a memory limit of %llu bytes is too low: starting a container needs up to 1 MiB",
             (unsigned long long) r->memory_limit_bytes);
     if (r->memory_swap_bytes < -1 || r->memory_swap_bytes > (int64_t) CHECK_BYTES_MAX)
-        return err_say(err, -EINVAL, "memswap_limit is out of range");
+        return err_say(err, -EINVAL, "memswap_limit is out of range: use -1 or at most 1 PiB");
     if (r->memory_swap_bytes > 0 &&
         (!r->memory_limit_bytes || (uint64_t) r->memory_swap_bytes < r->memory_limit_bytes))
         return err_say(err, -EINVAL,

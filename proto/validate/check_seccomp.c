@@ -9,7 +9,10 @@
 static int check_names(char *const *list, size_t n, size_t *total, struct err *err) {
     *total += n;
     if (*total > CHECK_SECCOMP_NAMES_MAX)
-        return err_say(err, -EINVAL, "seccomp: more than %d names", CHECK_SECCOMP_NAMES_MAX);
+        return err_say(
+            err, -EINVAL,
+            "seccomp: more than %d names of system calls, capabilities and architectures",
+            CHECK_SECCOMP_NAMES_MAX);
     for (size_t i = 0; i < n; i++)
         if (!*list[i] || strlen(list[i]) > CHECK_SECCOMP_NAME_MAX)
             return err_say(err, -EINVAL, "seccomp: invalid name \"%.80s\"", list[i]);
@@ -28,11 +31,15 @@ static int check_seccomp_rule(const Orlop__SeccompRule *u, size_t *total, struct
     if (r == 0) r = check_condition(u->excludes, total, err);
     if (r < 0) return r;
     if (u->n_args > CHECK_SECCOMP_ARGS_MAX || u->errno_ret > CHECK_SECCOMP_ERRNO_MAX)
-        return err_say(err, -EINVAL, "seccomp: a rule is out of range");
+        return err_say(err, -EINVAL,
+                       "seccomp: a rule has more than %d args, or an errnoRet above %d",
+                       CHECK_SECCOMP_ARGS_MAX, CHECK_SECCOMP_ERRNO_MAX);
     for (size_t i = 0; i < u->n_args && r == 0; i++)
         r = u->args[i]->index < CHECK_SECCOMP_ARGS_MAX
                 ? value_seccomp_operator(u->args[i]->op, err)
-                : err_say(err, -EINVAL, "seccomp: system calls have six arguments");
+                : err_say(
+                      err, -EINVAL,
+                      "seccomp: an argument index must be 0 to 5: system calls have six arguments");
     return r;
 }
 

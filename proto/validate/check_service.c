@@ -384,7 +384,9 @@ static int check_policy(const Orlop__Service *s, struct err *err) {
     if (p && (p->condition < ORLOP__RESTART_POLICY__CONDITION__CONDITION_UNSET ||
               p->condition > ORLOP__RESTART_POLICY__CONDITION__UNLESS_STOPPED ||
               p->delay_ms > CHECK_TIME_MAX_MS || p->window_ms > CHECK_TIME_MAX_MS))
-        return err_say(err, -EINVAL, "restart policy out of range");
+        return err_say(
+            err, -EINVAL,
+            "restart policy out of range: unknown condition, or a delay or window above one day");
     if (s->stop_grace_ms > CHECK_TIME_MAX_MS || s->drain_ms > CHECK_TIME_MAX_MS)
         return err_say(err, -EINVAL, "stop_grace_period or drain exceeds one day");
     if (*s->userns_mode && !str_eq(s->userns_mode, "private"))

@@ -12,7 +12,7 @@
 /* The objects that a service can refer to, by name. */
 struct check_refs {
     const Orlop__App *app;
-    bool kept; /* see check_app_kept */
+    bool kept; /* already accepted: skip policy checks (check_app_kept) */
     struct map services, networks, volumes, secrets, configs;
     struct map tracers; /* services with SYS_PTRACE */
     struct map folders; /* volume -> a container (not micro-VM) service that mounts it */
@@ -27,6 +27,7 @@ must_use int check__service(const struct check_refs *r, const Orlop__Service *s,
 /* Describes a setting of S that gives access to the node, or returns NULL. */
 const char *check_opens_node(const Orlop__Service *s);
 
+/* Validates the namespaces that S shares with other services. */
 must_use int check__joins(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__seccomp(const Orlop__SeccompProfile *p, struct err *err); /* NULL is valid */
 

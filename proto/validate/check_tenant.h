@@ -9,6 +9,7 @@
 
 /* Call before any other processing of the definitions. */
 must_use int check__tenants_definitions(const Orlop__App *a, struct err *err);
+/* Enforces CHECK_TENANT_USES. */
 must_use int check__tenants_uses(const struct check_refs *r, struct err *err);
 
 #endif

@@ -30,7 +30,8 @@ static int check_tmpfs(const Orlop__App *a, const Orlop__Volume *v, struct err *
 
 int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct err *err) {
     const char *type = "", *device = "", *o = "";
-    if (v->size_bytes > CHECK_BYTES_MAX) return err_say(err, -EINVAL, "its size is out of range");
+    if (v->size_bytes > CHECK_BYTES_MAX)
+        return err_say(err, -EINVAL, "its size is out of range: at most 1 PiB");
     if (v->size_bytes && (v->n_options || v->external))
         return err_say(err, -EINVAL, "only a volume of the node's own disk can have a size");
     if (!v->n_options) return 0;
