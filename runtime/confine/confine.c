@@ -123,7 +123,7 @@ static int filter_calls(const struct confinement *c, struct err *err) {
     if (r == 0) r = allow_sockets(c, ctx);
     if (r == 0) r = seccomp_load(ctx); /* sets no_new_privs */
     seccomp_release(ctx);
-    return r < 0 ? err_set(err, r, "filter system calls") : 0;
+    return r < 0 ? err_set(err, r, "cannot filter system calls") : 0;
 }
 
 int confine_self(const struct confinement *c, struct err *err) {

@@ -139,7 +139,7 @@ int cgroup_freeze(const char *parent, const char *name, bool frozen, struct err 
     if (r < 0) return r;
     r = cgroup__v1_with(id.forest, "freezer") ? cgroup__v1_freeze(&id, frozen, err)
                                               : cgroup__v2_freeze(&id, frozen, err);
-    return r < 0 ? err_wrap(err, r, "freeze cgroup %s", name) : r;
+    return r < 0 ? err_wrap(err, r, "cannot freeze cgroup %s", name) : r;
 }
 
 int cgroup_open_freezer(const char *parent, const char *name) {
@@ -166,7 +166,7 @@ int cgroup_kill(const char *parent, const char *name, struct err *err) {
     r = id.forest->has_v2 ? cgroup__v2_ops.kill(&id, err) : -EOPNOTSUPP;
     /* v1 after v2 as well: a process may have left one of the hierarchies. */
     if (has_v1(id.forest)) r = cgroup__v1_ops.kill(&id, err);
-    return r < 0 ? err_wrap(err, r, "kill the processes in cgroup %s", name) : 0;
+    return r < 0 ? err_wrap(err, r, "cannot kill the processes in cgroup %s", name) : 0;
 }
 
 int cgroup_remove(const char *parent, const char *name, struct err *err) {
@@ -174,7 +174,7 @@ int cgroup_remove(const char *parent, const char *name, struct err *err) {
     int r = check(&id, err);
     if (r == -ENODEV) return 0;
     if (r == 0) r = remove_all(&id, err);
-    return r < 0 ? err_wrap(err, r, "remove cgroup %s", name) : 0;
+    return r < 0 ? err_wrap(err, r, "cannot remove cgroup %s", name) : 0;
 }
 
 bool cgroup_exists(const char *parent, const char *name) {
@@ -414,7 +414,7 @@ static int remove_visit(int dir, const char *name, int depth, void *arg) {
 
 int cgroup__remove_tree(int dir, const char *name, void (*empty)(int dir), struct err *err) {
     int r = remove_visit(dir, name, 0, &empty);
-    return r < 0 ? err_set(err, r, "cannot remove it") : 0;
+    return r < 0 ? err_set(err, r, "cannot remove the cgroup directory") : 0;
 }
 
 struct processes {

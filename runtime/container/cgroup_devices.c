@@ -159,7 +159,8 @@ int cgroup__bpf_devices(int dir, const struct cgroup_device *more, size_t n, str
     (void) pthread_once(&once, load_usual);
     auto_fd int own = n ? load(more, n) : -1;
     int program = n ? own : usual;
-    if (program < 0) return err_set(err, program, "cannot load the device program");
+    if (program < 0)
+        return err_set(err, program, "cannot load the BPF program that restricts device access");
     union bpf_attr a;
     memset(&a, 0, sizeof a);
     a.target_fd = (uint32_t) dir;
@@ -167,6 +168,6 @@ int cgroup__bpf_devices(int dir, const struct cgroup_device *more, size_t n, str
     a.attach_type = BPF_CGROUP_DEVICE;
     a.attach_flags = BPF_F_ALLOW_MULTI;
     if (syscall(SYS_bpf, BPF_PROG_ATTACH, &a, sizeof a) < 0)
-        return err_set(err, -errno, "cannot attach the device program");
+        return err_set(err, -errno, "cannot attach the BPF program that restricts device access");
     return 0;
 }

@@ -144,7 +144,8 @@ static int v1_limit(const struct cgroup_id *id, const struct cgroup_limits *l, s
     for (size_t i = 0; r == 0 && i < id->forest->n_v1; i++) {
         const struct cgroup_tree *t = &id->forest->v1[i];
         auto_fd int dir = cgroup__open(id->forest, t, id->parent, id->name);
-        if (dir < 0) return err_set(err, dir, "cannot open its cgroup of %s", t->controllers);
+        if (dir < 0)
+            return err_set(err, dir, "cannot open the container's %s cgroup", t->controllers);
         /* The kernel lets memory alone never be more than it is with swap. */
         if (l->memory_bytes && cgroup__tree_has(t, "memory"))
             cgroup__try_write(dir, "memory.memsw.limit_in_bytes", "-1");
@@ -234,7 +235,7 @@ static int kill_in(int dir, int64_t deadline) {
 /* A process that forks meanwhile may keep the group at FREEZING until it is told again. */
 int cgroup__v1_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
     auto_fd int dir = open_with(id, "freezer");
-    if (dir < 0) return err_set(err, dir, "cannot open its freezer");
+    if (dir < 0) return err_set(err, dir, "cannot open the container's freezer cgroup");
     auto_free char *state = NULL;
     int r = cgroup__write(dir, "freezer.state", err, "%s", frozen ? "FROZEN" : "THAWED");
     if (r == 0 && (r = fd_read_file(dir, "freezer.state", 32, &state, NULL)) < 0)

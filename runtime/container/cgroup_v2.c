@@ -160,7 +160,8 @@ static int v2_limit(const struct cgroup_id *id, const struct cgroup_limits *l, s
     int r = parent < 0 ? parent : check_controllers(parent, l, err);
     if (r < 0) return r;
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
-    return dir < 0 ? err_set(err, dir, "cannot open its cgroup") : set_limits(dir, l, err);
+    return dir < 0 ? err_set(err, dir, "cannot open the container's cgroup")
+                   : set_limits(dir, l, err);
 }
 
 /* --- usage --- */
@@ -189,7 +190,7 @@ static int v2_usage(const struct cgroup_id *id, struct cgroup_usage *ret) {
 int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
     uint64_t is = 0;
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
-    if (dir < 0) return err_set(err, dir, "cannot open it");
+    if (dir < 0) return err_set(err, dir, "cannot open the cgroup directory");
     int r = cgroup__write(dir, "cgroup.freeze", err, "%d", frozen);
     if (r == 0 && (r = cgroup__read_key(dir, "cgroup.events", "frozen", &is)) < 0)
         err_set(err, r, "cannot read cgroup.events");
@@ -215,7 +216,7 @@ static int wait_empty(int dir, struct err *err) {
 static int v2_kill(const struct cgroup_id *id, struct err *err) {
     auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
     if (dir == -ENOENT) return 0;
-    if (dir < 0) return err_set(err, dir, "cannot open it");
+    if (dir < 0) return err_set(err, dir, "cannot open the cgroup directory");
     int r = cgroup__write(dir, "cgroup.kill", err, "1");
     return r < 0 ? r : wait_empty(dir, err);
 }

@@ -91,7 +91,7 @@ int child__isolate(struct child *c, struct err *err) {
     reset_signals(c->ignored_signals);
     (void) umask(0);
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
-        return err_set(err, -errno, "cannot become undumpable");
+        return err_set(err, -errno, "cannot mark the container process as not dumpable");
     int r = child__close_others(c, NULL, 0);
     if (r < 0) return err_set(err, r, "cannot close inherited descriptors");
     return process__take_strings(&c->process, err);
@@ -134,7 +134,7 @@ static int leave_namespaces(const struct child *c, struct err *err) {
 static int open_low_ports(struct err *err) {
     int r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
     if (r == 0) r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/ping_group_range", "0 2147483647");
-    return r < 0 ? err_set(err, r, "settings of the new network namespace") : 0;
+    return r < 0 ? err_set(err, r, "cannot apply the settings of the new network namespace") : 0;
 }
 
 int child__make_network(struct err *err) {
@@ -200,9 +200,9 @@ int child__set_hostname(struct child *c, struct err *err) {
     const char *name = c->spec->hostname, *domain = c->spec->domainname;
     if (c->spec->host_uts) return 0;
     if (!str_empty(name) && sethostname(name, strlen(name)) < 0)
-        return err_set(err, -errno, "host name %s", name);
+        return err_set(err, -errno, "cannot set the host name %s", name);
     if (!str_empty(domain) && setdomainname(domain, strlen(domain)) < 0)
-        return err_set(err, -errno, "domain name %s", domain);
+        return err_set(err, -errno, "cannot set the domain name %s", domain);
     return 0;
 }
 
@@ -221,7 +221,8 @@ static int set_limit(uint32_t resource, uint64_t soft, uint64_t hard, struct err
 /* The keeper raised its own; what programs expect is this. */
 static int default_nofile(struct err *err) {
     struct rlimit rl;
-    if (getrlimit(RLIMIT_NOFILE, &rl) < 0) return err_set(err, -errno, "cannot open files limit");
+    if (getrlimit(RLIMIT_NOFILE, &rl) < 0)
+        return err_set(err, -errno, "cannot set the open files limit");
     uint64_t hard = rl.rlim_max < DEFAULT_NOFILE_HARD ? rl.rlim_max : DEFAULT_NOFILE_HARD;
     return set_limit(RLIMIT_NOFILE, hard < DEFAULT_NOFILE_SOFT ? hard : DEFAULT_NOFILE_SOFT, hard,
                      err);
@@ -243,7 +244,7 @@ int child__set_oom_score(struct child *c, struct err *err) {
     char text[16];
     snprintf(text, sizeof text, "%d", c->oom_score_adj);
     int r = fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", text);
-    return r < 0 ? err_set(err, r, "oom_score_adj %s", text) : 0;
+    return r < 0 ? err_set(err, r, "cannot set oom_score_adj %s", text) : 0;
 }
 
 int child__look_up_user(struct child *c, struct err *err) {

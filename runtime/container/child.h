@@ -25,19 +25,19 @@ struct child {
     struct process process;
     const struct child_phase *phases;
     struct launcher *launcher; /* owns this memory; NULL if the child was forked */
-    int fds[LIMIT_PACKET_FDS]; /* of the request */
+    int fds[LIMIT_PACKET_FDS]; /* descriptors sent with the request */
     size_t n_fds;
     char cgroup_parent[CHILD_NAME_MAX], cgroup[CHILD_NAME_MAX]; /* cgroup "" = none */
     int within;       /* a process in the pid namespace above the new one; 0: ours */
     int clone_cgroup; /* v2: for CLONE_INTO_CGROUP, the keeper's; else negative */
 
-    uint64_t ignored_signals; /* by the keeper: bit 0 is signal 1 */
+    uint64_t ignored_signals; /* bit mask of the keeper's ignored signals; bit 0 is signal 1 */
 
-    /* a start */
+    /* Used only by a start. */
     const Orlop__SandboxSpec *spec;
     char fifo[2][PATHS_FULL_MAX], fifo_in[PATHS_FULL_MAX];
     bool report_ready;
-    int last_word_fd;
+    int last_word_fd; /* see container_host.last_word */
     char last_word[CONTAINER_LAST_WORD_MAX];
     size_t last_word_len; /* 0: none */
     int oom_score_adj;
@@ -50,18 +50,18 @@ struct child {
     uint64_t kernels[CHILD_KERNELS_MAX]; /* mount IDs of its kernel file systems */
     size_t n_kernels;
 
-    /* an exec */
+    /* Used only by an exec. */
     const struct container_exec *where;
     struct rlimit limits[RLIM_NLIMITS]; /* of the sandbox's pid 1 */
     struct handover *handover;          /* receives the workload's pid */
 };
 
-struct child_phase {  /* a table of them ends with an empty one */
+struct child_phase {  /* one setup step; an empty entry ends the table */
     const char *name; /* what `orlop why` shows; below sizeof container_report.phase */
     int (*run)(struct child *c, struct err *err);
 };
 
-uint64_t child__ignored_signals(void);                                         /* by this process */
+uint64_t child__ignored_signals(void); /* bit mask for this process */
 void child__set_cgroup(struct child *c, const char *parent, const char *name); /* may be NULL */
 
 /* Creates a container network namespace without links, and without entering it. */

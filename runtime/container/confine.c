@@ -46,7 +46,8 @@ int confine__read_filter(struct process *p, int fd, struct err *err) {
     p->filter = program;
     p->n_filter = (size_t) n / sizeof *program;
     if (n == 0 || (size_t) n % sizeof *program || p->n_filter > PROCESS_FILTER_MAX)
-        return err_say(err, -EBADMSG, "the seccomp program has %zd bytes or more", n);
+        return err_say(err, -EBADMSG, "the seccomp program has an invalid size (read %zd bytes)",
+                       n);
     return 0;
 }
 

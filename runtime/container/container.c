@@ -30,14 +30,16 @@ static int check_mounts(const Orlop__SandboxSpec *s, const int *fds, size_t n_fd
         if (!detached && m->kind != ORLOP__SANDBOX_MOUNT__KIND__TMPFS)
             return err_say(err, -EINVAL, "mount %s has an unknown type", m->target);
         if (detached && !is_fd(m->fd, n_fds, fds))
-            return err_say(err, -EINVAL, "mount %s has no descriptor", m->target);
+            return err_say(err, -EINVAL,
+                           "invalid container request: no file descriptor for mount %s", m->target);
     }
     return 0;
 }
 
 static int check_hooks(const Orlop__SandboxSpec *s, struct err *err) {
     if (strlen(s->bundle) + sizeof "/rootfs" > PATHS_FULL_MAX)
-        return err_say(err, -ENAMETOOLONG, "the bundle for hooks: %s", s->bundle);
+        return err_say(err, -ENAMETOOLONG, "the OCI bundle path for hooks is too long: %s",
+                       s->bundle);
     return 0;
 }
 
@@ -47,16 +49,24 @@ static int check_spec(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds,
                        "user namespaces are not supported: the layers of the root "
                        "would have to be id-mapped");
     if (n_fds > LIMIT_PACKET_FDS)
-        return err_say(err, -E2BIG, "more than %d descriptors", LIMIT_PACKET_FDS);
-    if (!is_fd(s->fd_root, n_fds, fds)) return err_say(err, -EINVAL, "the root has no descriptor");
+        return err_say(err, -E2BIG, "invalid container request: more than %d descriptors",
+                       LIMIT_PACKET_FDS);
+    if (!is_fd(s->fd_root, n_fds, fds))
+        return err_say(err, -EINVAL,
+                       "invalid container request: no file descriptor for the root file system");
     if (s->fd_seccomp >= 0 && !is_fd(s->fd_seccomp, n_fds, fds))
-        return err_say(err, -EINVAL, "the seccomp program has no descriptor");
+        return err_say(err, -EINVAL,
+                       "invalid container request: no file descriptor for the seccomp program");
     if (s->host_network && s->n_links)
-        return err_say(err, -EINVAL, "links cannot be combined with the host network");
+        return err_say(err, -EINVAL,
+                       "a container on the host network cannot have its own network interfaces");
     if (*s->join_network && (s->n_links || s->host_network))
-        return err_say(err, -EINVAL, "links cannot be added to a shared network");
+        return err_say(
+            err, -EINVAL,
+            "a container that shares another's network cannot have its own network interfaces");
     if (s->memory && !is_fd(s->memory->fd_folder, n_fds, fds))
-        return err_say(err, -EINVAL, "the memory checkpoint has no descriptor");
+        return err_say(err, -EINVAL,
+                       "invalid container request: no file descriptor for the memory checkpoint");
     int r = check_hooks(s, err);
     return r < 0 ? r : check_mounts(s, fds, n_fds, err);
 }
@@ -220,7 +230,8 @@ int container_spawn(const Orlop__SandboxSpec *spec, const int *fds, size_t n_fds
     const struct request q = {spec, fds, n_fds, host, {stdout_path, stderr_path}};
     int r = check_spec(spec, fds, n_fds, err);
     if (r == 0 && host->last_word_len > CONTAINER_LAST_WORD_MAX)
-        r = err_say(err, -E2BIG, "the abort record exceeds %d bytes", CONTAINER_LAST_WORD_MAX);
+        r = err_say(err, -E2BIG, "the record of an aborted container start exceeds %d bytes",
+                    CONTAINER_LAST_WORD_MAX);
     if (r < 0 || spawn_by_launcher(&q, ret, &r, err)) return r;
     struct child c;
     r = fill(&c, &q, NULL, err);

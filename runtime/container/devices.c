@@ -23,9 +23,9 @@ static int make_node(int dev, const Orlop__SandboxDevice *d, struct err *err) {
     if (mknodat(dev, node_name, mode, makedev(d->major, d->minor)) < 0)
         return err_set(err, -errno, "cannot make device %s", d->target);
     if (fchownat(dev, node_name, d->uid, d->gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(err, -errno, "owner of device %s", d->target);
+        return err_set(err, -errno, "cannot set the owner of device %s", d->target);
     int m = sys_open_tree(dev, node_name, OPEN_TREE_CLONE | AT_SYMLINK_NOFOLLOW);
-    return m < 0 ? err_set(err, m, "clone device %s", d->target) : m;
+    return m < 0 ? err_set(err, m, "cannot clone device %s", d->target) : m;
 }
 
 static int put_device(struct child *c, int dev, const Orlop__SandboxDevice *d, struct err *err) {
@@ -64,7 +64,7 @@ static int copy_one(int from, int to, const char *name, dev_t fs, unsigned depth
         if (mknodat(to, name, st.st_mode & (S_IFMT | 0777), st.st_rdev) < 0)
             return errno == EEXIST ? 0 : err_set(err, -errno, "cannot make device %s", name);
         if (fchownat(to, name, st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW) < 0)
-            return err_set(err, -errno, "owner of device %s", name);
+            return err_set(err, -errno, "cannot set the owner of device %s", name);
     }
     if (!S_ISDIR(st.st_mode) || st.st_dev != fs || depth == DEPTH_MAX || *name == '.') return 0;
     if (mkdirat(to, name, 0755) < 0)

@@ -43,7 +43,7 @@ static int open_root(int pidfd, pid_t pid, struct err *err) {
     int alive = check_alive(pidfd, err);
     if (alive < 0) return alive;
     if (r == -ENOENT) return err_say(err, -ESRCH, "the container has exited"); /* not reaped yet */
-    return r < 0 ? err_set(err, r, "the container's root") : steal_fd(&fd);
+    return r < 0 ? err_set(err, r, "cannot access the container's root") : steal_fd(&fd);
 }
 
 /* Not by /proc/PID/root: that waits while the process is within execve(2), which a tenant's can be for long by getting
@@ -56,9 +56,9 @@ static int open_namespace_root(int pidfd, struct err *err) {
         return err_set(err, -errno, "cannot open the current mount namespace");
     if (setns(pidfd, CLONE_NEWNS) < 0)
         return errno == ESRCH ? err_say(err, -ESRCH, "the container has exited")
-                              : err_set(err, -errno, "the container's root");
+                              : err_set(err, -errno, "cannot access the container's root");
     int fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) fd = err_set(err, -errno, "the container's root");
+    if (fd < 0) fd = err_set(err, -errno, "cannot access the container's root");
     /* Else all that follows would happen there. */
     ensure(setns(own, CLONE_NEWNS) == 0 && fchdir(root) == 0 && chroot(".") == 0 &&
            fchdir(cwd) == 0);
@@ -80,11 +80,11 @@ int container_open_devpts(int pidfd, bool hostile, struct err *err) {
                                  RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS |
                                      (hostile ? RESOLVE_CACHED : 0));
     if (fd == -EAGAIN) return err_say(err, -ENOTTY, "the container has no /dev/pts of its own");
-    if (fd < 0) return err_set(err, fd, "the container's /dev/pts");
+    if (fd < 0) return err_set(err, fd, "cannot access the container's /dev/pts");
     struct statfs fs;
     struct stat theirs, ours;
     if (fstatfs(fd, &fs) < 0 || fstat(fd, &theirs) < 0)
-        return err_set(err, -errno, "the container's /dev/pts");
+        return err_set(err, -errno, "cannot access the container's /dev/pts");
     bool host = stat("/dev/pts", &ours) == 0 && ours.st_dev == theirs.st_dev;
     if ((unsigned long) fs.f_type != DEVPTS_SUPER_MAGIC || host)
         return err_say(err, -ENOTTY, "the container's /dev/pts is not a private devpts");
@@ -103,12 +103,12 @@ static int enter(struct child *c, struct err *err) {
         return err_set(err, -errno, "cannot enter the container's namespaces");
     struct stat here, there;
     if (stat("/", &here) < 0 || fstat(target_root, &there) < 0)
-        return err_set(err, -errno, "the container's root");
+        return err_set(err, -errno, "cannot access the container's root");
     /* The mount namespace's root and what pid 1 calls its root must be one. */
     if (here.st_dev != there.st_dev || here.st_ino != there.st_ino)
         return err_say(err, -EPERM, "pid 1 of the container has changed its root");
     c->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return c->root < 0 ? err_set(err, -errno, "the container's root") : 0;
+    return c->root < 0 ? err_set(err, -errno, "cannot access the container's root") : 0;
 }
 
 /* Not by the keeper: the container can hold the locks of a slave, and the keeper would wait for them. */
@@ -148,7 +148,7 @@ static int leave_null(struct child *c, struct err *err) {
 static int copy_limits(struct child *c, struct err *err) {
     for (int i = 0; i < RLIM_NLIMITS; i++)
         if (syscall(SYS_prlimit64, 0, i, &c->limits[i], NULL) < 0)
-            return err_set(err, -errno, "limit %d", i);
+            return err_set(err, -errno, "cannot set resource limit %d for the exec process", i);
     return 0;
 }
 
@@ -264,14 +264,17 @@ static int fill(struct child *c, const Orlop__KeeperExec *e, struct err *err) {
 static int check(const Orlop__KeeperExec *e, const int *fds, size_t n_fds,
                  const struct container_exec *w, struct err *err) {
     if (e->fd_seccomp >= 0 && ((size_t) e->fd_seccomp >= n_fds || fds[e->fd_seccomp] < 0))
-        return err_say(err, -EINVAL, "the seccomp program has no descriptor");
+        return err_say(err, -EINVAL,
+                       "invalid container request: no file descriptor for the seccomp program");
     if (n_fds > LIMIT_PACKET_FDS)
-        return err_say(err, -E2BIG, "more than %d descriptors", LIMIT_PACKET_FDS);
+        return err_say(err, -E2BIG, "invalid container request: more than %d descriptors",
+                       LIMIT_PACKET_FDS);
     if (e->n_extra_groups + e->n_extra_group_names > USER_GROUPS_MAX)
-        return err_say(err, -E2BIG, "more than %d groups", USER_GROUPS_MAX);
+        return err_say(err, -E2BIG, "the container user has more than %d groups", USER_GROUPS_MAX);
     for (int i = 0; i < 3; i++)
         if (!w->tty && w->stdio[i] < 0)
-            return err_say(err, -EINVAL, "standard stream %d has no descriptor", i);
+            return err_say(err, -EINVAL,
+                           "invalid exec request: no file descriptor for standard stream %d", i);
     return 0;
 }
 

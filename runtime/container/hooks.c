@@ -93,7 +93,7 @@ static int outcome(struct hook *h, struct err *err) {
     while (waitpid(-1, NULL, WNOHANG) > 0) { /* in a pid namespace of its own, orphans are ours */
     }
     if (r == -ETIMEDOUT) return err_say(err, r, "timed out after %u ms", h->what->timeout_ms);
-    if (r < 0) return err_set(err, r, "cannot wait for it");
+    if (r < 0) return err_set(err, r, "cannot wait for the hook process");
     if (WIFSIGNALED(status))
         return err_say(err, -ECHILD, "killed by signal %d: %s", WTERMSIG(status), h->text);
     if (WEXITSTATUS(status) == 0) return 0;
@@ -122,11 +122,11 @@ static int start(const struct child *c, struct hook *h, struct err *err) {
     if (r < 0) return r;
     h->pid = _Fork();
     if (h->pid == 0) become(c, h);
-    if (h->pid < 0) return err_set(err, -errno, "fork");
+    if (h->pid < 0) return err_set(err, -errno, "cannot fork");
     fd_close(&h->state[1]);
     fd_close(&h->said[1]);
     h->pidfd = sys_pidfd_open(h->pid, 0);
-    return h->pidfd < 0 ? err_set(err, h->pidfd, "cannot watch it") : 0;
+    return h->pidfd < 0 ? err_set(err, h->pidfd, "cannot watch the hook process") : 0;
 }
 
 static int run(const struct child *c, const Orlop__SandboxHook *what, struct err *err) {

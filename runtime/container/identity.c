@@ -13,7 +13,7 @@ enum { ADMIN = 1 << CAP_SYS_ADMIN };
 
 static int add_group(struct process *p, gid_t group, struct err *err) {
     if (p->who.n_groups == USER_GROUPS_MAX)
-        return err_say(err, -E2BIG, "more than %d groups", USER_GROUPS_MAX);
+        return err_say(err, -E2BIG, "the container user has more than %d groups", USER_GROUPS_MAX);
     p->who.groups[p->who.n_groups++] = group;
     return 0;
 }
@@ -94,7 +94,7 @@ int identity__switch(struct process *p, struct err *err) {
     /* A change of ids may have made it dumpable again. Before the filter, which may kill: a core
      * would hold what we share with the keeper. */
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
-        return err_set(err, -errno, "cannot become undumpable");
+        return err_set(err, -errno, "cannot mark the container process as not dumpable");
     if ((r = set_capabilities(p->capabilities, filters_as_admin(p) ? ADMIN : 0, err)) < 0) return r;
     if (!p->no_new_privs) return identity__filter(p, err);
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)

@@ -80,7 +80,8 @@ int init__split(struct process *p, struct err *err) {
         (void) sys_close_range(0, ~0u, 0); /* the end of the status pipe must mean exec */
         watch(pid, &all);
     }
-    if (setpgid(0, 0) < 0) return err_set(err, -errno, "process group of the workload");
+    if (setpgid(0, 0) < 0)
+        return err_set(err, -errno, "cannot set the process group of the workload");
     if (p->tty && tcsetpgrp(0, getpid()) < 0)
         return err_set(err, -errno, "cannot put the workload into the terminal's foreground");
     return 0;

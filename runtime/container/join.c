@@ -27,12 +27,13 @@ static int take_shm(struct err *err) {
     auto_fd int dir = sys_openat2(AT_FDCWD, "/dev/shm", O_PATH | O_DIRECTORY, 0,
                                   RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
     struct statfs fs;
-    if (dir < 0) return err_set(err, dir, "the other container's /dev/shm");
-    if (fstatfs(dir, &fs) < 0) return err_set(err, -errno, "the other container's /dev/shm");
+    if (dir < 0) return err_set(err, dir, "cannot access the other container's /dev/shm");
+    if (fstatfs(dir, &fs) < 0)
+        return err_set(err, -errno, "cannot access the other container's /dev/shm");
     if (fs.f_type != TMPFS_MAGIC)
         return err_say(err, -EPERM, "the other container's /dev/shm is not a tmpfs");
     int fd = sys_open_tree(dir, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    return fd < 0 ? err_set(err, fd, "the other container's /dev/shm") : fd;
+    return fd < 0 ? err_set(err, fd, "cannot access the other container's /dev/shm") : fd;
 }
 
 /* A mount is cloned in its own namespace only: there, and back to the root that we had. */
@@ -46,6 +47,6 @@ int join__ipc(struct child *c, struct err *err) {
     if ((r = enter(c->join.ipc, CLONE_NEWNS, err)) < 0) return r;
     c->shm = take_shm(err);
     if (setns(own, CLONE_NEWNS) < 0 || fchdir(root) < 0 || chroot(".") < 0)
-        return err_set(err, -errno, "return to our mount namespace");
+        return err_set(err, -errno, "cannot return to the original mount namespace");
     return c->shm < 0 ? c->shm : 0;
 }

@@ -43,7 +43,8 @@ static int cover_folder(int *empty, int target, struct err *err) {
         return *empty < 0 ? *empty : mounts__move(*empty, target, err);
     }
     auto_fd int m = sys_open_tree(*empty, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    return m < 0 ? err_set(err, m, "clone the empty directory") : mounts__move(m, target, err);
+    return m < 0 ? err_set(err, m, "cannot clone the empty directory")
+                 : mounts__move(m, target, err);
 }
 
 static int cover(const struct child *c, int *empty, int target, struct err *err) {
@@ -51,7 +52,7 @@ static int cover(const struct child *c, int *empty, int target, struct err *err)
     if (fstat(target, &st) < 0) return err_set(err, -errno, "stat");
     if (S_ISDIR(st.st_mode)) return cover_folder(empty, target, err);
     auto_fd int m = sys_open_tree(c->null, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    return m < 0 ? err_set(err, m, "clone /dev/null") : mounts__move(m, target, err);
+    return m < 0 ? err_set(err, m, "cannot clone /dev/null") : mounts__move(m, target, err);
 }
 
 /* TARGET is what the open said; a path that is not there needs no mask. */
@@ -59,7 +60,7 @@ static int mask(const struct child *c, int *empty, int target, const char *path,
     if (target == -ENOENT) return 0;
     auto_fd int fd = target;
     int r = fd < 0 ? err_set(err, fd, "cannot open it") : cover(c, empty, fd, err);
-    return r < 0 ? err_wrap(err, r, "mask %s", path) : 0;
+    return r < 0 ? err_wrap(err, r, "cannot mask %s", path) : 0;
 }
 
 /* A machine without them on its first CPU has them on none. */
@@ -80,7 +81,7 @@ static int make_read_only(int root, const char *path, struct err *err) {
     if (target == -ENOENT) return 0;
     if (target < 0) return err_set(err, target, "cannot open %s", path);
     auto_fd int m = sys_open_tree(target, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
-    if (m < 0) return err_set(err, m, "clone %s", path);
+    if (m < 0) return err_set(err, m, "cannot clone %s", path);
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     int r = sys_mount_setattr(m, "", AT_EMPTY_PATH, &a);
     if (r < 0) return err_set(err, r, "cannot make %s read-only", path);

@@ -144,16 +144,16 @@ int mounts__plain_dir(int root, const char *name, struct err *err) {
 int mounts__new_fs(const char *fs, const struct mount_option *options, unsigned attributes,
                    struct err *err) {
     auto_fd int f = sys_fsopen(fs, 0);
-    if (f < 0) return err_set(err, f, "cannot make a %s", fs);
+    if (f < 0) return err_set(err, f, "cannot make a %s file system", fs);
     for (; options && options->key; options++) {
         unsigned cmd = options->value ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG;
         int r = sys_fsconfig(f, cmd, options->key, options->value, 0);
         if (r < 0) return err_set(err, r, "%s with option %s", fs, options->key);
     }
     int r = sys_fsconfig(f, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
-    if (r < 0) return err_set(err, r, "cannot make a %s", fs);
+    if (r < 0) return err_set(err, r, "cannot make a %s file system", fs);
     r = sys_fsmount(f, 0, attributes);
-    return r < 0 ? err_set(err, r, "cannot mount a %s", fs) : r;
+    return r < 0 ? err_set(err, r, "cannot mount a %s file system", fs) : r;
 }
 
 int mounts__move(int mount, int target, struct err *err) {

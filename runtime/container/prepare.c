@@ -85,7 +85,7 @@ static int overlay_mount(const struct overlay *o, const char *options, struct er
     auto_fd int before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (before < 0 || chdir("/proc/self/fd") < 0) return err_set(err, -errno, "/proc/self/fd");
     r = sys_mount("orlop", place, "overlay", 0, options);
-    if (fchdir(before) < 0) return err_set(err, -errno, "go back to the working directory");
+    if (fchdir(before) < 0) return err_set(err, -errno, "cannot go back to the working directory");
     return r < 0 ? err_set(err, r, "cannot mount %zu layers (dmesg may say more)", o->n) : 0;
 }
 
@@ -139,7 +139,7 @@ int prepare_image(const char *const *layers, size_t n_layers, const char *scratc
 static int open_source(const struct prepare_bind *how, struct err *err) {
     /* No magic link: /proc/self/fd/3 would be a descriptor of ours. */
     auto_fd int at = sys_openat2(AT_FDCWD, how->source, O_PATH, 0, RESOLVE_NO_MAGICLINKS);
-    if (at < 0) return err_set(err, at, "cannot bind source %s", how->source);
+    if (at < 0) return err_set(err, at, "cannot access bind source %s", how->source);
     if (!how->subpath || !*how->subpath) return steal_fd(&at);
     int below = sys_openat2(at, how->subpath, O_PATH, 0, RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS);
     return below < 0 ? err_set(err, below, "subpath %s", how->subpath) : below;
@@ -150,16 +150,17 @@ int prepare_bind_as(const struct prepare_bind *how, bool *ret_file, struct err *
     auto_fd int at = open_source(how, err);
     struct stat st;
     if (at < 0) return at;
-    if (fstat(at, &st) < 0) return err_set(err, -errno, "cannot bind source %s", how->source);
+    if (fstat(at, &st) < 0)
+        return err_set(err, -errno, "cannot access bind source %s", how->source);
     auto_fd int m = sys_open_tree(at, "", OPEN_TREE_CLONE | AT_EMPTY_PATH | deep);
-    if (m < 0) return err_set(err, m, "clone the mount of %s", how->source);
+    if (m < 0) return err_set(err, m, "cannot clone the mount of %s", how->source);
     struct mount_attr spread = {.propagation = how->propagation ? how->propagation : MS_PRIVATE};
     struct mount_attr lock = {.attr_set = MOUNT_ATTR_RDONLY};
     spread.attr_set = how->attributes;
     int r = sys_mount_setattr(m, "", AT_EMPTY_PATH | deep, &spread);
     if (r == 0 && how->read_only)
         r = sys_mount_setattr(m, "", AT_EMPTY_PATH | (how->writable_below ? 0 : deep), &lock);
-    if (r < 0) return err_set(err, r, "attributes of the mount of %s", how->source);
+    if (r < 0) return err_set(err, r, "cannot set the attributes of the mount of %s", how->source);
     *ret_file = !S_ISDIR(st.st_mode);
     return steal_fd(&m);
 }

@@ -208,7 +208,7 @@ static int write_program(scmp_filter_ctx ctx, const Orlop__SeccompProfile *p, ui
     if (size > (off_t) (PROCESS_FILTER_MAX * sizeof(struct sock_filter)))
         return err_say(err, -E2BIG, "the seccomp profile is too large for the kernel");
     if (fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE) < 0)
-        return err_set(err, -errno, "seal the seccomp program");
+        return err_set(err, -errno, "cannot seal the seccomp program");
     return steal_fd(&fd);
 }
 

@@ -15,7 +15,8 @@ int process__init(struct process *p, char **argv, size_t n_argv, char **env, siz
     *p = (struct process){.stdio = {-1, -1, -1}, .status_fd = -1, .go_fd = -1};
     if (n_argv == 0 || str_empty(argv[0])) return err_say(err, -EINVAL, "no command specified");
     if (n_argv > PROCESS_STRINGS_MAX || n_env > PROCESS_STRINGS_MAX)
-        return err_say(err, -E2BIG, "more than %d arguments or variables", PROCESS_STRINGS_MAX);
+        return err_say(err, -E2BIG, "the command has more than %d arguments or variables",
+                       PROCESS_STRINGS_MAX);
     p->argv = argv;
     p->n_argv = n_argv;
     p->env = env;
@@ -26,10 +27,12 @@ int process__init(struct process *p, char **argv, size_t n_argv, char **env, siz
 int process__keep(struct process *p, const int32_t *keep, size_t n_keep, const int *fds,
                   size_t n_fds, struct err *err) {
     if (n_keep > LIMIT_KEEP_FDS)
-        return err_say(err, -E2BIG, "more than %d descriptors to keep", LIMIT_KEEP_FDS);
+        return err_say(err, -E2BIG, "invalid container request: more than %d descriptors to keep",
+                       LIMIT_KEEP_FDS);
     for (size_t i = 0; i < n_keep; i++) {
         if (keep[i] < 0 || (size_t) keep[i] >= n_fds || fds[keep[i]] < 0)
-            return err_say(err, -EINVAL, "invalid descriptor to keep");
+            return err_say(err, -EINVAL,
+                           "invalid container request: a file descriptor to inherit is missing");
         p->keep[i] = fds[keep[i]];
     }
     p->n_keep = n_keep;

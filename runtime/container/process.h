@@ -41,13 +41,13 @@ struct process {
     int stdio[3];             /* -1 = not yet known */
     int keep[LIMIT_KEEP_FDS]; /* inherited as descriptors 3 and up */
     size_t n_keep;
-    int status_fd, go_fd;
+    int status_fd, go_fd; /* the child's ends; see struct container_process */
 
     /* worked out in the child */
     struct user_identity who;
     char path[PATH_MAX];
     char home[USER_HOME_MAX + 8];
-    char *few[PROCESS_STRINGS_FEW];
+    char *few[PROCESS_STRINGS_FEW]; /* inline storage for a short argv and env */
     char **strings; /* room for all of them, process__strings_room(); NULL: FEW, or mapped */
 };
 
@@ -84,7 +84,7 @@ must_use int confine__keyring(struct err *err);
 /* Sets the profile for the next exec, also in forks. Needs the host's /proc. */
 must_use int confine__apparmor(const struct process *p, struct err *err);
 must_use int confine__filter(struct process *p, struct err *err); /* for identity__filter() */
-bool confine__lets(const struct process *p, int call);
+bool confine__lets(const struct process *p, int call); /* true if the filter allows CALL */
 /* Returns false if a tenant's filter forbids UID because it is reserved for micro-VMs. */
 bool confine__lets_user(const struct process *p, uid_t uid);
 /* Would the filter let this process fork, and its child begin a session? */

@@ -81,7 +81,7 @@ int program__exec(const struct process *p, struct err *err) {
             p->path);
     if (e == ENOENT ||
         e == ENOTDIR) /* it was there a moment ago: its interpreter or loader is not */
-        return err_set(err, -e, "\"%.100s\": its interpreter", p->path);
+        return err_set(err, -e, "\"%.100s\": its interpreter cannot be run", p->path);
     if (e == ENOEXEC)
         return err_say(err, -e,
                        "\"%.100s\": exec format error (wrong architecture, or a script without #!)",

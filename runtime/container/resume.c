@@ -21,7 +21,7 @@ enum { RESUME_S = 25 }; /* less than the agent waits for a start */
 /* Those that are inherited. CRIU 3.17 brings none of them back. */
 static int set_bounds(struct child *c, struct err *err) {
     if (c->spec->no_new_privs && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-        return err_set(err, -errno, "no new privileges");
+        return err_set(err, -errno, "cannot set no_new_privs");
     int r = rootfs__lock(c, err);
     return r < 0 ? r : confine__keyring(err);
 }

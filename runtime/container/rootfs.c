@@ -42,7 +42,7 @@ int rootfs__attach(struct child *c, struct err *err) {
         snprintf(place, sizeof place, "%s/rootfs", c->spec->bundle);
     c->root = c->fds[c->spec->fd_root];
     int r = sys_move_mount(c->root, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "cannot mount the root on %s", place)
+    return r < 0 ? err_set(err, r, "cannot mount the root file system on %s", place)
                  : mounts__set_nodev(c, c->root, err);
 }
 
@@ -76,7 +76,7 @@ static const char *const tenants_sys[CHILD_SYS_PARTS] = {
 static int show_part(struct child *c, int whole, int top, const char *path, struct err *err) {
     auto_fd int m = sys_open_tree(whole, path, OPEN_TREE_CLONE | AT_SYMLINK_NOFOLLOW);
     if (m == -ENOENT) return 0; /* not in every kernel */
-    if (m < 0) return err_set(err, m, "clone /sys/%s", path);
+    if (m < 0) return err_set(err, m, "cannot clone /sys/%s", path);
     auto_fd int target = mounts__open_or_make(top, path, false, err);
     int r = target < 0 ? target : mounts__move(m, target, err);
     return r < 0 ? r : guard(c, m);
@@ -272,17 +272,17 @@ int rootfs__console(struct child *c, struct err *err) {
 int rootfs__lock(struct child *c, struct err *err) {
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     int r = c->spec->read_only ? sys_mount_setattr(c->root, "", AT_EMPTY_PATH, &a) : 0;
-    return r < 0 ? err_set(err, r, "cannot make the root read-only") : 0;
+    return r < 0 ? err_set(err, r, "cannot make the root file system read-only") : 0;
 }
 
 int rootfs__pivot(struct child *c, struct err *err) {
     int r = rootfs__lock(c, err);
     if (r < 0) return r;
-    if (fchdir(c->root) < 0) return err_set(err, -errno, "cannot enter the root");
+    if (fchdir(c->root) < 0) return err_set(err, -errno, "cannot enter the root file system");
     if ((r = sys_pivot_root(".", ".")) < 0) return err_set(err, r, "pivot_root");
     /* The old root now lies on top of the new one. */
     if ((r = sys_umount2(".", UMOUNT_DETACH)) < 0)
-        return err_set(err, r, "cannot leave the old root");
-    if (chdir("/") < 0) return err_set(err, -errno, "cannot enter the root");
+        return err_set(err, r, "cannot leave the old root file system");
+    if (chdir("/") < 0) return err_set(err, -errno, "cannot enter the root file system");
     return 0;
 }

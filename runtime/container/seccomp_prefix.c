@@ -267,7 +267,7 @@ static int put_before(int (*write_prefix)(int fd), int filter, struct err *err) 
     if (lseek(fd, 0, SEEK_END) > FILTER_BYTES_MAX)
         return err_say(err, -E2BIG, "the seccomp profile is too large for the kernel");
     if (fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE) < 0)
-        return err_set(err, -errno, "seal the seccomp program");
+        return err_set(err, -errno, "cannot seal the seccomp program");
     return steal_fd(&fd);
 }
 

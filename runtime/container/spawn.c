@@ -213,7 +213,7 @@ int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container
         kill_and_reap(pidfd);
         fd_close(&pidfd);
         close_pipes(&pipes);
-        return err_set(err, r, "cannot start time of process %d", pid);
+        return err_set(err, r, "cannot read the start time of process %d", pid);
     }
     *ret =
         (struct container_process){.pid = pid, .pidfd = pidfd, .start_ticks = ticks, .master = -1};

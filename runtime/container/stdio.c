@@ -104,6 +104,6 @@ int stdio__install_kept(struct process *p, int *last_word_fd, struct err *err) {
 int stdio__lead_session(const struct process *p, struct err *err) {
     if (setsid() < 0) return err_set(err, -errno, "cannot start a session");
     if (p->tty && ioctl(0, TIOCSCTTY, 0) < 0)
-        return err_set(err, -errno, "cannot take the terminal");
+        return err_set(err, -errno, "cannot set the controlling terminal");
     return 0;
 }

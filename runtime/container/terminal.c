@@ -30,7 +30,8 @@ int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_
     if (t->master < 0) return err_set(err, -errno, "cannot open ptmx");
     if (rows == 0 && cols == 0) return 0;
     struct winsize size = {.ws_row = (unsigned short) rows, .ws_col = (unsigned short) cols};
-    if (ioctl(t->master, TIOCSWINSZ, &size) < 0) return err_set(err, -errno, "size the terminal");
+    if (ioctl(t->master, TIOCSWINSZ, &size) < 0)
+        return err_set(err, -errno, "cannot set the terminal size");
     return 0;
 }
 

@@ -14,7 +14,7 @@ struct terminal {
 #define TERMINAL_NONE ((struct terminal){-1, -1, -1})
 
 struct mount_option;
-const struct mount_option *terminal__options(bool tenant); /* of a devpts. [keeper], [child] */
+const struct mount_option *terminal__options(bool tenant); /* devpts mount options */
 /* A new devpts, mounted nowhere yet. */
 must_use int terminal__make_instance(struct terminal *t, bool tenant, struct err *err);
 /* Opens a master in DEVPTS with its slave locked. A size of 0 by 0 keeps the default. */

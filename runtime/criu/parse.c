@@ -24,7 +24,8 @@ int criu_parse_mounts(char *container, const char *host, struct strv *ret, struc
         if (str_eq(m.point, "/") || is_own(m.device, m.type, host)) continue;
         if (strchr(m.point, ']'))
             return err_say(err, -EINVAL, "criu does not support mount paths that contain ]");
-        if (strv_add(ret, m.point) < 0) return err_set(err, -ENOMEM, "its mounts");
+        if (strv_add(ret, m.point) < 0)
+            return err_set(err, -ENOMEM, "cannot list the container's mounts");
     }
     return 0;
 }

@@ -11,7 +11,7 @@
 
 struct run {
     struct strv argv;
-    int error; /* of run_add */
+    int error; /* first error from run_add */
 };
 
 /* The caller has a mount namespace of its own. CRIU_WORK_DIR is its working directory from here on. */

@@ -54,7 +54,8 @@ static int refuse_execs(const struct criu_save *s, struct err *err) {
     for (size_t i = 0; map_next(&m.pids, &i, &pid, NULL);)
         n += !str_eq(pid, s->pid) && has_parent_outside(&m, pid);
     map_fini(&m.pids);
-    if (r < 0 || m.error) return err_set(err, r < 0 ? r : m.error, "cannot list its processes");
+    if (r < 0 || m.error)
+        return err_set(err, r < 0 ? r : m.error, "cannot list the container's processes");
     if (n <= str_eq(s->probes, "1")) return 0;
     return err_say(err, -EBUSY, "an `orlop exec` or hook process is running in the container");
 }
@@ -76,7 +77,7 @@ static int name_mounts(struct strv *ret, struct err *err) {
     auto_free char *its = NULL, *ours = NULL;
     int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &its, NULL);
     if (r == 0) r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &ours, NULL);
-    return r < 0 ? err_set(err, r, "cannot read its mounts")
+    return r < 0 ? err_set(err, r, "cannot read the container's mounts")
                  : criu_parse_mounts(its, ours, ret, err);
 }
 
@@ -90,8 +91,9 @@ static int write_outside(const struct strv *outside, struct err *err) {
 
 static int enter(const char *namespace, int kind, struct err *err) {
     auto_fd int fd = openat(CRIU_SUBJECT, namespace, O_RDONLY | O_CLOEXEC);
-    return fd < 0 || setns(fd, kind) < 0 ? err_set(err, -errno, "cannot enter its %s", namespace)
-                                         : 0;
+    return fd < 0 || setns(fd, kind) < 0
+               ? err_set(err, -errno, "cannot enter the container's namespace %s", namespace)
+               : 0;
 }
 
 static int dump(const struct criu_save *s, const struct strv *outside, struct err *err) {
@@ -120,7 +122,7 @@ int criu_save(const struct criu_save *s, struct err *err) {
     struct strv outside = {0};
     struct pollfd agent = {.fd = CRIU_RESPONSE};
     pid_t pid = _Fork();
-    if (pid < 0) return err_set(err, -errno, "fork");
+    if (pid < 0) return err_set(err, -errno, "cannot fork");
     if (pid > 0) _exit(0);
     int r = refuse_execs(s, err);
     if (r == 0) r = name_streams(s->streams, &outside, err);

@@ -33,7 +33,7 @@ static int restart(struct load *l, struct err *err) {
     l->done = 0;
     int r = image__hash_init(&l->hash);
     if (r == 0 && ftruncate(l->fd, 0) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "cannot begin a layer") : 0;
+    return r < 0 ? err_set(err, r, "cannot start a layer download") : 0;
 }
 
 /* What an earlier pull has left. */

@@ -517,7 +517,7 @@ static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place 
     struct place before = *p;
     int r = http_follow(url, h->answer->location);
     if (r == 0) r = parse_place(url, p);
-    if (r == -ENOMEM) return err_set(err, r, "follow a redirect");
+    if (r == -ENOMEM) return err_set(err, r, "cannot follow a redirect");
     if (r < 0 || !(str_eq(p->scheme, "https") || str_eq(p->scheme, "http")))
         return err_say(err, -EBADMSG, "%s redirects to an invalid or non-HTTP URL", before.shown);
     if (str_eq(before.scheme, "https") && str_eq(p->scheme, "http"))

@@ -74,7 +74,7 @@ struct http_call {
 struct http; /* connections that stay open from call to call */
 
 struct http_options {
-    struct fetch_retry patience;
+    struct fetch_retry patience; /* timeouts and retry policy */
     struct fetch_trust trust;
     const char *ca_file;       /* NULL: FETCH_CA_FILE */
     char host[FETCH_HOST_MAX]; /* the registry */

@@ -19,7 +19,7 @@ struct registry {
     atomic_size_t at; /* first endpoint to try; earlier ones did not respond */
     atomic_bool
         spoke[FETCH_ENDPOINTS_MAX]; /* it has worked before, so a failure may be transient */
-    struct fetch_retry patience;
+    struct fetch_retry patience;    /* timeouts and retry policy */
     struct fetch_trust trust;
     const char *ca_file; /* as in http_options */
     /* Reports why the transfer is stalled, or "" when it resumes. Called from any thread. */

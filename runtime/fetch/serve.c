@@ -70,7 +70,7 @@ static void *run(void *ctx) {
     struct job *j = ctx;
     struct err err = {0};
     int r = registry_conn_init(&j->line, j->server->registry);
-    if (r < 0) (void) err_set(&err, r, "cannot load a layer");
+    if (r < 0) (void) err_set(&err, r, "cannot transfer a layer");
     bool push = j->server->registry->image->mode == FETCH_PUSH, was_there = false;
     if (r == 0)
         r = push ? push_blob(&j->line, &j->blob, j->fd, on_bytes, j, &was_there, &err)
@@ -108,7 +108,7 @@ static void take_orders(struct server *s) {
     int fd;
     while (helper_recv(s->control, &b, sizeof b, &fd) > 0) {
         int r = fd < 0 ? -EPROTO : begin(s, &b, fd);
-        if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "cannot load a layer"), &err));
+        if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "cannot transfer a layer"), &err));
     }
 }
 

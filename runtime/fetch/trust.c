@@ -94,7 +94,8 @@ int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, stru
                         struct err *err) {
     static const char *const names[] = {"etc/hosts", "etc/resolv.conf", "etc/nsswitch.conf",
                                         "etc/gai.conf"};
-    if (mkdirat(root, "etc", 0755) < 0) return err_set(err, -errno, "cannot create etc");
+    if (mkdirat(root, "etc", 0755) < 0)
+        return err_set(err, -errno, "cannot create /etc in the orlop-fetch sandbox");
     int old = AT_FDCWD, r = 0;
     for (size_t i = 0; r == 0 && i < array_len(names); i++) {
         auto_free char *from = mem_printf("/%s", names[i]);

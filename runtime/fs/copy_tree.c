@@ -202,7 +202,7 @@ int copy_folder(int root, const char *path, int to, struct err *err) {
     int r = c ? copy_entries(c, from, to) : -ENOMEM;
     if (r < 0) return err_set(err, r, "cannot copy the image's content into a volume");
     r = copy_attributes(c, from, to, &st);
-    return r < 0 ? err_set(err, r, "owner and mode of %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot set the owner and mode of %s", path) : 0;
 }
 
 bool copy_is_empty(const char *folder) {

@@ -167,7 +167,7 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
 /* --- what it is ------------------------------------------------------------------------------ */
 
 static int say(struct unpacker *u, int code, const char *what) {
-    return err_set(u->err, code, "%s %s", what, u->path);
+    return err_set(u->err, code, "cannot %s %s", what, u->path);
 }
 
 static int read_all(struct unpacker *u, void *to, size_t n) {
@@ -248,13 +248,13 @@ static int make_link(struct unpacker *u, int folder, const char *name) {
     auto_fd int from = open_folder(u, path, false, &of);
     if (from < 0) return from;
     if (fstatat(from, of, &there, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_set(u->err, -errno, "link %s to %s", u->path, path);
+        return err_set(u->err, -errno, "cannot link %s to %s", u->path, path);
     if (fstatat(folder, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && old.st_ino == there.st_ino &&
         old.st_dev == there.st_dev)
         return 0;
     (void) unlinkat(folder, name, 0);
     return linkat(from, of, folder, name, 0) < 0
-               ? err_set(u->err, -errno, "link %s to %s", u->path, path)
+               ? err_set(u->err, -errno, "cannot link %s to %s", u->path, path)
                : 0;
 }
 

@@ -46,13 +46,13 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     char path[48];
     snprintf(path, sizeof path, "/proc/%d/root", workload);
     auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (root < 0) return err_set(err, -errno, "the workload's files");
+    if (root < 0) return err_set(err, -errno, "cannot access the workload's files");
     /* It has no report to make: the end of it is there from the beginning. */
     auto_fd int status = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (status < 0) return err_set(err, -errno, "cannot open /dev/null");
     pid_t pid = fork();
     if (pid == 0) become(c, root, stdio);
-    if (pid < 0) return err_set(err, -errno, "fork");
+    if (pid < 0) return err_set(err, -errno, "cannot fork");
     int pidfd = sys_pidfd_open(pid, 0); /* nobody else reaps it */
     if (pidfd < 0) {
         (void) kill(pid, SIGKILL);

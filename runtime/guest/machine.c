@@ -139,7 +139,9 @@ static int mount_all(struct err *err) {
 /* What a sandbox may have at most is what we have. */
 static int raise_limits(struct err *err) {
     const struct rlimit files = {FILES_MAX, FILES_MAX};
-    return setrlimit(RLIMIT_NOFILE, &files) < 0 ? err_set(err, -errno, "limit of open files") : 0;
+    return setrlimit(RLIMIT_NOFILE, &files) < 0
+               ? err_set(err, -errno, "cannot set the limit of open files")
+               : 0;
 }
 
 int machine_boot(struct err *err) {

@@ -23,9 +23,9 @@ bool machine_wait_port(int port);
 /* Disks and networks: drivers look for them only now (runtime/vm/boot/modules.c). */
 must_use int machine_find_devices(struct err *err);
 
-/* "/dev/vda" for the order's disk INDEX. */
+/* Finds the device of disk INDEX in the VM spec, such as "/dev/vda". */
 must_use int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct err *err);
-/* "eth0" for the order's tap INDEX. */
+/* Finds the interface of tap INDEX in the VM spec, such as "eth0". */
 must_use int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *err);
 
 /* Waits for the host to read the pending output on PORT and stop the VM. */

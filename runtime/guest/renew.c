@@ -31,7 +31,7 @@ static int add_entropy(const ProtobufCBinaryData *e, struct err *err) {
     memcpy(pool.bytes, e->data, e->len);
     auto_fd int fd = open("/dev/urandom", O_WRONLY | O_CLOEXEC);
     if (fd < 0 || ioctl(fd, RNDADDENTROPY, &pool) < 0 || ioctl(fd, RNDRESEEDCRNG) < 0)
-        return err_set(err, -errno, "seed the random numbers");
+        return err_set(err, -errno, "cannot seed the guest's random number generator");
     explicit_bzero(&pool, sizeof pool);
     return 0;
 }
@@ -62,7 +62,7 @@ static bool is_special(int root, const char *path) {
 int renew_id(int root, const char *id, struct err *err) {
     char line[40];
     if (str_empty(id) || is_special(root, "etc/machine-id")) return 0;
-    if (strlen(id) > 32) return err_say(err, -EINVAL, "a machine-id has 32 digits");
+    if (strlen(id) > 32) return err_say(err, -EINVAL, "invalid machine-id: it must have 32 digits");
     int n = snprintf(line, sizeof line, "%s\n", id);
     auto_fd int fd =
         sys_open_in_root(root, "etc/machine-id", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0444);

@@ -33,7 +33,8 @@ union address {
 
 static int read_addresses(struct addresses *a, struct err *err) {
     auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (a->spec->n_links > LIMIT_NETWORKS) return err_say(err, -E2BIG, "too many networks");
+    if (a->spec->n_links > LIMIT_NETWORKS)
+        return err_say(err, -E2BIG, "the micro-VM has too many networks");
     for (size_t i = 0; i < a->spec->n_links; i++) {
         struct ifreq r = {.ifr_name = ""};
         struct sockaddr_in in;

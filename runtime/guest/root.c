@@ -64,7 +64,7 @@ static int make_upper(struct err *err) {
     if (r < 0) return r;
     if (chown("/writes/new", st.st_uid, st.st_gid) < 0 ||
         chmod("/writes/new", st.st_mode & 07777) < 0 || rename("/writes/new", "/writes/upper") < 0)
-        return err_set(err, -errno, "owner of the root");
+        return err_set(err, -errno, "cannot set the owner of the root directory");
     return 0;
 }
 
@@ -82,9 +82,9 @@ int root_make(const Orlop__GuestStart *s, struct err *err) {
                   "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work");
     if (r < 0) return err_set(err, r, "cannot mount the writable layer over the image");
     auto_fd int m = sys_open_tree(AT_FDCWD, root, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    if (m < 0) return err_set(err, m, "the root");
+    if (m < 0) return err_set(err, m, "the micro-VM's root file system");
     r = sys_umount2(root, UMOUNT_DETACH); /* the sandbox's is the only one */
-    return r < 0 ? err_set(err, r, "the root") : steal_fd(&m);
+    return r < 0 ? err_set(err, r, "the micro-VM's root file system") : steal_fd(&m);
 }
 
 /* --- volumes, files --- */
@@ -98,7 +98,7 @@ static int clone(int at, const char *path, bool read_only, struct err *err) {
     auto_fd int m = sys_open_tree(at, path, flags);
     struct mount_attr a = {.attr_set = read_only ? MOUNT_ATTR_RDONLY : 0};
     int r = m < 0 ? m : sys_mount_setattr(m, "", AT_EMPTY_PATH, &a);
-    return r < 0 ? err_set(err, r, "clone a mount") : steal_fd(&m);
+    return r < 0 ? err_set(err, r, "cannot clone a mount") : steal_fd(&m);
 }
 
 /* Until a volume is whole it has a folder of this name; a machine that was cut off there begins again. */
@@ -136,7 +136,8 @@ static int prepare(const Orlop__GuestDisk *d, const char *path, int image_root, 
 /* One disk may be mounted at several places: its file system is mounted once. */
 int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *err) {
     char path[PATH_LEN];
-    if (d->index >= DISKS_MAX) return err_say(err, -EINVAL, "more than %d disks", DISKS_MAX);
+    if (d->index >= DISKS_MAX)
+        return err_say(err, -EINVAL, "the micro-VM has more than %d disks", DISKS_MAX);
     volume_path(d->index, path);
     int r = access(path, F_OK) < 0 ? mount_disk(d, path, false, err) : 0;
     if (r == 0) r = prepare(d, path, image_root, err);
@@ -157,9 +158,9 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return err_set(err, -errno, "cannot make a file");
     r = fd_write_all(fd, f->content.data, f->content.len);
-    if (r < 0) return err_set(err, r, "cannot write a file");
+    if (r < 0) return err_set(err, r, "cannot write a file to mount in the micro-VM");
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
-        return err_set(err, -errno, "owner of a file");
+        return err_set(err, -errno, "cannot set the owner of a file to mount in the micro-VM");
     return clone(AT_FDCWD, path, true, err);
 }
 

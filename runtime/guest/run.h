@@ -26,7 +26,7 @@ struct run {
     int wait_status;
 };
 
-struct run_line { /* to the host */
+struct run_line { /* the control connection to the host */
     struct guest_channel channel;
     struct guest_session session;
 };

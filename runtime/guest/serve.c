@@ -211,7 +211,10 @@ static int take_next(struct guest *g, struct err *err) {
 static int take_frames(struct guest *g, struct err *err) {
     int r = guest_channel_read(&g->line.channel);
     if (r == -EAGAIN) return 0;
-    if (r == -EPIPE) return g->ops->lost(g->line.channel.fd) ? 0 : err_set(err, r, "the host");
+    if (r == -EPIPE)
+        return g->ops->lost(g->line.channel.fd)
+                   ? 0
+                   : err_set(err, r, "lost the connection to the host");
     if (r < 0) return err_set(err, r, "cannot read from the host");
     while ((r = take_next(g, err)) == 1) {
     }
@@ -237,7 +240,7 @@ static int turn(struct guest *g, struct err *err) {
         bool first = r->number == 0;
         int e = run_turn(r, &g->line);
         if (e == 1) e = end(g, r);
-        if (e < 0) return err_set(err, e, "answer the host");
+        if (e < 0) return err_set(err, e, "cannot answer the host");
         if (first && r->state == RUN_NONE) g->over = true;
     }
     int e = guest_channel_flush(&g->line.channel);
@@ -262,7 +265,8 @@ int guest_serve(int channel, const struct guest_ops *ops, struct err *err) {
     g->workload.filter = g->workload.input = g->output[0] = g->output[1] = -1;
     guest_channel_init(&g->line.channel, channel, GUEST_DOWN_MAX);
     int r = open_output(g, err);
-    if (r == 0 && (r = greet(g)) < 0) (void) err_set(err, r, "greet the host");
+    if (r == 0 && (r = greet(g)) < 0)
+        (void) err_set(err, r, "cannot send the hello message to the host");
     while (r == 0 && !(g->over && guest_channel_pending(&g->line.channel) == 0)) {
         wait(g);
         r = take_frames(g, err);

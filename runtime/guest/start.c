@@ -93,7 +93,8 @@ static int add_volume(struct request *q, const Orlop__GuestDisk *d, struct err *
 static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err *err) {
     Orlop__SandboxSpec *spec = q->spec;
     size_t n = spec->n_mounts + s->n_disks + s->n_files;
-    if (n > LIMIT_MOUNTS) return err_say(err, -E2BIG, "more than %d mounts", LIMIT_MOUNTS);
+    if (n > LIMIT_MOUNTS)
+        return err_say(err, -E2BIG, "the micro-VM has more than %d mounts", LIMIT_MOUNTS);
     q->mounts = arena_alloc(q->arena, (n + 1) * sizeof *q->mounts);
     if (!q->mounts) return err_set(err, -ENOMEM, "mounts");
     int r = 0;

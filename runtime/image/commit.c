@@ -36,7 +36,7 @@ static int publish(struct image_store *s, const struct image_index *found, struc
     struct image_index x = {0};
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = add_found(&x, found);
-    if (r < 0) (void) err_set(err, r, "cannot write the index");
+    if (r < 0) (void) err_set(err, r, "cannot write the index of the image store");
     if (r == 0) r = image__store_swap(s, &x, err);
     image__index_fini(&x);
     return r;

@@ -134,7 +134,7 @@ static int check_or_make(struct image_store *s, const char *hex, int root,
         log_warn("image.disk", "image=%s err=\"checksum mismatch\" next=\"rebuild\"", hex);
     if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, share, err);
     if (r == 0) r = note_checked(s, hex);
-    return r < 0 && !err->code ? err_set(err, r, "cannot check it") : r;
+    return r < 0 && !err->code ? err_set(err, r, "cannot verify the image's disk") : r;
 }
 
 /* One at a time for each image. Not under ingest: it takes as long as the image's owner likes. */
@@ -192,5 +192,5 @@ int image_disk(struct image_store *s, const char *digest, int root, const struct
     pthread_mutex_lock(&s->mutex);
     r = image__user_add(s, e.hex, share->tenant, true);
     pthread_mutex_unlock(&s->mutex);
-    return r < 0 ? err_set(err, r, "record the use of the image's disk") : steal_fd(&fd);
+    return r < 0 ? err_set(err, r, "cannot record the use of the image's disk") : steal_fd(&fd);
 }

@@ -166,7 +166,8 @@ static int add_pieces(struct image_export *e, const char *root, const char *name
     if (r < 0) return r;
     name_in_index(e, &p.v[p.n - 1], name);
     for (size_t i = p.n; r == 0 && i-- > 0;)
-        if ((r = add_blob(e, p.v[i].hex, p.v[i].size)) < 0) (void) err_set(err, r, "export");
+        if ((r = add_blob(e, p.v[i].hex, p.v[i].size)) < 0)
+            (void) err_set(err, r, "cannot export the image");
     image__blobs_fini(&p);
     return r;
 }
@@ -183,7 +184,7 @@ static int add_image(struct image_export *e, const char *text, bool named, struc
     r = image_hold(e->store, digest, err);
     if (r == 0 && (r = strv_add(&e->held, digest)) < 0) {
         image_release(e->store, digest);
-        (void) err_set(err, r, "export");
+        (void) err_set(err, r, "cannot export the image");
     }
     if (r == 0) r = image__store_manifest(e->store, entry.hex, &m, err);
     if (r < 0) return r;
@@ -202,13 +203,13 @@ static int finish(struct image_export *e, struct err *err) {
         e->parts[i].size = e->documents[i].len;
         if (r == 0) r = buf_error(&e->documents[i]);
     }
-    return r < 0 ? err_set(err, r, "export") : 0;
+    return r < 0 ? err_set(err, r, "cannot export the image") : 0;
 }
 
 static int open_all(struct image_store *s, char *const *names, size_t n, bool named,
                     struct image_export **ret, struct err *err) {
     struct image_export *e = mem_zalloc(sizeof *e);
-    if (!e) return err_set(err, -ENOMEM, "export");
+    if (!e) return err_set(err, -ENOMEM, "cannot export the image");
     e->store = s;
     e->fd = -1;
     e->n = e->n_documents = named ? DOCUMENTS : DOCUMENTS - 1;
@@ -216,7 +217,7 @@ static int open_all(struct image_store *s, char *const *names, size_t n, bool na
     for (size_t i = 0; i < DOCUMENTS; i++) buf_init(&e->documents[i], TEXT_MAX);
     buf_puts(&e->documents[1], "{\"schemaVersion\":2,\"manifests\":[");
     buf_puts(&e->documents[2], "[");
-    int r = e->parts ? 0 : err_set(err, -ENOMEM, "export");
+    int r = e->parts ? 0 : err_set(err, -ENOMEM, "cannot export the image");
     for (size_t i = 0; r == 0 && i < n; i++) r = add_image(e, names[i], named, err);
     if (r == 0) r = finish(e, err);
     if (r < 0)

@@ -14,10 +14,10 @@
 #include "proto/base/image_name.h"
 
 enum {
-    FETCH_AT_ONCE = 3,           /* blobs; as many as Docker takes */
+    FETCH_AT_ONCE = 3,           /* concurrent blob transfers, as in Docker */
     FETCH_PROGRESS_MS = 200,     /* minimum interval of BYTES per blob */
     FETCH_SILENT_MS = 420000,    /* maximum interval between messages */
-    FETCH_DOCUMENTS_MAX = 6,     /* an index in an index ..., and a manifest */
+    FETCH_DOCUMENTS_MAX = 6,     /* nested indexes plus the manifest */
     FETCH_PARTS_MAX = 10000,     /* of an object in a bucket */
     FETCH_SECRET_MAX = 16 << 10, /* a login's user, password or token, with its NUL */
 };

@@ -8,7 +8,7 @@
 #include "runtime/image/fetch_protocol.h"
 #include "runtime/image/image.h"
 
-/* Q's name in its parts; -EINVAL. *ret_full (mem_free): with its tag. */
+/* Splits Q's image name into RET, or returns -EINVAL. *ret_full (mem_free) is the full name with its tag. */
 must_use int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
                                  char **ret_full, struct err *err);
 /* MANIFEST is a borrowed output file. The caller must wipe the credentials in I. */

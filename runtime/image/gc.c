@@ -32,7 +32,7 @@ static int mark_image(struct image_store *s, const char *hex, struct map *blobs,
         r = mark(layers, c.diff_ids.v[i] + sizeof "sha256:" - 1);
     image__manifest_fini(&m);
     image__config_doc_fini(&c);
-    return r < 0 ? err_set(err, r, "cannot collect garbage") : 0;
+    return r < 0 ? err_set(err, r, "cannot collect garbage in the image store") : 0;
 }
 
 /* An index with all its platforms. One that makes no sense can be neither pushed nor saved, so it keeps nothing: a
@@ -45,7 +45,7 @@ static int mark_index(struct image_store *s, const char *hex, struct map *blobs,
     if (r < 0) return err_say(err, r, "%s", why.text);
     for (size_t i = 0; r == 0 && i < p.n; i++) r = mark(blobs, p.v[i].hex);
     image__blobs_fini(&p);
-    return r < 0 ? err_set(err, r, "cannot collect garbage") : 0;
+    return r < 0 ? err_set(err, r, "cannot collect garbage in the image store") : 0;
 }
 
 struct tree_size {
@@ -142,17 +142,17 @@ int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err) {
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     pthread_mutex_unlock(&s->mutex);
-    if (r < 0) (void) err_set(err, r, "cannot collect garbage");
+    if (r < 0) (void) err_set(err, r, "cannot collect garbage in the image store");
     for (size_t i = 0; r == 0 && i < x.n; i++) {
         const char *index = x.v[i].index;
         const char *hex = x.v[i].hex; /* each name of an image has an entry */
         if (*index && !map_get(&followed, index)) r = mark_index(s, index, &blobs, err);
         if (r == 0 && !map_get(&followed, hex)) r = mark_image(s, hex, &blobs, &layers, err);
         if (r == 0 && (mark(&followed, index) < 0 || mark(&followed, hex) < 0))
-            r = err_set(err, -ENOMEM, "cannot collect garbage");
+            r = err_set(err, -ENOMEM, "cannot collect garbage in the image store");
     }
     if (r == 0 && (r = sweep_all(s, &blobs, &layers, &freed)) < 0)
-        (void) err_set(err, r, "cannot collect garbage");
+        (void) err_set(err, r, "cannot collect garbage in the image store");
     map_fini(&blobs);
     map_fini(&layers);
     map_fini(&followed);

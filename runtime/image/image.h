@@ -122,7 +122,7 @@ must_use int image_export_open(struct image_store *s, const char *digest, uint64
 /* The images NAMES (or digests) with their names, for `docker load` as well. */
 must_use int image_export_save(struct image_store *s, char *const *names, size_t n,
                                struct image_export **ret, struct err *err);
-/* N bytes, fewer at the end; 0: that was all. */
+/* Reads N bytes, or fewer at the end. Returns 0 at EOF. */
 must_use ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct err *err);
 void image_export_close(struct image_export *e); /* NULL allowed */
 
@@ -151,7 +151,7 @@ struct image_pull_request {
     const char *user, *password, *identity_token; /* optional; never in a log or error */
     bool all_platforms;       /* also store other platforms, for push and save */
     bool unnamed;             /* do not tag the image with the name */
-    struct image_quota share; /* whose pull it is; fetch_protocol.h: foreign */
+    struct image_quota share; /* the pulling tenant, if any, and its quota */
     /* Progress and cancellation callbacks, run on the calling thread. A true `stopped` gives -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_event *n);
     bool (*stopped)(void *ctx);
@@ -179,7 +179,8 @@ must_use int image_resolve(struct image_store *s, const char *name,
  * image_takes() as TAKES and treats later takes as in use. */
 must_use int image_take(struct image_store *s, const char *name, char ret[static IMAGE_DIGEST_MAX],
                         struct err *err);
-uint64_t image_takes(const struct image_store *s); /* never waits */
+uint64_t
+image_takes(const struct image_store *s); /* use counter (see image_take); does not block */
 must_use int image_read_config(struct image_store *s, const char *digest, struct image_config *ret,
                                struct err *err);
 /* Directories of the unpacked layers, top first (as overlay wants them). Unpacks what is missing.
@@ -226,7 +227,7 @@ must_use int image_tag(struct image_store *s, const char *name, const char *to, 
 /* Removes unnamed images (with ALL, any) that are not in IN_USE or KEEP (digests) and have been idle for UNUSED_MS. */
 struct image_prune {
     const struct strv *in_use;
-    uint64_t takes;
+    uint64_t takes; /* image_takes() when IN_USE was collected */
     char *const *keep;
     size_t n_keep;
     const struct strv *only; /* restrict to these digests; NULL: all */

@@ -16,7 +16,7 @@ enum {
     IMAGE_TENANT_VALUES_MAX = 8192,
     IMAGE_LAYERS_MAX = 127,
     IMAGE_IMAGES_MAX = 256,      /* in one archive */
-    IMAGE_INDEX_DEPTH_MAX = 4,   /* an index in an index ... */
+    IMAGE_INDEX_DEPTH_MAX = 4,   /* nesting of image indexes */
     IMAGE_MEMBERS_MAX = 8192,    /* of an OCI layout or docker archive */
     IMAGE_PATH_BYTES_MAX = 4095, /* in a layer */
     IMAGE_NAME_BYTES_MAX = 255,
@@ -29,8 +29,8 @@ enum {
 struct image_limits {
     uint64_t bytes;         /* unpacked by one import */
     uint64_t entries;       /* made by one import */
-    uint64_t ratio;         /* output bytes a compressed byte may give ... */
-    uint64_t ratio_free;    /* ... above this much output */
+    uint64_t ratio;         /* maximum decompression ratio */
+    uint64_t ratio_free;    /* output bytes exempt from the ratio */
     uint64_t reserve_bytes; /* left free on the disk */
     uint64_t reserve_inodes;
     size_t tenant_images; /* per tenant, used or not */
@@ -41,13 +41,13 @@ struct image_limits {
 /* What a store uses unless told otherwise. */
 extern const struct image_limits image__limits_default;
 
-/* L allows no more than ROOM bytes, and the entries that would take as many. */
+/* Lowers L to at most ROOM bytes, and its entry limit to match. */
 void image__limits_narrow(struct image_limits *l, uint64_t room);
 
 struct image_budget {
-    struct image_limits left; /* bytes and entries go down */
+    struct image_limits left; /* remaining bytes and entries */
     int fs;                   /* borrowed: any descriptor on the store's file system */
-    uint64_t since_look;
+    uint64_t since_look;      /* bytes charged since the last free space check */
 };
 
 /* Fails if FS has less than 1/PART of the reserve free. */

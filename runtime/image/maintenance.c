@@ -40,7 +40,7 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
     struct image_entry marks = {.name = full, .pulled = pulled};
     memcpy(marks.index, e.index, sizeof marks.index);
     if (r == 0) image__index_mark(&x, &marks);
-    if (r < 0) (void) err_set(err, r, "tag the image");
+    if (r < 0) (void) err_set(err, r, "cannot tag the image");
     if (r == 0) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);

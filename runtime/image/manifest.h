@@ -37,11 +37,11 @@ struct image_descriptor {
     char hex[IMAGE_HEX_MAX];
     uint64_t size;
     /* Of an index's entries only: */
-    bool has_platform, fits;            /* fits: this machine's, or none is named */
+    bool has_platform, fits;            /* fits: the platform is this node's, or unspecified */
     char os[16], arch[16], variant[16]; /* "" = none, or longer than any that exists */
     char *name;           /* org.opencontainers.image.ref.name, or containerd's full one */
-    bool removed, pulled; /* our own store's marks */
-    char platforms[IMAGE_PLATFORMS_MAX]; /* likewise, as is the next */
+    bool removed, pulled; /* Orlop's annotations: see struct image_entry */
+    char platforms[IMAGE_PLATFORMS_MAX]; /* with `index`, also as in struct image_entry */
     char index[IMAGE_HEX_MAX];
 };
 

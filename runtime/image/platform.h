@@ -16,7 +16,7 @@ void image__platform_own(struct image_platform *ret);
 /* "linux/arm64/v8"; "" is this machine's. -EINVAL. */
 must_use int image__platform_parse(const char *text, struct image_platform *ret, struct err *err);
 
-/* Of D's entries; NULL: none fits. */
+/* Returns the entry of D that best matches P, or NULL. */
 const struct image_descriptor *image__platform_choose(const struct image_index_doc *d,
                                                       const struct image_platform *p);
 

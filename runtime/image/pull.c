@@ -100,7 +100,7 @@ static int wait_for(const struct image_pull_request *q, struct pollfd *fds, nfds
                     struct err *err) {
     if (q->stopped && q->stopped(q->ctx)) return err_say(err, -ECANCELED, "the pull was cancelled");
     int r = poll(fds, n, TICK_MS);
-    return r < 0 && errno != EINTR ? err_set(err, -errno, "poll") : r > 0;
+    return r < 0 && errno != EINTR ? err_set(err, -errno, "cannot poll") : r > 0;
 }
 
 static int hear_found(const struct image_pull_request *q, const struct helper *f,
@@ -153,7 +153,8 @@ int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind k
     if (p->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
                        IMAGE_PIECES_MAX);
-    if (array_grow(&p->blobs, &p->cap, p->n + 1) < 0) return err_set(err, -ENOMEM, "pull");
+    if (array_grow(&p->blobs, &p->cap, p->n + 1) < 0)
+        return err_set(err, -ENOMEM, "cannot pull the image");
     struct pull_blob *b = &p->blobs[p->n++];
     *b =
         (struct pull_blob){.kind = kind, .size = d->size, .state = IMAGE_LAYER_WAITING, .part = -1};
@@ -464,7 +465,7 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     struct found f = {0};
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
-    if (!i) return err_set(err, -ENOMEM, "pull");
+    if (!i) return err_set(err, -ENOMEM, "cannot pull the image");
     image__parts_expire(s);
     int r = image__fetcher_name(q, i, &full, err);
     if (r == 0) r = image__platform_parse(i->platform, &p.platform, err);
@@ -473,7 +474,7 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
                     "tenants can pull only this node's platform: omit --all-platforms");
     if (r == 0 &&
         (r = image__part_source(q->share.tenant ? q->share.tenant : "", i->registry, p.source)) < 0)
-        (void) err_set(err, r, "pull");
+        (void) err_set(err, r, "cannot pull the image");
     if (r == 0) r = find(q, i, &p.fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
     if (r == 0) r = bring(&p, i, full, &f, ret, err);

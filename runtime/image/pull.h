@@ -22,7 +22,7 @@ struct pull_blob {
     char type[128]; /* of a document */
     enum image_layer_state state;
     bool new;              /* downloaded, not yet verified */
-    int part;              /* while LOADING */
+    int part;              /* the partial download's descriptor, while LOADING */
     struct helper process; /* while UNPACKING */
 };
 
@@ -34,12 +34,12 @@ struct pull {
     char source[IMAGE_SOURCE_MAX];
     struct pull_blob *blobs;
     size_t n, cap;
-    bool configured; /* every layer has its diff */
+    bool configured; /* the config is parsed, so the diff IDs are known */
     struct image_manifest manifest;
     struct image_platform platform;
     unsigned processes_max;
-    struct strv own_layers; /* image__quota_layers */
-    uint64_t room;          /* that the tenant's share leaves to this image; 0: there is no limit */
+    struct strv own_layers; /* layers that the tenant may reuse */
+    uint64_t room;          /* bytes of tenant quota left for this image; 0: unlimited */
     int64_t heard_ms;       /* time of the fetcher's last message */
 };
 
@@ -51,7 +51,7 @@ bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char 
 /* Checks that the remaining blobs fit on the disk. */
 must_use int pull__check_space(const struct pull *p, struct err *err);
 
-/* The image takes BYTES more of the tenant's share. -EDQUOT. */
+/* Charges BYTES to the tenant's quota. -EDQUOT. */
 must_use int pull__charge(struct pull *p, uint64_t bytes, struct err *err);
 
 /* Advances B as far as possible without blocking. */

@@ -43,7 +43,7 @@ static int hear(struct push *p, struct fetch_reply *ret, struct err *err) {
         if (q->stopped && q->stopped(q->ctx))
             return err_say(err, -ECANCELED, "the push was cancelled");
         int r = poll(&f, 1, TICK_MS);
-        if (r < 0 && errno != EINTR) return err_set(err, -errno, "poll");
+        if (r < 0 && errno != EINTR) return err_set(err, -errno, "cannot poll");
         if (r <= 0) continue;
         r = image__fetcher_recv(&p->fetcher, ret, err);
         if (r < 0 || ret->kind != FETCH_WAITING) return r;
@@ -179,7 +179,7 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
     char digest[IMAGE_DIGEST_MAX];
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
-    if (!i) return err_set(err, -ENOMEM, "push");
+    if (!i) return err_set(err, -ENOMEM, "cannot push the image");
     int r = image__fetcher_name(q, i, &full, err);
     if (r == 0 && *i->hex) r = err_say(err, -EINVAL, "cannot push by digest: specify a tag");
     if (r == 0) r = image__store_find(s, q->name, &e, NULL, err);

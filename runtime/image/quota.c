@@ -446,7 +446,7 @@ int image_quota_charge(struct image_store *s, const struct image_quota *share,
         if (r == -ENOENT)
             r = err_say(err, -EAGAIN, "image %s has just been removed", digests->v[i]);
         else if (r < 0)
-            (void) err_set(err, r, "record the use of the image");
+            (void) err_set(err, r, "cannot record the use of the image");
     }
     return r;
 }
@@ -532,7 +532,7 @@ int image_quota_release(struct image_store *s, const struct image_quota *share, 
 static int set_mark(struct image_stage *g, const char *hex, const char *tenant, struct err *err) {
     auto_fd int fd = image__stage_blob(g, hex);
     int r = fd < 0 ? fd : fsetxattr(fd, mark, tenant, strlen(tenant), 0) < 0 ? -errno : 0;
-    return r < 0 ? err_set(err, r, "record the image's tenant") : 0;
+    return r < 0 ? err_set(err, r, "cannot record the image's tenant") : 0;
 }
 
 static void drop_mark(int dir, const char *hex, const char *name) {

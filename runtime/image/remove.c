@@ -25,7 +25,7 @@ int image_hold(struct image_store *s, const char *digest, struct err *err) {
     if (there) r = strv_add(&s->held, digest);
     pthread_mutex_unlock(&s->mutex);
     if (!there) return err_say(err, -ENOENT, "no image %s on this node", digest);
-    return r < 0 ? err_set(err, r, "cannot hold the image") : 0;
+    return r < 0 ? err_set(err, r, "cannot protect the image from removal") : 0;
 }
 
 void image_release(struct image_store *s, const char *digest) {
@@ -148,7 +148,7 @@ static int drop_name(struct image_store *s, const char *hex, const char *full,
     struct image_index x = {0};
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = untag(&x, hex, full, &ret->untagged);
-    r = r < 0 ? err_set(err, r, "cannot remove the name") : image__store_swap(s, &x, err);
+    r = r < 0 ? err_set(err, r, "cannot remove the image tag") : image__store_swap(s, &x, err);
     image__index_fini(&x);
     return r;
 }

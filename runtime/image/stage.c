@@ -73,7 +73,7 @@ int image__stage_document(struct image_stage *g, const char *text, size_t n,
                           char ret_hex[static IMAGE_HEX_MAX], struct err *err) {
     static const char part[] = "document";
     int r = image__hash_bytes(text, n, ret_hex);
-    if (r < 0) return err_set(err, r, "cannot hash a document");
+    if (r < 0) return err_set(err, r, "cannot hash an image manifest or config");
     auto_fd int fd = image__stage_file(g, part, err);
     if (fd < 0) return fd;
     r = fd_write_all(fd, text, n);

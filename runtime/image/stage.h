@@ -44,7 +44,7 @@ int image__stage_blob(struct image_stage *g, const char *hex);
 must_use int image__stage_check(struct image_stage *g, const char *hex);
 bool image__stage_has_own_blob(struct image_stage *g, const char *hex); /* not only the store */
 bool image__stage_has_layer(struct image_stage *g, const char *hex);
-/* What the layer takes of a tenant's share, if it is in the stage; else 0. */
+/* Returns the quota charge of a staged layer, or 0 if it is not staged. */
 uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex);
 /* An empty directory for the layer; its descriptor. */
 must_use int image__stage_layer(struct image_stage *g, const char *hex, struct err *err);

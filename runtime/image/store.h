@@ -23,17 +23,17 @@ enum { IMAGE_TENANT_XATTR_MAX = 256 };
 struct image_store {
     char *path;
     int dir, lock, blobs /* blobs/sha256 */, layers, disks /* vmroot */, tmp;
-    pthread_mutex_t ingest, mutex;
-    struct image_index index; /* guarded by mutex */
-    _Atomic uint64_t changes; /* of the index, and disks that were made */
-    _Atomic uint64_t takes;   /* rises under mutex */
+    pthread_mutex_t ingest, mutex; /* see the locking rules above */
+    struct image_index index;      /* guarded by mutex */
+    _Atomic uint64_t changes;      /* counts index changes and new disks */
+    _Atomic uint64_t takes;        /* image use counter (image_take); incremented under mutex */
     struct image_limits limits;
     uint64_t next_stage; /* guarded by mutex */
-    struct strv held;    /* digests, one entry a hold; guarded by mutex */
+    struct strv held;    /* one digest per image_hold; guarded by mutex */
     struct map users;    /* by hex (users.c); guarded by mutex */
     struct strv checked; /* hex of disks that were read whole (disk.c); guarded by mutex */
     struct strv loading; /* names of the parts that pulls fill (partial.h); guarded by mutex */
-    struct list makers;  /* of disks (disk.c); guarded by mutex */
+    struct list makers;  /* disk builds in progress (disk.c); guarded by mutex */
     pthread_cond_t made; /* signalled when a disk build ends */
 };
 

@@ -16,7 +16,7 @@
 #include "proto/platform/helper.h"
 
 struct image_worker_message {
-    bool done; /* else: arrived */
+    bool done; /* false: the archive was received, and unpacking follows */
     struct err err;
 };
 

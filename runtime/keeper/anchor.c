@@ -190,7 +190,7 @@ static int set_up(struct anchor *a, const struct anchor_config *cfg, struct err 
     if (r == 0 && (setenv("ORLOP_RUN_DIR", a->paths.run, 1) < 0 ||
                    setenv("ORLOP_STATE_DIR", a->paths.state, 1) < 0))
         r = -ENOMEM;
-    return r < 0 ? err_set(err, r, "set up") : 0;
+    return r < 0 ? err_set(err, r, "cannot set up the event loop") : 0;
 }
 
 static int timeout_ms(const struct anchor *a) {

@@ -15,7 +15,7 @@ struct anchor_config {
     const char *state, *run; /* NULL: environment, defaults */
     const char *orlop;       /* executable of scheduler and agent; NULL: neither is started */
     bool no_scheduler, no_agent, no_proxy;
-    bool http;          /* Docker's API is wanted */
+    bool http;          /* serve the Docker API */
     char **keeper_argv; /* how to start the keeper */
 };
 must_use int anchor_main(const struct anchor_config *cfg);

@@ -19,7 +19,7 @@ enum {
     ROLE_BACKOFF_MIN_MS = 100,
     ROLE_BACKOFF_MAX_MS = 5000,
     ROLE_STEADY_MS = 10000, /* uptime that resets the back-off */
-    ROLE_LOG_MAX = 4 << 20, /* a longer one is emptied */
+    ROLE_LOG_MAX = 4 << 20, /* bytes; a larger log is truncated */
     ROLE_TRIM_MS = 60000,
     ANCHOR_STOP_MS = 10000, /* then SIGKILL (never the keeper) */
     ANCHOR_USR1_MS = 1000,  /* a restarted agent has its handler by then */
@@ -31,7 +31,7 @@ enum {
 
 enum role_id { ROLE_KEEPER, ROLE_PROXY, ROLE_SCHEDULER, ROLE_AGENT, ROLE_HTTP, ROLE__COUNT };
 
-struct role {
+struct role { /* a supervised process */
     const char *name;
     char **argv;      /* NULL: not wanted */
     const char *file; /* "/proc/self/exe", or orlop's path */
@@ -62,9 +62,9 @@ struct anchor {
     int64_t reap_ms;     /* when to reap what was left over */
     int phase;
     unsigned drain_failures;
-    bool stop_keeper; /* all ends, the keeper too */
+    bool stop_keeper; /* the shutdown includes the keeper */
     bool ready;       /* systemd was told */
-    bool compared;    /* the keeper's executable with ours */
+    bool compared;    /* the keeper's executable was checked for an upgrade */
     bool end;
     int exit_code;
 };
@@ -81,10 +81,10 @@ struct role *anchor__role_of_child(struct anchor *a, pid_t pid);
 void anchor__on_role_end(struct anchor *a, enum role_id id, int wait_status); /* anchor.c */
 
 /* anchor_fdstore.c */
-void anchor__fdstore_turn(struct anchor *a); /* connect to the keeper when it is time */
-void anchor__fdstore_rest(struct anchor *a); /* drains a dead keeper's messages */
-void anchor__fdstore_farewell(struct anchor *a);
-void anchor__lease_turn(struct anchor *a); /* kills leased containers on expiry */
+void anchor__fdstore_turn(struct anchor *a);     /* connect to the keeper when it is time */
+void anchor__fdstore_rest(struct anchor *a);     /* drains a dead keeper's messages */
+void anchor__fdstore_farewell(struct anchor *a); /* tells the keeper not to restart the anchor */
+void anchor__lease_turn(struct anchor *a);       /* kills leased containers on expiry */
 int64_t anchor__lease_deadline_ms(const struct anchor *a);
 
 #endif

@@ -80,7 +80,7 @@ static int set_up(struct keeper *k, struct err *err) {
     r = budget_init(&k->budget);
     if (r == 0) r = loop_init(&k->loop);
     if (r == 0) r = keeper__pump_init(k);
-    if (r < 0) return err_set(err, r, "set up");
+    if (r < 0) return err_set(err, r, "cannot set up the event loop");
     r = watch_signals(k, err);
     if (r == 0 && (r = keeper__orphans_init(k)) < 0)
         (void) err_set(err, r, "cannot watch children");

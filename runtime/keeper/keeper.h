@@ -48,9 +48,9 @@ struct waiter {
     uint64_t id;
 };
 
-struct tap {
+struct tap {                 /* copies a stream to an attached client */
     struct loop_source pipe; /* to the attached client, in pump.loop */
-    int64_t seen;            /* bytes at the FIFO's head that it has got already */
+    int64_t seen;            /* bytes at the FIFO's head already sent to the client */
 };
 
 struct stream {
@@ -75,7 +75,8 @@ enum attempt_state {
 struct terminal {
     struct loop_source master; /* in pump.loop */
     int fifo;                  /* out[0]'s write end */
-    bool asked; /* the anchor may have it; until its answer the log is not finished */
+    bool
+        asked; /* the master was requested from the anchor; the log stays open until the response */
 };
 
 struct start_failure {
@@ -85,7 +86,7 @@ struct start_failure {
     pid_t resumed; /* nonzero: not a failure, but the restored pid */
 };
 
-struct attempt {
+struct attempt { /* one run of a task's container */
     struct list in_task, in_pid, in_awaiting;
     struct task *task;
     int state;
@@ -94,7 +95,7 @@ struct attempt {
     struct loop_source status; /* container_process.status_fd */
     int pidfd_awaiting;        /* ended, but its exit record is not there yet */
     int64_t awaiting_since_ms;
-    struct waiter starter;
+    struct waiter starter;         /* the pending START request */
     struct start_failure *failure; /* its start failed */
     bool let_go;                   /* this keeper sent the go byte */
     bool exit_known, never_ran;
@@ -108,15 +109,15 @@ struct attempt {
 struct task {
     char id[RECORD_TASK_MAX];
     struct keeper *keeper;
-    struct list attempts; /* oldest first */
-    bool closed;
-    struct waiter closers[KEEPER_CLOSE_WAITERS_MAX];
+    struct list attempts;                            /* oldest first */
+    bool closed;                                     /* it must not be started again */
+    struct waiter closers[KEEPER_CLOSE_WAITERS_MAX]; /* pending CLOSE requests */
     struct sink sink;
     bool log_writer_open;
     struct loop_garbage garbage;
 };
 
-struct peer {
+struct peer { /* a connected agent */
     struct list node;
     struct keeper *keeper;
     struct loop_source source;
@@ -128,7 +129,7 @@ struct peer {
 struct exec {
     struct list in_peer;
     struct fair_share place; /* in the keeper's execs */
-    pid_t sandbox;
+    pid_t sandbox;           /* the container's init */
     struct keeper *keeper;
     struct peer *peer; /* NULL: gone, the process was killed */
     uint64_t id;
@@ -138,20 +139,20 @@ struct exec {
     int wait_status;          /* when it has ended */
     struct loop_source relay; /* a pidfd, until it is reaped */
     pid_t relay_pid;
-    int relay_over; /* an eventfd; -1: it has none, or was told */
+    int relay_over; /* eventfd that tells the relay to finish; -1: none, or already signalled */
     struct loop_source pidfd, status;
     int master; /* with tty, for RESIZE */
     struct loop_garbage garbage;
 };
 
-struct pump {
+struct pump { /* moves container output to the log files */
     struct list ready, waiting;
     struct loop loop;           /* all FIFOs */
     struct loop_source streams; /* that loop's epoll, in the keeper's own loop */
-    int64_t listen_ms;          /* not listened to until then; 0 = it is */
+    int64_t listen_ms;          /* FIFO polling is paused until then; 0: not paused */
 };
 
-struct hold {
+struct hold { /* connection to the descriptor store (fdstore.h) */
     struct loop_source listener, anchor;
     struct outq out;
     bool farewell; /* the anchor exited deliberately; do not restart it */
@@ -160,15 +161,16 @@ struct hold {
     int64_t hung_ms; /* deadline for a running anchor to connect */
     pid_t child;     /* an anchor that we started */
     struct loop_source child_pidfd;
-    struct loop_source names_listener, names_comes; /* the newest connection, before its record */
-    struct loop_source names;      /* the one with the nameserver's sockets, never read */
+    struct loop_source names_listener,
+        names_comes;               /* names.sock, and its connection not yet read */
+    struct loop_source names;      /* connection that holds the agent's DNS sockets; never read */
     struct loop_source names_late; /* timeout for an agent to claim them */
 };
 
 /* The lease watchdog (lease_watchdog.c). */
 struct lease_watchdog {
-    int conn;  /* while it is open, the fuse stays; -1 = none */
-    int first; /* pidfd of the first process of the namespace that goes with it */
+    int conn;  /* socket that keeps the watchdog alive; -1: none */
+    int first; /* pidfd of the init of the PID namespace that dies with it */
 };
 
 struct keeper {
@@ -186,22 +188,22 @@ struct keeper {
     size_t stale;        /* records on disk of what is not in the tables any more */
     struct map tasks;
     struct list by_pid[KEEPER_PID_BUCKETS];
-    struct list awaiting;
+    struct list awaiting; /* exited attempts without an exit record yet */
     struct list peers;
     struct list execs[2]; /* those of clients; those of health checks and hooks */
     size_t n_execs, n_taps;
     struct pump pump;
     struct hold hold;
-    struct lease *lease; /* opened lazily */
-    bool leased;         /* leased containers may be running */
-    int64_t leased_look_ms;
+    struct lease *lease;    /* opened lazily */
+    bool leased;            /* leased containers may be running */
+    int64_t leased_look_ms; /* next check for leased containers */
     struct lease_watchdog fuse;
     struct budget budget;
     uint64_t nofile_soft, nofile_hard; /* original limits, for containers */
     int64_t now_ms;                    /* CLOCK_MONOTONIC, once a turn */
     bool serves;                       /* accepting agent connections */
     bool stop;
-    char *heap; /* where ours begins: see keeper__hide_memory */
+    char *heap; /* start of the heap, for keeper__hide_memory */
     char packet[LIMIT_PACKET_BYTES];
 };
 
@@ -216,7 +218,7 @@ must_use int keeper_main(const struct keeper_config *cfg);
 struct task *keeper__task_find(const struct keeper *k, const char *id);
 struct task *keeper__task_get(struct keeper *k,
                               const char *id);            /* made when missing; NULL = no memory */
-void keeper__task_drop(struct keeper *k, struct task *t); /* nothing of it lives */
+void keeper__task_drop(struct keeper *k, struct task *t); /* T must have no running attempt */
 struct attempt *keeper__attempt_new(struct task *t, const struct record_start *start);
 void keeper__attempt_set_pid(struct keeper *k, struct attempt *a, pid_t pid, uint64_t start_ticks);
 void keeper__attempt_drop(struct keeper *k, struct attempt *a); /* ended, or never cloned */
@@ -232,12 +234,12 @@ struct attempt *keeper__attempt_next(const struct keeper *k, struct attempt_curs
 struct attempt *keeper__attempt_of_exit(struct keeper *k, const struct record_exit *r);
 void keeper__attempt_move(struct attempt *a, enum attempt_state to);
 void keeper__attempt_prune(struct keeper *k, struct task *t); /* keeps KEEPER_ENDED_KEPT */
-bool keeper__pid_lives(struct keeper *k, pid_t pid);          /* as that of an attempt */
+bool keeper__pid_lives(struct keeper *k, pid_t pid); /* true if a running attempt has PID */
 bool keeper__all_exited(const struct keeper *k);
 /* "TASK-BOOT.ATTEMPT", the name of cgroup, FIFOs, links. */
 enum { ATTEMPT_NAME_MAX = RECORD_TASK_MAX + 36, FIFO_NAME_MAX = ATTEMPT_NAME_MAX + 8 };
 const char *keeper__attempt_name(const struct attempt *a, char buf[static ATTEMPT_NAME_MAX]);
-void keeper__compact(struct keeper *k); /* when enough is stale */
+void keeper__compact(struct keeper *k); /* rewrites the record files if enough is stale */
 
 /* keeper.c: sets whether forks inherit the tables and heap. Repeat before each clone, as the heap grows. */
 void keeper__hide_memory(struct keeper *k, bool hidden);
@@ -258,14 +260,14 @@ void keeper__execs_abandon(struct peer *p); /* the peer is gone */
 
 /* start.c: read the child's report, if it is there, and answer the starter. */
 void keeper__start_resolve(struct keeper *k, struct attempt *a);
-void keeper__answer_starter(struct attempt *a);
-void keeper__lose_starter(struct attempt *a);
+void keeper__answer_starter(struct attempt *a); /* responds to the pending START */
+void keeper__lose_starter(struct attempt *a);   /* its peer disconnected; aborts a restore */
 /* What container.h's status_fd says: 1 = a failure in *ret, 0 = the end (exec'ed), -EAGAIN =
  * nothing yet. */
 must_use int keeper__read_report(int status_fd, struct start_failure *ret);
 
 /* stop.c: the ends of attempts. */
-void keeper__watch(struct keeper *k, struct attempt *a, int pidfd); /* TAKES */
+void keeper__watch(struct keeper *k, struct attempt *a, int pidfd); /* adopts FD from the anchor */
 void keeper__attempt_ended(struct keeper *k, struct attempt *a, const struct record_exit *how);
 void keeper__kill(const struct attempt *a);
 void keeper__check_relay(struct keeper *k, struct attempt *a); /* kills A if its relay died */
@@ -320,16 +322,17 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
                     const int *fds);
 /* Copies to S's tap and returns the bytes that may now be logged; 0 if the tap is full. */
 int64_t keeper__tap_show(struct stream *s);
-void keeper__tap_moved(struct stream *s, int64_t n);
+void keeper__tap_moved(struct stream *s, int64_t n); /* N bytes were moved to the log */
 void keeper__tap_close(struct stream *s);
 
 /* terminal.c: bytes of a terminal -> FIFO. */
 must_use int keeper__terminal_open(struct keeper *k, struct attempt *a, int master,
-                                   struct err *err); /* TAKES, also when it fails */
+                                   struct err *err); /* always takes ownership of MASTER */
 void keeper__terminal_read(struct attempt *a);       /* as much as the FIFO takes */
 void keeper__terminal_close(struct keeper *k, struct attempt *a);
-void keeper__terminal_given(struct keeper *k, const char *name, int fd); /* TAKES */
-void keeper__terminals_answered(struct keeper *k); /* all that the anchor had has been given */
+void keeper__terminal_given(struct keeper *k, const char *name,
+                            int fd);               /* adopts FD from the anchor */
+void keeper__terminals_answered(struct keeper *k); /* the anchor has returned all its terminals */
 
 /* fdstore.c: the anchor holds the FIFOs, terminals and the pidfd too. */
 must_use int keeper__hold_listen(struct keeper *k, struct err *err);
@@ -345,8 +348,8 @@ void keeper__hold_turn(struct keeper *k); /* no anchor: start one */
 /* recover.c */
 must_use int keeper__recover(struct keeper *k, struct err *err);
 
-/* lease_watchdog.c. keeper__lease_watchdog: k->fuse.first is the process with which a sandbox has to end. -EBUSY: the lease is
- * over. */
+/* lease_watchdog.c. keeper__lease_watchdog ensures that the watchdog runs and sets k->fuse. -EBUSY: the lease has
+ * expired. */
 must_use int keeper__lease_watchdog(struct keeper *k, struct err *err);
 void keeper__lease_recover(struct keeper *k);
 void keeper__lease_turn(struct keeper *k);

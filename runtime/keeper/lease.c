@@ -32,7 +32,7 @@ int lease_open(const char *path, struct lease **ret, struct err *err) {
     if (fd < 0 || ftruncate(fd, sizeof **ret) < 0)
         return err_set(err, -errno, "cannot open %s", path);
     void *page = mmap(NULL, sizeof **ret, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (page == MAP_FAILED) return err_set(err, -errno, "map %s", path);
+    if (page == MAP_FAILED) return err_set(err, -errno, "cannot map %s", path);
     struct lease *l = page;
     lease_set_inherit(l, false);
     if (l->boot != boot) {

@@ -61,7 +61,7 @@ int keeper__streams_make(struct keeper *k, struct attempt *a, struct err *err) {
         char path[PATHS_FULL_MAX];
         keeper__fifo_path(k, &a->out[i], path);
         if (mkfifo(path, 0600) < 0 && errno != EEXIST)
-            return err_set(err, -errno, "mkfifo %s", path);
+            return err_set(err, -errno, "cannot mkfifo %s", path);
     }
     return 0;
 }
@@ -69,7 +69,7 @@ int keeper__streams_make(struct keeper *k, struct attempt *a, struct err *err) {
 int keeper__stdin_make(struct keeper *k, struct attempt *a, struct err *err) {
     char path[PATHS_FULL_MAX];
     bool made = mkfifo(keeper__stdin_path(k, a, path), 0600) == 0 || errno == EEXIST;
-    return made ? 0 : err_set(err, -errno, "mkfifo %s", path);
+    return made ? 0 : err_set(err, -errno, "cannot mkfifo %s", path);
 }
 
 static void make_ready(struct keeper *k, struct stream *s) {
@@ -360,7 +360,8 @@ int keeper__fifo_mount(const struct paths *p, struct err *err) {
     char dir[PATHS_FULL_MAX];
     fifo_dir(p, dir);
     /* 0700: a FIFO belongs to its container's user, who may be somebody on the machine as well. */
-    if (mkdir(dir, 0700) < 0 && errno != EEXIST) return err_set(err, -errno, "mkdir %s", dir);
+    if (mkdir(dir, 0700) < 0 && errno != EEXIST)
+        return err_set(err, -errno, "cannot mkdir %s", dir);
     if (mounted(dir, p->run)) return 0;
     int r = sys_mount("orlop-fifo", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
                       "mode=0700,size=1m");

@@ -17,7 +17,7 @@ enum {
         256 * 1024, /* a file ends in the middle of a line when it is this much too long */
 };
 
-struct sink {
+struct sink {  /* a task's open log */
     char *dir; /* NULL: driver none, bytes go to /dev/null */
     int data, index;
     uint32_t number; /* of the current files */

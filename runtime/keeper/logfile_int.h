@@ -17,8 +17,8 @@ struct assembler {
     struct log_mark begin;
     int64_t time;
     bool handed_out; /* by the last call: empty it at the next */
-    bool within;     /* a line of which a part was handed out, or left out */
-    bool left_out;   /* that line, or the last one */
+    bool within;     /* part of the current line was already returned or skipped */
+    bool left_out;   /* the current or last line is skipped */
     int64_t first;   /* value of `begun` at its first line */
 };
 
@@ -32,7 +32,7 @@ struct log_reader {
     int dir;
     uint32_t number; /* 0: no file yet */
     int data, index;
-    uint64_t size;  /* of data, as far as it is believed */
+    uint64_t size;  /* last known size of the data file */
     bool last;      /* no higher number was there when SIZE was asked */
     bool stops;     /* at STOP_SIZE of file STOP_NUMBER, whatever comes behind */
     bool completes; /* it has stopped there in a line, and goes on to that line's end */
@@ -52,7 +52,7 @@ struct log_reader {
     unsigned ending; /* bit set of streams whose open line ends here */
     int64_t since;
     int64_t skip;          /* lines not handed out: what lies before the tail */
-    int64_t tail;          /* lines of it, when it was opened */
+    int64_t tail;          /* lines in the tail when the reader was opened */
     int64_t begun;         /* lines started since the last seek, in both streams */
     struct log_place from; /* resume position; earlier bytes are skipped */
     bool missed;

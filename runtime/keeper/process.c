@@ -92,7 +92,7 @@ static int from_memfd(char *const argv[]) {
 int process_exec_sealed(char *const argv[], struct err *err) {
     int mount = from_mount(argv);
     int memfd = from_memfd(argv);
-    return err_say(err, memfd, "start from a read-only mount: %s; from a memfd: %s",
+    return err_say(err, memfd, "cannot start from a read-only mount: %s; from a memfd: %s",
                    err_text(mount), err_text(memfd));
 }
 

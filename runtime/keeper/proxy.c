@@ -147,12 +147,12 @@ static int set_up(struct proxy *p, struct err *err) {
     r = budget_init(&p->budget);
     if (r == 0) r = loop_init(&p->loop);
     if (r == 0) r = watch_signals(p);
-    if (r < 0) return err_set(err, r, "set up");
+    if (r < 0) return err_set(err, r, "cannot set up the event loop");
     char path[PATHS_FULL_MAX];
     auto_fd int fd = packet_listen(paths_run(&p->paths, "proxy.sock", path), err);
     if (fd < 0) return fd;
     r = loop_add(&p->loop, &p->listener, fd, EPOLLIN, on_connect);
-    if (r < 0) return err_set(err, r, "set up");
+    if (r < 0) return err_set(err, r, "cannot set up the event loop");
     fd = -1; /* the loop's */
     return 0;
 }

@@ -87,17 +87,17 @@ struct proxy {
     struct list peers;
     struct map ports;
     struct list connections; /* least recently active first */
-    struct list ready;       /* have more to move */
-    struct list dialing;     /* their target has not answered; the longest first */
+    struct list ready;       /* connections with more data to forward */
+    struct list dialing;     /* connections waiting for their target, oldest first */
     size_t n_connections, connections_max;
-    struct list waiting; /* ports */
+    struct list waiting; /* ports waiting for a free connection slot */
     /* Ring of recently closed source ports, oldest first, with its push and pop counts. */
     uint16_t resting[PROXY_RESTING];
     size_t n_rested, n_again;
     struct list sessions; /* least recently active first */
     struct list buckets[PROXY_SESSION_BUCKETS];
     size_t n_sessions;
-    int netlink; /* hang_up's */
+    int netlink; /* cached socket for hang_up() */
     struct proxy_shares tcp_shares, udp_shares;
     struct budget budget;
     int64_t now_ms, next_sweep_ms;

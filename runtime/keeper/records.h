@@ -49,7 +49,7 @@ struct record_start {
     uint64_t boot_hash;
     char task[RECORD_TASK_MAX];
     char cgroup[RECORD_CGROUP_MAX];
-    uint64_t boot;
+    uint64_t boot; /* with `attempt`, the unique attempt ID */
     uint64_t start_ticks;
     int64_t time_unix_ns;
     uint64_t log_max_bytes;
@@ -84,7 +84,7 @@ struct record_closed {
 struct record_unstarted {
     struct record_head head;
     char task[RECORD_TASK_MAX];
-    uint64_t boot;
+    uint64_t boot;        /* with `attempt`, the unique attempt ID */
     int64_t time_unix_ns; /* record_start's */
     uint32_t attempt;
     uint32_t reserved[9];
@@ -136,8 +136,8 @@ must_use int records_compact(const struct records *r, enum records_file file, re
                              void *ctx);
 /* What of a file cannot be read. */
 struct records_damage {
-    uint64_t bad;        /* records */
-    uint64_t first_byte; /* of the first of them */
+    uint64_t bad;        /* number of invalid records */
+    uint64_t first_byte; /* offset of the first one */
     uint64_t torn;       /* bytes behind the last whole record */
 };
 const char *records_name(enum records_file file);
@@ -151,7 +151,7 @@ struct process_seen {
     uint64_t start_ticks; /* field 22; 0 = no such process */
     bool never_ran;       /* forked by us and never exec'ed; not `init: true`'s pid 1 */
     bool ended;           /* a zombie, also while it is traced and cannot be reaped */
-    int wait_status;      /* then */
+    int wait_status;      /* valid if ended */
 };
 struct process_seen process_read_stat(pid_t pid);
 

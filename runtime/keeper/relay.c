@@ -238,7 +238,7 @@ static int name_input(struct relay *r) {
 
 pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
     int gate[2], named = name_input(r);
-    if (named < 0) return err_set(err, named, "cannot open the pipe of its input");
+    if (named < 0) return err_set(err, named, "cannot open the container's stdin pipe");
     if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->gate = gate[1];
     struct clone_args args = {.flags = sibling ? CLONE_PARENT : 0,
@@ -246,7 +246,8 @@ pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
     pid_t pid = sys_clone3(&args, sizeof args);
     if (pid == 0) run(*r, gate[0], over, sibling);
     fd_close(&gate[0]);
-    return pid < 0 ? err_set(err, pid, "cannot start the relay of its streams") : pid;
+    return pid < 0 ? err_set(err, pid, "cannot start the relay of the container's standard streams")
+                   : pid;
 }
 
 void relay_close(struct relay *r) {

@@ -18,8 +18,8 @@
 /* By the number of the stream; -1: it is not relayed. */
 struct relay {
     int far[3], near[3]; /* of a new pipe: the process's end, the relay's */
-    int outer[3];        /* borrowed */
-    int readers[2];      /* of OUTER, borrowed: a FIFO without one takes nothing */
+    int outer[3];        /* the streams on the keeper's or agent's side; borrowed */
+    int readers[2];      /* borrowed read ends of OUTER, without which FIFO writes fail */
     int master, slave;   /* of the second terminal */
     int gate;  /* the relay closes last, after this gate, because the last close can block */
     int input; /* O_PATH, of NEAR[0] */

@@ -256,7 +256,8 @@ void keeper__close(struct keeper *k, struct peer *p, const Orlop__KeeperRequest 
         memcpy(rec.task, t->id, sizeof rec.task);
         int r = records_add_closed(&k->records, &rec);
         if (r < 0) {
-            keeper__send_failed(p, req->id, r, "record", "the closed record could not be written");
+            keeper__send_failed(p, req->id, r, "record",
+                                "cannot record that the task must not restart");
             if (list_empty(&t->attempts)) keeper__task_drop(k, t);
             return;
         }
@@ -295,8 +296,7 @@ void keeper__forget(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
         memcpy(rec.task, t->id, sizeof rec.task);
         int r = records_add_closed(&k->records, &rec);
         if (r < 0) {
-            keeper__send_failed(p, req->id, r, "record",
-                                "the forgotten record could not be written");
+            keeper__send_failed(p, req->id, r, "record", "cannot record the task's removal");
             return;
         }
         k->stale += 2;

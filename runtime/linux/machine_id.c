@@ -40,7 +40,8 @@ static int replace_id_in(int root, const char *path, const char *id) {
 
 int machine_id_replace(int root, const char *id, struct err *err) {
     static const char *const paths[] = {"etc/machine-id", "var/lib/dbus/machine-id"};
-    if (strlen(id) != MACHINE_ID_DIGITS) return err_say(err, -EINVAL, "a machine-id has 32 digits");
+    if (strlen(id) != MACHINE_ID_DIGITS)
+        return err_say(err, -EINVAL, "invalid machine-id: it must have 32 digits");
     for (size_t i = 0; i < array_len(paths); i++) {
         int r = replace_id_in(root, paths[i], id);
         if (r < 0) return err_set(err, r, "cannot write /%s", paths[i]);

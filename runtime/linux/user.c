@@ -142,7 +142,7 @@ static int lookup_user(int root, struct lines *l, const char *who, struct user_i
     int r = os_is_number(who) ? os_uid(who, &id->uid) : 0;
     if (r < 0) return r;
     r = open_lines(root, "/etc/passwd", l);
-    if (r < 0) return err_set(err, r, "/etc/passwd of the image");
+    if (r < 0) return err_set(err, r, "cannot read /etc/passwd of the image");
     if (r > 0) {
         r = find_user(l, who, id, name);
         fd_close(&l->fd);
@@ -156,7 +156,7 @@ static int lookup_group(int root, struct lines *l, const char *group, const char
                         struct user_identity *id, struct err *err) {
     if (os_is_number(group)) return os_uid(group, &id->gid);
     int r = open_lines(root, "/etc/group", l);
-    if (r < 0) return err_set(err, r, "/etc/group of the image");
+    if (r < 0) return err_set(err, r, "cannot read /etc/group of the image");
     if (r > 0) {
         r = find_groups(l, group, name, id);
         fd_close(&l->fd);

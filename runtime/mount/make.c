@@ -47,7 +47,7 @@ static int find_folder(const struct mount_how *how, struct err *err) {
     if (stat(how->source, &st) == 0) return 0;
     int e = -errno;
     if (e != -ENOENT || !how->creates)
-        return err_set(err, e, "cannot bind mount of %s on this node", how->source);
+        return err_set(err, e, "cannot create a bind mount of %s on this node", how->source);
     int r = fd_mkdirs(AT_FDCWD, how->source, 0755);
     return r < 0 ? err_set(err, r, "cannot make %s for a bind mount", how->source) : 0;
 }

@@ -18,12 +18,12 @@ struct mount_how {
     const char *source, *options;   /* of a file system: its OPTIONS, with commas */
     const char *subpath;            /* bind mounts only; "" = all */
     const char *propagation;        /* bind mounts only, as in Compose; "" = rprivate */
-    const char *target;             /* where it will be */
+    const char *target;             /* mount point in the container */
     bool volume;                    /* the source is an existing volume directory */
     bool fills;                     /* populate it from the image if empty */
     bool creates;                   /* create a missing source directory */
     bool recursive;                 /* with the mounts below */
-    bool read_only, writable_below; /* all of it, but the mounts below */
+    bool read_only, writable_below; /* writable_below exempts submounts from read_only */
 };
 
 enum mount_word {
@@ -43,7 +43,7 @@ struct mount_request {
 
 struct mount_response {
     struct err err; /* code 0: it is mounted */
-    bool file;      /* it is no directory */
+    bool file;      /* the mount is not a directory */
 };
 
 must_use int mount_pack(const struct mount_how *how, struct mount_request *ret, struct err *err);

@@ -12,7 +12,9 @@ int mount_pack(const struct mount_how *how, struct mount_request *ret, struct er
     memset(ret, 0, sizeof *ret);
     for (size_t i = 0; i < MOUNT_WORDS; i++) {
         size_t n = strlen(words[i]);
-        if (n >= MOUNT_WORD_MAX) return err_say(err, -ENAMETOOLONG, "mount of %.60s...", words[i]);
+        if (n >= MOUNT_WORD_MAX)
+            return err_say(err, -ENAMETOOLONG, "a mount path or option is too long: %.60s...",
+                           words[i]);
         memcpy(ret->words[i], words[i], n);
     }
     ret->volume = how->volume;

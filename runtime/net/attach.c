@@ -326,8 +326,8 @@ static void add_route(struct attach_batch *b, int index, uint32_t net, uint32_t 
         .rtm_scope = via ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
         .rtm_type = RTN_UNICAST,
     };
-    attach_batch_add(b, "route to the gateway", RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, &head,
-                     sizeof head);
+    attach_batch_add(b, "add the route to the gateway", RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL,
+                     &head, sizeof head);
     if (prefix_len) attach_attr_u32(b, RTA_DST, htonl(net));
     if (via) attach_attr_u32(b, RTA_GATEWAY, htonl(via));
     attach_attr_u32(b, RTA_OIF, (uint32_t) index);

@@ -94,7 +94,7 @@ static uint32_t read_acks(const struct attach_batch *b, const char *buf, size_t 
 }
 
 int attach_batch_run(struct attach_batch *b, int netlink, struct err *err) {
-    if (b->too_long) return err_say(err, -EMSGSIZE, "the request is too long");
+    if (b->too_long) return err_say(err, -EMSGSIZE, "the netlink request is too long");
     if (send(netlink, b->data, b->n, 0) < 0)
         return err_set(err, -errno, "cannot send to rtnetlink");
     struct nlmsgerr failed = {.error = 0};
@@ -106,5 +106,5 @@ int attach_batch_run(struct attach_batch *b, int netlink, struct err *err) {
         acks += read_acks(b, buf, (size_t) n, &failed);
     }
     if (failed.error == 0) return 0;
-    return err_set(err, failed.error, "%s", b->what[failed.msg.nlmsg_seq]);
+    return err_set(err, failed.error, "cannot %s", b->what[failed.msg.nlmsg_seq]);
 }

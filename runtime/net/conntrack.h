@@ -31,13 +31,13 @@ must_use int conntrack_drop(struct conntrack *c, struct net_connections *v, size
 
 struct conntrack_entry {
     uint32_t source, destination, reply_source; /* host byte order */
-    uint16_t port;                              /* that was asked for; 0 = the protocol has none */
+    uint16_t port; /* original destination port; 0 if the protocol has none */
     uint8_t protocol;
     int tcp_state;       /* -1 = no TCP */
     bool asker_finished; /* the client closed first; the server may still respond */
     uint32_t status;
     bool has_id;
-    uint32_t id;                          /* as it came */
+    uint32_t id;                          /* in the kernel's byte order */
     const struct nlattr *original, *zone; /* inside the message; NULL: it is the fast path's */
 };
 /* Accepts arbitrary input (fuzzed). -EBADMSG: no IPv4 entry. */

@@ -15,7 +15,7 @@ struct ct_flush {
     size_t n_remotes;
     uint32_t *left; /* addresses removed from load balancing */
     size_t n_left, cap_left;
-    int64_t after_mono_ms; /* no look before */
+    int64_t after_mono_ms; /* earliest time of the next scan */
 };
 void ct_flush_fini(struct ct_flush *f);
 

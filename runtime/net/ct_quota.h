@@ -11,7 +11,7 @@
 enum { CT_QUOTA_POLL_MS = 500 };
 
 struct ct_quota {
-    uint32_t fewest; /* in the table since the last walk */
+    uint32_t fewest; /* lowest entry count since the last scan */
     int64_t after_mono_ms;
 };
 

@@ -11,8 +11,9 @@
 
 struct devices {
     struct netlink rt;
-    const char *record;                           /* borrowed from net_config; NULL = none */
-    struct net__uplink uplinks[NET__UPLINKS_MAX]; /* we made them forward; sorted */
+    const char *record; /* borrowed from net_config; NULL = none */
+    struct net__uplink
+        uplinks[NET__UPLINKS_MAX]; /* interfaces where Orlop enabled forwarding; sorted */
     size_t n_uplinks;
     char conflict[ERR_TEXT_MAX]; /* a conflict for the administrator to resolve, or "" */
 };

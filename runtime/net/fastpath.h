@@ -19,7 +19,7 @@ struct fastpath {
     int program, flows, networks, vips, slots, links, machines, settings;
     uint32_t generation;   /* see fastpath_shared.h */
     int64_t sweep_mono_ms; /* next expiry scan */
-    bool looking;          /* THREAD looks at the links, and sets LOOKED as the last thing */
+    bool looking;          /* THREAD is scanning devices; it sets LOOKED when done */
     pthread_t thread;
     atomic_bool looked;
 };

@@ -10,6 +10,7 @@ must_use int fastpath__table(uint32_t program);
 /* Loads the program, reusing the flow TABLE unless it is -1. */
 must_use int fastpath__load(struct fastpath *f, int table);
 
-void fastpath__join(struct fastpath *f); /* before anything that its thread uses is closed */
+void fastpath__join(
+    struct fastpath *f); /* waits for the scan thread; call before closing the maps */
 
 #endif

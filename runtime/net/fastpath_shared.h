@@ -13,7 +13,7 @@ enum {
     FASTPATH_NETWORKS_MAX = 4096,
     FASTPATH_MACHINES_MAX = 4096,
     FASTPATH_LINKS_MAX = 32768,
-    FASTPATH_WAYS_MAX = 4096, /* that are remembered */
+    FASTPATH_WAYS_MAX = 4096, /* cached IP route lookups */
 };
 
 /* VXLAN parameters; must match the overlay's. */
@@ -35,7 +35,7 @@ struct fastpath_way {
     __u16 peer;          /* DEVICE is a veth: straight to its other end */
     __u16 mss;           /* 0 = that of a task's link */
     __be32 machine, own; /* VXLAN endpoints; 0 = the overlay device encapsulates */
-    __u32 uplink;        /* by which they leave */
+    __u32 uplink;        /* outgoing device for VXLAN packets */
     struct fastpath_ethernet outer;
 };
 
@@ -49,7 +49,7 @@ enum fastpath_bits {
     FASTPATH_ANSWERED = 2,
     FASTPATH_ASKER_FINISHED = 4,
     FASTPATH_ANSWERER_FINISHED = 8,
-    FASTPATH_ASKER_FIRST = 16, /* to finish */
+    FASTPATH_ASKER_FIRST = 16, /* the client closed first */
     FASTPATH_WELCOMED = 32,    /* the server's first packet was seen */
 };
 
@@ -58,8 +58,8 @@ struct fastpath_flow {
     struct fastpath_tuple to; /* the translated tuple */
     __u32 from;               /* the device that it comes from */
     __u32 bits;
-    __u32 seen; /* a tick */
-    __be16 port, unused;
+    __u32 seen;          /* last activity, in FASTPATH_TICKS */
+    __be16 port, unused; /* port: random UDP source port for VXLAN */
     struct fastpath_way way;
 };
 

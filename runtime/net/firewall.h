@@ -30,7 +30,7 @@ enum firewall_tool {
 struct firewall_rule {
     uint64_t handle; /* nftables' name for it */
     uint32_t place;  /* 0 = first in the chain */
-    uint32_t what;   /* which of ours */
+    uint32_t what;   /* identifies which of Orlop's rules it is */
 };
 
 struct firewall_chain {
@@ -47,7 +47,7 @@ struct firewall_chain {
 
 enum firewall_mode {
     FIREWALL_NOTHING, /* remove all of Orlop's rules */
-    FIREWALL_ALONE,   /* our devices pass */
+    FIREWALL_ALONE,   /* single node: allow traffic on Orlop's devices */
     FIREWALL_CLUSTER, /* also allow overlay traffic */
 };
 

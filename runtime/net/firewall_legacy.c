@@ -74,7 +74,7 @@ int firewall__scan_legacy(struct firewall *f, struct err *err) {
         struct ipt_getinfo info = {.name = "filter"};
         socklen_t n = sizeof info;
         if (getsockopt(fd, IPPROTO_IP, IPT_SO_GET_INFO, &info, &n) < 0)
-            return err_set(err, -errno, "ask for iptables-legacy's rules");
+            return err_set(err, -errno, "cannot ask for iptables-legacy's rules");
         if (info.size > TABLE_MAX)
             return err_set(err, -EFBIG, "cannot read iptables-legacy's rules");
         n = (socklen_t) (sizeof(struct ipt_get_entries) + info.size);

@@ -18,10 +18,10 @@ uint32_t ifname_index(const char *name);
 enum {
     OVERLAY_VNI = 0x4f52,
     OVERLAY_PROTOCOL = 80,
-    OVERLAY_MARK = 0x4f000000, /* and the number of the node */
+    OVERLAY_MARK = 0x4f000000, /* plus the node number */
     OVERLAY_TABLE = 0x4f000000,
     OVERLAY_RULES = 200,   /* first rule priority, after only the local table */
-    OVERLAY_HEADERS = 50,  /* of the underlay's MTU */
+    OVERLAY_HEADERS = 50,  /* encapsulation overhead in bytes */
     OVERLAY_HEADERS6 = 70, /* the same, where that is IPv6 */
 };
 

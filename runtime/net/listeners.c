@@ -74,5 +74,5 @@ int listeners_list(int netns, listeners_each_cb each, void *arg, struct err *err
     r = dump(&n, AF_INET, &w);
     if (r == 0) r = dump(&n, AF_INET6, &w);
     netlink_close(&n);
-    return r < 0 ? err_set(err, r, "ask for listening sockets") : 0;
+    return r < 0 ? err_set(err, r, "cannot ask for listening sockets") : 0;
 }

@@ -134,7 +134,7 @@ static int take_hold(struct net *n, struct err *err) {
                        "orlop_hold");
     if (r < 0) {
         if (err) *err = said;
-        return err_wrap(err, r, "load the network rules");
+        return err_wrap(err, r, "cannot load the network rules");
     }
     return 0;
 }
@@ -254,7 +254,7 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
     } else if (r < 0 && err) {
         *err = said;
     }
-    if (r < 0) return err_wrap(err, r, "load the network rules");
+    if (r < 0) return err_wrap(err, r, "cannot load the network rules");
     net__state_trimmed(s, INT64_MAX);
     n->whole = false;
     static const struct net__state nothing;
@@ -433,7 +433,7 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     net__part_fini(&part);
     if (r < 0) {
         n->whole = true;
-        return err_set(err, r, "record the network change");
+        return err_set(err, r, "cannot record the network change");
     }
     if (!n->fastpath.told) fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, n->loaded);
     if (refused == 0) {
@@ -639,7 +639,7 @@ int net_teardown(struct net *n, struct err *err) {
     buf_reset(&n->text);
     net__rules_remove(&n->text);
     int r = commit(n, err);
-    if (r < 0) return err_wrap(err, r, "remove the network rules");
+    if (r < 0) return err_wrap(err, r, "cannot remove the network rules");
     r = overlay_remove(&n->devices.rt, err);
     if (r == 0) r = devices_remove(&n->devices, err);
     struct net__state *nothing = net__state_new();

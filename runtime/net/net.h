@@ -132,7 +132,8 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms);
 /* Lists the net_owner() IDs of tenants that recently hit their connection quota, and returns the count. Runs an nft
  * command if any quota exists. */
 enum { NET_CROWDED_MAX = 64 };
-uint32_t net_owner(const Orlop__ViewNetwork *n); /* of one with such a share */
+uint32_t
+net_owner(const Orlop__ViewNetwork *n); /* tenant ID of a network with a connection quota */
 size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]);
 
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */

@@ -51,7 +51,7 @@ struct netlink_link {
     bool up;
     bool loopback;
     bool forwarding; /* IPv4; true when the kernel does not say */
-    bool limited;    /* what leaves by it waits in a token bucket */
+    bool limited;    /* the link has an egress rate limit (tbf) */
     char name[IF_NAMESIZE];
     char kind[16]; /* "bridge", "veth"; "" = hardware or unknown */
 };

@@ -33,7 +33,7 @@ static int close_on_exec(struct err *err) {
         if (getsockopt((int) fd, SOL_SOCKET, SO_DOMAIN, &domain, &n) < 0) continue;
         if (domain != AF_NETLINK || protocol != NETLINK_NETFILTER) continue;
         if (fcntl((int) fd, F_SETFD, FD_CLOEXEC) < 0)
-            r = err_set(err, -errno, "cannot close on exec");
+            r = err_set(err, -errno, "cannot set close-on-exec on the nftables socket");
     }
     return r;
 }

@@ -65,7 +65,7 @@ static int underlay_mtu(const struct host_ip *address, struct err *err) {
     host_from_ip(address, ip);
     if (r == -EADDRNOTAVAIL)
         return err_say(err, r, "no network interface has this node's address %s", ip);
-    if (r < 0) return err_set(err, r, "ask for the MTU of the device with %s", ip);
+    if (r < 0) return err_set(err, r, "cannot ask for the MTU of the device with %s", ip);
     return r;
 }
 
@@ -246,7 +246,7 @@ int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct
         if (!has_peer(old, &want->peers[i])) keep_first(&r, put_peer(&c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++)
         if (!has_remote(old, &want->remotes[i])) keep_first(&r, put_remote(&c, &want->remotes[i]));
-    return r < 0 ? err_set(err, r, "update the IP routes to other nodes") : 0;
+    return r < 0 ? err_set(err, r, "cannot update the IP routes to other nodes") : 0;
 }
 
 /* --- from whatever is there --- */

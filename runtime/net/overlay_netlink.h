@@ -37,9 +37,9 @@ must_use int overlay__route(struct netlink *rt, bool add, uint32_t link, uint32_
                             const struct overlay__route *r);
 
 struct overlay__rule {
-    uint32_t place;
-    uint8_t action; /* FR_ACT_* */
-    bool invert, local;
+    uint32_t place;     /* rule priority */
+    uint8_t action;     /* FR_ACT_* */
+    bool invert, local; /* local: match only this host's own packets */
     uint32_t mark, mask, table, target;
 };
 must_use int overlay__rule(struct netlink *rt, bool add, const struct overlay__rule *r);

@@ -7,7 +7,7 @@
 
 #define TABLE "orlop"
 #define HOLD "orlop_hold"
-enum { MARK = 0x4e000000 /* and the number of a slot */ };
+enum { MARK = 0x4e000000 /* plus the backend slot number */ };
 
 /* Table `orlop` without what follows the view. */
 void net__rules_chains(struct buf *out, const struct net_config *cfg, const struct net_own *own);

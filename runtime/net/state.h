@@ -22,10 +22,10 @@ enum {
     NET__PEERS_MAX = 4096,
     NET__NUMBER_MAX = 0xffffff,
     NET__REMOTES_MAX = 262144,
-    NET__BLOCK = 28,
+    NET__BLOCK = 28, /* prefix length of a node's address block */
     NET__GROUP_BASE = 0x4f520000,
     NET__GROUP_OVERLAY = 0x4f52ffff, /* this and the next group belong to no network */
-    NET__GROUP_SEALED = 0x4f52fffe,
+    NET__GROUP_SEALED = 0x4f52fffe,  /* the WireGuard device */
 };
 
 enum net__kind { NET__VIP, NET__PUB_ANY, NET__PUB_ONE, NET__KIND__COUNT };
@@ -42,8 +42,8 @@ typedef uint64_t net__target;
 
 struct net__forward {
     struct net__key key;
-    uint64_t service; /* whose it is: its id in the view */
-    bool here;        /* mode: host: it leads to tasks of this node alone */
+    uint64_t service; /* ID of the owning service */
+    bool here;        /* `mode: host`: only local tasks are backends */
     net__target *slots;
     uint32_t n_live, n_loaded; /* slots[n_live..n_loaded) are stale */
     int64_t stale_since_mono_ms;
@@ -55,14 +55,14 @@ struct net__network {
     uint32_t refused; /* enum net__refusal: then nothing of it is in the kernel */
 };
 enum net__refusal {
-    NET__WANTED,
-    NET__TAKEN, /* the host has something in its subnet: found out by net_apply */
-    NET__FOREIGN,
+    NET__WANTED,  /* accepted */
+    NET__TAKEN,   /* the host has something in its subnet: found out by net_apply */
+    NET__FOREIGN, /* its ID is not an Orlop link group */
     NET__NO_SUBNET,
-    NET__MEETS_POOL,
+    NET__MEETS_POOL, /* its subnet overlaps an address pool */
     NET__NO_GATEWAY,
-    NET__MEETS_OTHER,
-    NET__CROWDED,
+    NET__MEETS_OTHER, /* its subnet overlaps another network's */
+    NET__CROWDED,     /* more than NET__NETWORKS_MAX networks */
 };
 struct net__left { /* a rejected service */
     uint64_t service;
@@ -71,8 +71,8 @@ struct net__left { /* a rejected service */
 enum { NET__SHARE_PARTS = 16 };
 struct net__share { /* a conntrack quota */
     uint32_t network;
-    uint32_t owner; /* net_owner(): networks of one tenant have one share */
-    uint32_t each;  /* of NET__SHARE_PARTS parts */
+    uint32_t owner; /* net_owner(); a tenant's networks share one quota */
+    uint32_t each;  /* limit for each of the NET__SHARE_PARTS parts */
 };
 struct net__self { /* hairpin NAT: traffic to the task's own VIP comes from the gateway */
     uint32_t source, destination, gateway;
@@ -86,7 +86,7 @@ struct net__peer { /* another node */
     uint32_t number;
     uint32_t hop;                    /* its address in routes: see net__hop */
     uint32_t key[NET_KEY_BYTES / 4]; /* for WireGuard; zeros: it or we have none */
-    struct host_ip address;          /* where its frames go */
+    struct host_ip address;          /* its VXLAN endpoint */
 };
 struct
     net__machine { /* another node's address, even if it is down; tenants reach only its published ports */
@@ -95,9 +95,9 @@ struct
 };
 struct net__remote { /* an address block on another node */
     uint32_t subnet, prefix_len;
-    uint32_t peer; /* its hop */
+    uint32_t peer; /* the node's next hop (net__hop) */
     uint32_t network;
-    uint32_t sealed; /* by WireGuard */
+    uint32_t sealed; /* encrypted with WireGuard */
     uint32_t number; /* the node's */
 };
 struct net__place {              /* source addresses that a node may use */
@@ -115,8 +115,8 @@ struct net__uplink { /* forwarding was enabled by Orlop */
 struct net__state {
     struct net__forward *forwards; /* by key */
     size_t n_forwards;
-    bool doubled;           /* two services wanted one key: one of them has it */
-    struct net__left *left; /* by service */
+    bool doubled;           /* two services claimed one address or port; only one got it */
+    struct net__left *left; /* rejected services, sorted by ID */
     size_t n_left;
     struct net__network *networks; /* by id */
     size_t n_networks;

@@ -15,8 +15,8 @@ struct watch {
     uint32_t route_port; /* that of the socket which changes our routes */
     uint32_t generation; /* last one seen */
     uint32_t own_unseen; /* commits of ours whose NEWGEN has not been read */
-    bool touched;        /* `orlop`, in the transaction being read */
-    bool others;         /* another's chains or rules, alike */
+    bool touched;        /* the current transaction changes the table `orlop` */
+    bool others;         /* it changes another program's chains or rules */
     /* Are addresses of ours in this subnet? Asked for each change of a route. NULL = nowhere. */
     bool (*concerns)(const void *arg, uint32_t subnet, uint32_t prefix_len);
     const void *concerns_arg;
@@ -29,14 +29,14 @@ struct watch_events {
     bool others;  /* the rules of another program are different */
     bool links;   /* a task's link has gone */
     bool devices; /* a link, address, route or switch that matters to us changed */
-    bool routes;  /* the host's own, to where addresses of ours are */
+    bool routes;  /* a host IP route into Orlop's subnets changed */
     bool overlay; /* the overlay changed */
     char who[64]; /* "nft (pid 4711)"; "" = not known */
     struct {
         uint32_t index;
         enum fastpath_link kind; /* 0 = gone */
     } new_links[WATCH_LINKS];    /* of tasks */
-    size_t n_new_links;          /* more than there is room for: look at all */
+    size_t n_new_links;          /* above WATCH_LINKS: rescan all links */
 };
 
 must_use int watch_open(struct watch *w, struct err *err);

@@ -8,7 +8,7 @@
 #include "state.h"
 
 #define WIREGUARD_DEVICE "olw0"
-enum { WIREGUARD_HEADERS = 80 /* of the underlay's MTU */ };
+enum { WIREGUARD_HEADERS = 80 /* encapsulation overhead in bytes */ };
 
 struct wireguard {
     struct netlink genl;

@@ -211,7 +211,7 @@ static int list_source(const struct chunks *chunks, const struct source *s, stru
     }
     size_t len = b.len;
     /* What a restore would refuse is no snapshot. */
-    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot list the files")
+    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot list the files in the snapshot")
                               : listing_parse(buf_take(&b), len, ret, err);
     buf_fini(&b);
     return r;
@@ -224,7 +224,7 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     if (r < 0) return r;
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
-    if (r < 0) return err_set(err, r, "cannot list the files");
+    if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
     r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
     if (r == 0) stat_cache_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
     return r;

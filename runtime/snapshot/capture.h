@@ -15,7 +15,7 @@ enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEA
 /* Consecutive chunks of a file. */
 struct span {
     struct span *next;
-    uint64_t place;
+    uint64_t place; /* file offset, in chunks */
     uint32_t n;
     uint32_t chunk[]; /* CHUNK_NONE: zeros */
 };
@@ -36,7 +36,7 @@ struct inode {
     uint32_t entry; /* its first name in that pass */
 };
 
-struct found {
+struct found { /* a directory entry seen by the scan */
     char *name;
     struct inode *inode;
     unsigned depth;
@@ -44,7 +44,7 @@ struct found {
 
 struct source {
     int folder;
-    char *only;
+    char *only;        /* see snapstore_source.only */
     bool honest_times; /* an mmap write to a clean page updates the timestamps */
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
@@ -57,7 +57,7 @@ struct source {
 };
 
 struct snapstore_capture {
-    struct snapdir shelf;
+    struct snapdir shelf; /* the open store */
     struct chunks *chunks;
     struct thread_pool *crew;
     struct source *sources;
@@ -78,14 +78,14 @@ must_use struct inode *scan_inode(struct source *s, uint64_t dev,
                                   uint64_t ino); /* finds or creates */
 /* Updates the memory accounting of S. -EDQUOT if all sources together exceed the limit. */
 must_use int scan_account(struct snapstore_capture *c, struct source *s, struct err *err);
-void scan_forget(struct source *s);
+void scan_forget(struct source *s); /* frees its names and inodes */
 
 /* content.c: captures the data of the file FD as the current step requires. */
 must_use int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
                           struct err *err);
 must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
 must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n);
-void content_forget(struct inode *i);
+void content_forget(struct inode *i); /* frees its spans */
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
 /* Returns the size of the directory's previous tree; 0 if unknown. */

@@ -20,17 +20,17 @@ struct chunk_record { /* an index entry; sorted by AT */
 };
 
 struct chunk {
-    struct chunk_record is;
+    struct chunk_record is; /* its index entry */
     uint32_t segment;
     bool has_id;
     bool used; /* the caller's mark: only these are kept by commit and prune */
 };
 
 struct chunks {
-    const struct snapdir *shelf;
+    const struct snapdir *shelf; /* the open store */
     pthread_mutex_t lock;
-    struct chunk *all; /* in segment order, indexed by chunk number */
-    uint32_t n, room;
+    struct chunk *all;          /* in segment order, indexed by chunk number */
+    uint32_t n, room;           /* length and capacity of ALL */
     uint32_t *by_id, *by_print; /* open addressing, 2 * room slots */
     uint64_t salt;
     struct strv segments;

@@ -9,8 +9,8 @@
 enum { SNAPSTORE_KEY_BYTES = 32 };
 
 struct snapstore_cipher {
-    struct snapstore_pipe below;
-    void *ctx; /* EVP_CIPHER_CTX */
+    struct snapstore_pipe below; /* the wrapped pipe */
+    void *ctx;                   /* EVP_CIPHER_CTX */
 };
 
 /* Wraps *PIPE with the cipher. */

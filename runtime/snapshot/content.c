@@ -88,7 +88,7 @@ static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struc
     struct crew_job job = {.run = read_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
     for (uint64_t place = 0, end = 0, n;; place += n) {
         int r = place < end ? 1 : next_data(fd, i->head.size, &place, &end);
-        if (r <= 0) return r < 0 ? err_set(err, r, "look for the holes of a file") : 0;
+        if (r <= 0) return r < 0 ? err_set(err, r, "cannot find the holes of a sparse file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
         job.what = content_new_span(&tail, place, (uint32_t) n);
         if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");

@@ -39,7 +39,7 @@ static int packer_init(struct packer *p, const struct snapstore *s, const struct
     int r = snapdir_open(&p->shelf, s, use, err);
     if (r == 0) r = chunks_open(&p->shelf, &p->chunks, err);
     if (r == 0 && chunk_io_init(&p->hand, &p->shelf) < 0)
-        r = err_set(err, -ENOMEM, "cannot open the store");
+        r = err_set(err, -ENOMEM, "cannot open the snapshot store");
     return r;
 }
 

@@ -171,7 +171,7 @@ int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, con
     clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
     now[1] = now[0];
     if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "cannot write the list of files") : 0;
+    return r < 0 ? err_set(err, r, "cannot write the list of files in the snapshot") : 0;
 }
 
 int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,

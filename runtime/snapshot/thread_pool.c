@@ -110,7 +110,7 @@ static int unlock_with_result(struct thread_pool *c, struct err *err) {
 int thread_pool_submit(struct thread_pool *c, const struct crew_job *job, struct err *err) {
     struct crew_job own = *job;
     if (job->fd >= 0 && (own.fd = fcntl(job->fd, F_DUPFD_CLOEXEC, 0)) < 0)
-        return err_set(err, -errno, "hand a file to a thread");
+        return err_set(err, -errno, "cannot queue a file for a snapshot worker thread");
     pthread_mutex_lock(&c->lock);
     while (c->n_given - c->n_taken == WAITING_MAX) pthread_cond_wait(&c->done, &c->lock);
     c->waiting[c->n_given++ % WAITING_MAX] = own;

@@ -80,7 +80,7 @@ static int write_facts(const struct saved_machine *m, int fd, struct err *err) {
     int r = find_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++)
         if (dprintf(fd, "%s\n", f.v[i].line) < 0)
-            r = err_set(err, -errno, "cannot write its memory");
+            r = err_set(err, -errno, "cannot write the micro-VM's memory checkpoint");
     return r;
 }
 
@@ -110,7 +110,7 @@ int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
     if (m->memory >= 0) r = template_copy_data(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
-    return r < 0 ? err_set(err, r, "cannot write its memory")
+    return r < 0 ? err_set(err, r, "cannot write the micro-VM's memory checkpoint")
                  : write_facts(m, files[VM_SAVED_FACTS], err);
 }
 
@@ -121,7 +121,7 @@ int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
     if (r < 0) return r;
     if (m->memory >= 0)
         r = template_copy_data(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
-    if (r < 0) return err_set(err, r, "cannot read its memory");
+    if (r < 0) return err_set(err, r, "cannot read the micro-VM's memory checkpoint");
     r = m->vmm->load(m->monitor, s->fd_state, err);
     return r < 0 ? r : m->vmm->go_on(m->monitor, err);
 }

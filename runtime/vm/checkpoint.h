@@ -11,8 +11,8 @@
 struct saved_machine {
     const struct vmm_ops *vmm;
     struct vmm_monitor *monitor;
-    const Orlop__VmOrder *order;
-    int memory; /* the file that it has its memory in; -1: none */
+    const Orlop__VmOrder *order; /* the VM spec */
+    int memory;                  /* the file that it has its memory in; -1: none */
 };
 
 /* The VM stays paused whatever the result. A disconnect on ASKER cancels the save. */

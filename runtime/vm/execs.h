@@ -21,7 +21,7 @@ struct exec_packet {
 
 struct execs {
     int listener;
-    uint64_t last; /* numbers rise */
+    uint64_t last; /* the last process number assigned */
     struct list all;
     size_t n;
 };

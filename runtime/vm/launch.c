@@ -131,7 +131,7 @@ int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launch
     }
     pid_t pid = r < 0 ? r : fork();
     if (pid == 0) become(vmm, argv.v, &p, order, memory);
-    if (pid < 0 && r == 0) r = err_set(err, -errno, "fork");
+    if (pid < 0 && r == 0) r = err_set(err, -errno, "cannot fork");
     strv_fini(&argv);
     close_pairs(&p, THEIRS);
     if (r == 0) r = wait_for_exec(p.status[OURS], err);

@@ -69,7 +69,7 @@ static int flow_move(struct flow *f, struct err *err) {
             n = f->out ? pwrite(f->file, bytes, (size_t) n, f->at)
                        : send(f->socket, bytes, (size_t) n, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
-        if (n < 0) return err_set(err, -errno, "transfer the VM state");
+        if (n < 0) return err_set(err, -errno, "cannot transfer the VM state");
         if (n == 0) fd_close(&f->socket);
         f->at += n;
     }

@@ -319,7 +319,8 @@ int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint
     struct vm_sandbox_key key;
     int r = limit(file_bytes, err);
     if (r < 0) return r;
-    if (getrandom(&key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "random bytes");
+    if (getrandom(&key, sizeof key, 0) != sizeof key)
+        return err_set(err, -EIO, "cannot generate random bytes for the QEMU sandbox");
     vm_sandbox_make(&cage, getpid(), writable, &key);
     struct sock_fprog filter = {.len = (unsigned short) cage.n, .filter = cage.program};
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||

@@ -15,7 +15,7 @@
 
 static int bad_fd(const char *what, int fd, struct err *err) {
     if (fd > VM_SPEC_FD && fcntl(fd, F_GETFD) >= 0) return 0;
-    return err_say(err, -EINVAL, "the micro-VM's %s has no descriptor", what);
+    return err_say(err, -EINVAL, "invalid micro-VM spec: no file descriptor for its %s", what);
 }
 
 static int check_fds(const Orlop__VmOrder *o, struct err *err) {
@@ -35,16 +35,18 @@ static int check_fds(const Orlop__VmOrder *o, struct err *err) {
 static int check(const Orlop__VmOrder *o, struct err *err) {
     uint64_t mib = o->memory_bytes >> 20;
     if (mib < VM_MEMORY_MIN_MIB)
-        return err_say(err, -EINVAL, "a micro-VM with %ju MiB of memory: it needs %d to boot",
+        return err_say(err, -EINVAL,
+                       "cannot start a micro-VM with %ju MiB of memory: it needs %d to boot",
                        (uintmax_t) mib, VM_MEMORY_MIN_MIB);
     if (o->cpus < 1 || o->cpus > VM_CPUS_MAX)
-        return err_say(err, -EINVAL, "a micro-VM with %u CPUs: the range is 1 to %d", o->cpus,
-                       VM_CPUS_MAX);
+        return err_say(err, -EINVAL, "cannot start a micro-VM with %u CPUs: the range is 1 to %d",
+                       o->cpus, VM_CPUS_MAX);
     if (o->n_disks + o->n_taps > VM_DEVICES_MAX)
-        return err_say(err, -EINVAL, "a micro-VM with %zu disks and %zu networks: %d at most",
+        return err_say(err, -EINVAL,
+                       "cannot start a micro-VM with %zu disks and %zu networks: %d at most",
                        o->n_disks, o->n_taps, VM_DEVICES_MAX);
     if (!o->start || !o->start->spec || !o->start->renew)
-        return err_say(err, -EINVAL, "a micro-VM without a workload");
+        return err_say(err, -EINVAL, "cannot start a micro-VM without a workload");
     return check_fds(o, err);
 }
 

@@ -61,8 +61,8 @@ int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {
     *ret = -1;
     if (!o->template_ && !(o->saved && lseek(o->saved->fd_memory, 0, SEEK_END) > 0)) return 0;
     auto_fd int fd = memfd_create("guest", MFD_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "memory for the guest");
-    if (ftruncate(fd, size) < 0) return err_set(err, -errno, "memory for the guest");
+    if (fd < 0) return err_set(err, -errno, "cannot set up memory for the guest");
+    if (ftruncate(fd, size) < 0) return err_set(err, -errno, "cannot set up memory for the guest");
     *ret = steal_fd(&fd);
     return 0;
 }
@@ -112,7 +112,7 @@ int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const O
     char path[32];
     struct stat st;
     int r = fstat(memory, &st) < 0 ? -errno : template_copy_data(t->fd_memory, memory, st.st_size);
-    if (r < 0) return err_set(err, r, "memory for the guest");
+    if (r < 0) return err_set(err, r, "cannot set up memory for the guest");
     snprintf(path, sizeof path, "/proc/self/fd/%d", t->fd_state);
     auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* a place to read from of its own */
     if (state < 0) return err_set(err, -errno, "the template's state");

@@ -26,7 +26,7 @@ struct vm_kind {
 struct vm_templates {
     struct vm_template {
         char key[TEMPLATES_KEY_MAX]; /* "": free */
-        int memory, state;           /* -1: seen once */
+        int memory, state;           /* memfds; -1 until the second start */
         int64_t used_ms, made_ms;
         bool told; /* its failure was logged */
     } all[TEMPLATES_MAX];
@@ -34,13 +34,13 @@ struct vm_templates {
 
 enum vm_template_use {
     VM_TEMPLATE_NONE, /* boot */
-    VM_TEMPLATE_MAKE, /* boot, and fill the two */
+    VM_TEMPLATE_MAKE, /* boot, then save a template into RET_FDS */
     VM_TEMPLATE_COPY,
 };
 
 /* Chooses how a VM starts. RET_FDS (memory, state) are valid until the next call. */
 enum vm_template_use vm_templates_choose(struct vm_templates *t, const struct vm_kind *k,
                                          int64_t now_ms, int ret_fds[static 2]);
-void vm_templates_fini(struct vm_templates *t); /* copies go on */
+void vm_templates_fini(struct vm_templates *t); /* running clones are unaffected */
 
 #endif

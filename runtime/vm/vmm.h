@@ -24,13 +24,13 @@ enum vmm_end {
     VMM_END_RESET, /* reboot after a kernel panic */
 };
 
-enum { VMM_LINE_MAX = 64 << 10 }; /* of what a monitor says */
+enum { VMM_LINE_MAX = 64 << 10 }; /* longest line accepted from the monitor */
 
 struct vmm_monitor {
     int fd;
     struct buf in;
     bool greeted;     /* it takes commands */
-    char version[24]; /* as far as the form of its state depends on it */
+    char version[24]; /* determines whether saved state is compatible */
     enum vmm_end end;
     /* Of the last command: 0 until there is an answer, 1, or a negative errno with the reason in TEXT.
      * TEXT is also the state that was asked for. */
@@ -60,7 +60,7 @@ struct vmm_ops {
     int (*save)(struct vmm_monitor *monitor, const struct vmm_save *how, struct err *err);
     /* Loads the state IN into a VM started with order.template or order.saved. It stays paused. */
     int (*load)(struct vmm_monitor *monitor, int in, struct err *err);
-    int (*go_on)(struct vmm_monitor *monitor, struct err *err);
+    int (*go_on)(struct vmm_monitor *monitor, struct err *err); /* resumes a paused VM */
 };
 
 extern const struct vmm_ops vmm_qemu;

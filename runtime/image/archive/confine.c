@@ -49,7 +49,9 @@ static const struct confinement reader = {
 static int bound_memory(struct err *err) {
     const struct rlimit most = {(rlim_t) IMAGE_READER_MIB << 20, (rlim_t) IMAGE_READER_MIB << 20};
     if (!IMAGE_READER_IS_BOUNDED || setrlimit(RLIMIT_DATA, &most) == 0) return 0;
-    return errno == EPERM ? 0 : err_set(err, -errno, "limit its memory"); /* it has less */
+    return errno == EPERM
+               ? 0
+               : err_set(err, -errno, "cannot limit the memory of orlop-import"); /* it has less */
 }
 
 int image__confine(const char *store, const char *stage, int *ret_store, int *ret_stage,

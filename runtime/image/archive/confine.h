@@ -6,9 +6,9 @@
 
 #include "proto/base/err.h"
 
-enum { IMAGE_READER_MIB = 512 }; /* of memory */
+enum { IMAGE_READER_MIB = 512 }; /* memory limit */
 #if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
-enum { IMAGE_READER_IS_BOUNDED = 0 }; /* their shadow is larger than any limit */
+enum { IMAGE_READER_IS_BOUNDED = 0 }; /* sanitizer shadow memory exceeds any limit */
 #else
 enum { IMAGE_READER_IS_BOUNDED = 1 };
 #endif

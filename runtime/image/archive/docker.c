@@ -37,7 +37,7 @@ static int import_parts(struct image_import *im, const char *config, const struc
     auto_free struct image_descriptor *l = mem_array(layers->n + 1, sizeof *l);
     struct image_descriptor c = {.type = IMAGE_TYPE_CONFIG};
     char want[IMAGE_HEX_MAX];
-    if (!l) return err_set(err, -ENOMEM, "import");
+    if (!l) return err_set(err, -ENOMEM, "cannot import the image");
     int r = image__import_blob(im, config, digest_in(config, want), &c.size, c.hex, err);
     if (r == 0) r = stage_layers(im, layers, l, err);
     if (r < 0) return r;
@@ -57,7 +57,7 @@ static int import_one(struct image_import *im, const json_t *item, struct err *e
     if (r == 0 && (!config || layers.n == 0))
         r = err_set(err, -EINVAL, "an image needs \"Config\" and \"Layers\"");
     if (r == 0 && layers.n > IMAGE_LAYERS_MAX)
-        r = err_set(err, -EINVAL, "more than %d layers", IMAGE_LAYERS_MAX);
+        r = err_set(err, -EINVAL, "the image has more than %d layers", IMAGE_LAYERS_MAX);
     if (r < 0) (void) err_wrap(err, r, "manifest.json");
     if (r == 0) r = import_parts(im, config, &layers, &tags, err);
     strv_fini(&layers);

@@ -80,7 +80,7 @@ static int put(struct writer *w, uint64_t at, const void *data, size_t n, struct
     int r = image__budget_bytes(w->budget, n, err);
     if (r < 0) return r;
     r = fd_pwrite_all(w->out, data, n, at);
-    return r < 0 ? err_set(err, r, "cannot write the disk") : 0;
+    return r < 0 ? err_set(err, r, "cannot write the disk of the image") : 0;
 }
 
 /* The place of SIZE bytes in whole blocks. */
@@ -191,7 +191,7 @@ static int add_inode(struct writer *w, const struct stat *st, int fd, uint64_t *
         buf_add(&w->inodes, &i, sizeof i);
         if (attributes.len) buf_add(&w->inodes, attributes.data, attributes.len);
         r = buf_error(&w->inodes);
-        if (r < 0) err_set(err, r, "%u files", w->n);
+        if (r < 0) err_set(err, r, "cannot build an image disk with %u files", w->n);
     }
     buf_fini(&attributes);
     return r;
@@ -261,7 +261,8 @@ static int put_entries(struct writer *w, uint64_t number, const struct entries *
         i = add_block(e, i, &b);
     }
     int r = buf_error(&b);
-    r = r < 0 ? err_set(err, r, "a directory with %zu files", e->names.n)
+    r = r < 0 ? err_set(err, r, "cannot write a directory with %zu files to the image disk",
+                        e->names.n)
               : put_bytes(w, number, b.data, b.len, err);
     buf_fini(&b);
     return r;
@@ -341,12 +342,13 @@ static int finish(struct writer *w, uint64_t root, struct err *err) {
                       .root = (uint16_t) root,
                       .inodes = w->n};
     uint64_t at = take_blocks(w, w->inodes.len, &s.inodes_at);
-    if (w->blocks > UINT32_MAX) return err_say(err, -EFBIG, "the image is too large for a disk");
+    if (w->blocks > UINT32_MAX)
+        return err_say(err, -EFBIG, "the image is too large for a disk for a micro-VM");
     s.blocks = (uint32_t) w->blocks;
     int r = put(w, at, w->inodes.data, w->inodes.len, err);
     if (r == 0) r = put(w, SUPER_AT, &s, sizeof s, err);
     if (r == 0 && ftruncate(w->out, (off_t) (w->blocks * BLOCK)) < 0)
-        r = err_set(err, -errno, "cannot write the disk");
+        r = err_set(err, -errno, "cannot write the disk of the image");
     return r;
 }
 
@@ -357,7 +359,7 @@ int image__write_erofs(int root, int out, struct image_budget *budget, struct er
     buf_init(&w.inodes, INODES_BYTES);
     w.chunk = mem_alloc(CHUNK);
     int r = w.chunk ? buf_add(&w.inodes, no_inode, sizeof no_inode) : -ENOMEM;
-    if (r < 0) err_set(err, r, "cannot make a disk");
+    if (r < 0) err_set(err, r, "cannot make a disk from the image");
     if (r == 0) r = add_folder(&w, root, 0, 0, &number, err);
     if (r == 0) r = finish(&w, number, err);
     buf_fini(&w.inodes);

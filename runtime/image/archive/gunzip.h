@@ -33,7 +33,7 @@ static inline void image__gunzip_free(struct image_gunzip *g) {
 static inline ssize_t image__gunzip_read(struct image_gunzip *g, void *buf, size_t n,
                                          struct err *err) {
     (void) g, (void) buf, (void) n;
-    return err_set(err, -ENOSYS, "decompress");
+    return err_set(err, -ENOSYS, "cannot decompress the archive");
 }
 #endif
 

@@ -41,8 +41,8 @@ static int open_store(char *path, const char *stage, struct image_store *s, stru
                       struct err *err) {
     const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
     auto_free char *own = mem_printf("%s/tmp/%s", path, stage);
-    int r =
-        own ? image__confine(path, own, &s->dir, &g->dir, err) : err_set(err, -ENOMEM, "import");
+    int r = own ? image__confine(path, own, &s->dir, &g->dir, err)
+                : err_set(err, -ENOMEM, "cannot import the image");
     if (r < 0) return r;
     s->path = path;
     s->limits = image__limits_default;

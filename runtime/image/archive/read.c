@@ -181,7 +181,7 @@ static int add_imported(struct image_import *im, const struct image_manifest *m,
     if (im->name && im->n_images)
         return err_set(err, -EINVAL, "the archive has several images: they cannot share one name");
     if (array_grow(&im->images, &im->cap_images, im->n_images + 1) < 0)
-        return err_set(err, -ENOMEM, "import");
+        return err_set(err, -ENOMEM, "cannot import the image");
     struct image_imported *i = &im->images[im->n_images++];
     *i = (struct image_imported){.size = size, .names = *names};
     *names = (struct strv){0};
@@ -260,7 +260,7 @@ static int save_index(const struct image_import *im, struct err *err) {
             struct image_entry marks = {.name = g->names.v[k]};
             memcpy(marks.platforms, g->platforms, sizeof marks.platforms);
             if ((r = image__index_add(&x, g->hex, g->size, g->type, g->names.v[k])) < 0)
-                (void) err_set(err, r, "cannot write the index");
+                (void) err_set(err, r, "cannot write the index of the image store");
             image__index_mark(&x, &marks);
         }
     }

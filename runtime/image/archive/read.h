@@ -14,13 +14,13 @@ struct image_imported {
     char hex[IMAGE_HEX_MAX];
     uint64_t size;
     char type[128];
-    struct strv names; /* full */
+    struct strv names; /* fully qualified */
     char platforms[IMAGE_PLATFORMS_MAX];
 };
 
 struct image_import {
     struct image_stage *stage;
-    const char *name; /* full; NULL: the names inside */
+    const char *name; /* fully qualified; NULL: use the archive's names */
     int spool;        /* the tar, not compressed */
     char spool_hex[IMAGE_HEX_MAX];
     uint64_t spool_bytes;

@@ -60,14 +60,15 @@ static la_ssize_t source_read(struct archive *a, void *ctx, const void **ret) {
 static int unpacker_error(struct image_stream *s, struct err *err) {
     if (s->error) return err_set(err, s->error, "cannot read the archive");
     const char *why = archive_error_string(s->unpacker);
-    if (archive_errno(s->unpacker) == ENOMEM) return err_set(err, -ENOMEM, "decompress");
+    if (archive_errno(s->unpacker) == ENOMEM)
+        return err_set(err, -ENOMEM, "cannot decompress the archive");
     return err_set(err, -EBADMSG, "damaged compressed data: %.120s", why ? why : "unknown");
 }
 
 static int unpacker_open(struct image_stream *s, int filter, struct err *err) {
     struct archive_entry *e = NULL;
     s->unpacker = archive_read_new();
-    if (!s->unpacker) return err_set(err, -ENOMEM, "decompress");
+    if (!s->unpacker) return err_set(err, -ENOMEM, "cannot decompress the archive");
     if (archive_read_append_filter(s->unpacker, filter) != ARCHIVE_OK ||
         archive_read_support_format_raw(s->unpacker) != ARCHIVE_OK ||
         archive_read_support_format_empty(s->unpacker) != ARCHIVE_OK ||
@@ -81,7 +82,7 @@ static int unpacker_open(struct image_stream *s, int filter, struct err *err) {
 static int gzip_open(struct image_stream *s, struct err *err) {
     int r = image__gunzip_new(next_block, s, &s->gunzip);
     if (r == -ENOSYS) return unpacker_open(s, ARCHIVE_FILTER_GZIP, err);
-    return r < 0 ? err_set(err, r, "decompress") : 0;
+    return r < 0 ? err_set(err, r, "cannot decompress the archive") : 0;
 }
 
 /* What S is packed with, by its first N bytes. */

@@ -188,7 +188,9 @@ static int clear_way(struct image_unpack *u, const char *name, bool want_dir, bo
                      struct err *err) {
     struct stat st;
     if (fstatat(u->parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return errno == ENOENT ? 0 : err_set(err, -errno, "look it up");
+        return errno == ENOENT
+                   ? 0
+                   : err_set(err, -errno, "cannot check for an earlier entry of this name");
     if (S_ISDIR(st.st_mode) && want_dir) return 1;
     *ret_hides = is_whiteout(&st);
     u->parent_valid = false; /* its path may lead through what goes away now */
@@ -211,7 +213,8 @@ static int unpack_entry(struct image_unpack *u, struct image_tar *t, struct arch
     bool is_dir = archive_entry_filetype(e) == AE_IFDIR, hides = false;
     const char *name = image__path_base(path), *target = archive_entry_hardlink(e);
     if (!*name) {
-        if (!is_dir || target) return err_set(err, -EINVAL, "the root must be a directory");
+        if (!is_dir || target)
+            return err_set(err, -EINVAL, "the root must be a directory in an image layer");
         leave_parent(u);
         return image__unpack_dir_attributes(u->root, e, err);
     }

@@ -154,7 +154,7 @@ static int make_file(struct image_unpack *u, struct image_tar *t, struct archive
                      const char *name, struct err *err) {
     int64_t size = archive_entry_size(e);
     if (size < 0 || (uint64_t) size > file_bytes_max)
-        return err_say(err, -EFBIG, "a file of %lld bytes", (long long) size);
+        return err_say(err, -EFBIG, "a file of %lld bytes is too large", (long long) size);
     auto_fd int fd =
         openat(u->parent, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0) return err_set(err, -errno, "cannot make the file");

@@ -9,7 +9,7 @@
 void cpio_add_dir(struct buf *b, const char *name);
 void cpio_add_file(struct buf *b, const char *name, unsigned mode, const void *data, size_t n);
 void cpio_add_device(struct buf *b, const char *name, unsigned mode, unsigned major,
-                     unsigned minor); /* of characters */
+                     unsigned minor); /* a character device */
 void cpio_end(struct buf *b);
 
 #endif

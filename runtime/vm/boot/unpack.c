@@ -13,8 +13,8 @@ static ptrdiff_t read_all(struct archive *a, uint8_t *out, size_t size, struct e
         la_ssize_t n = archive_read_data(a, full ? (void *) &beyond : out + used,
                                          full ? sizeof beyond : size - used);
         if (n == 0) return (ptrdiff_t) used;
-        if (n < 0) return err_say(err, -EBADMSG, "unpack: %s", archive_error_string(a));
-        if (full) return err_say(err, -EFBIG, "unpack: more than %zu bytes", size);
+        if (n < 0) return err_say(err, -EBADMSG, "cannot unpack: %s", archive_error_string(a));
+        if (full) return err_say(err, -EFBIG, "cannot unpack: more than %zu bytes", size);
         used += (size_t) n;
     }
 }
@@ -35,7 +35,7 @@ ptrdiff_t unpack(const void *in, size_t n, void *out, size_t size, struct err *e
     if (!know_filters(a) || archive_read_support_format_raw(a) != ARCHIVE_OK ||
         archive_read_open_memory(a, in, n) != ARCHIVE_OK ||
         archive_read_next_header(a, &entry) != ARCHIVE_OK)
-        err_say(err, -EBADMSG, "unpack: %s", archive_error_string(a));
+        err_say(err, -EBADMSG, "cannot unpack: %s", archive_error_string(a));
     else
         r = read_all(a, out, size, err);
     archive_read_free(a);
