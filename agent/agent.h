@@ -11,28 +11,28 @@
 
 struct agent {
     struct core core;
-    struct bus *bus;
+    struct bus *bus; /* RPC transport */
     struct image_store *images;
     struct microvm_node microvm;
     struct net *net;
-    struct net_thread *kernel;
-    struct aview *view;
+    struct net_thread *kernel; /* applies network changes to the kernel */
+    struct aview *view;        /* applies the network configuration from the leader */
     struct afirewall *firewall;
     struct conntrack_queue *conns;
-    struct ports *ports;
-    struct aroutes *routes;
-    struct places *places;
+    struct ports *ports;    /* published ports */
+    struct aroutes *routes; /* the ingress proxy */
+    struct places *places;  /* helpers for mounts that can hang */
     struct health *health;
     struct oom *oom;
     struct disk_rates *disk_rates;
-    struct klink *klink;
+    struct klink *klink; /* client of the container monitor (keeper) */
     struct agent_images *image_requests;
     struct logs *logs;
     struct log_forwards *forwards;
     struct execs *execs;
-    struct history *history;
+    struct history *history;   /* recent metrics */
     struct list port_forwards; /* struct fair_share */
-    struct asession *session;
+    struct asession *session;  /* with the leader */
     struct schedulers *schedulers;
     struct alease *lease;
     struct asnapshots *snapshots;

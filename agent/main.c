@@ -266,7 +266,7 @@ static int check_last_run(const struct process *p, struct err *err) {
     if (r == 0 && other) r = cgroup_list(last.cgroup, &left);
     size_t containers = left.n;
     strv_fini(&left);
-    if (r < 0) return err_set(err, r, "look for containers of %s", run);
+    if (r < 0) return err_set(err, r, "cannot look for containers of %s", run);
     if (containers)
         return err_say(err, -EBUSY,
                        "%zu containers of this state directory belong to the run directory %s: run "
@@ -341,7 +341,7 @@ static int open_store(struct agent *a, const char *node, struct err *err) {
                  (unsigned long long) i->torn_bytes);
     if (*i->damage) log_warn("store.damage", "what=\"%s\"", i->damage);
     r = writer_new(a->core.loop, a->core.store, on_writer_fatal, NULL, &a->core.writer);
-    return r < 0 ? err_set(err, r, "store") : 0;
+    return r < 0 ? err_set(err, r, "cannot set up the agent's store") : 0;
 }
 
 /* For the frames between machines. Where the kernel has none they go in plain text, and each view
@@ -375,7 +375,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
                              .arg = a};
     r = net_open(&cfg, &a->net, err);
     if (r == 0 && in_cluster) find_key(a);
-    return r < 0 ? err_wrap(err, r, "set up the node's network") : 0;
+    return r < 0 ? err_wrap(err, r, "cannot set up the node's network") : 0;
 }
 
 static void ports_answered(void *ctx) {

@@ -284,7 +284,8 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
     exec->n_env = p->merged.n_env;
     exec->user = arena_strdup(arena, *req->user ? req->user : p->merged.user);
     exec->cwd = arena_strdup(arena, *req->cwd ? req->cwd : p->merged.cwd);
-    if (!exec->task || !exec->user || !exec->cwd) return err_set(err, -ENOMEM, "exec");
+    if (!exec->task || !exec->user || !exec->cwd)
+        return err_set(err, -ENOMEM, "cannot start the exec process");
     return confine_exec(t->st->spec->app, s, req->privileged, exec, ret_seccomp, err);
 }
 

@@ -7,8 +7,8 @@
 #include "agent/agent.h"
 #include "proto/bus/bus.h"
 
-must_use int requests_new(struct agent *a); /* a->logs, a->execs; after klink */
-void requests_close(struct agent *a);       /* before klink and bus */
+must_use int requests_new(struct agent *a); /* creates the log and exec services; needs a->klink */
+void requests_close(struct agent *a);       /* call before closing a->klink and a->bus */
 
 void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const uint8_t *body,
                    size_t len);

@@ -5,8 +5,10 @@
 
 #include "agent/agent.h"
 
-/* Creates the keeper client, view and session, with A as callback context. Needs core, network, ports and firewall. */
 struct asession_ops;
+/* Creates A's container monitor client (klink), ingress proxy manager (routes), network configuration (view) and
+ * session with the leader. A's core, kernel, ports and firewall must already be set up. OPS has the session's
+ * callbacks, such as for acknowledged heartbeats; they get A as their context. */
 must_use int wiring_new(struct agent *a, const struct asession_ops *ops);
 
 #endif

@@ -75,7 +75,7 @@ static int add_file(struct registry *g, size_t dir, const char *path, struct err
     f->dir = dir;
     f->path = r == 0 ? mem_strdup(path) : NULL;
     g->n += r == 0;
-    return f->path ? 0 : err_set(err, -ENOMEM, "CDI files");
+    return f->path ? 0 : err_set(err, -ENOMEM, "cannot load the CDI files");
 }
 
 static int is_cdi(const struct dirent *e) {
@@ -85,7 +85,8 @@ static int is_cdi(const struct dirent *e) {
 static int add_dir(struct registry *g, size_t i, const char *dir, struct err *err) {
     struct dirent **list = NULL;
     int n = scandir(dir, &list, is_cdi, alphasort);
-    if (n < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "CDI files in %s", dir);
+    if (n < 0)
+        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot list the CDI files in %s", dir);
     int r = 0;
     for (int k = 0; k < n; k++) {
         char path[PATH_MAX];
@@ -168,7 +169,7 @@ static int apply(struct device *d, struct arena *a, struct cdi_edits *ret, struc
 static int resolve(struct registry *g, Orlop__DeviceRequest *const *requests, size_t n,
                    struct arena *a, struct cdi_edits *ret, struct err *err) {
     const json_t **done = arena_alloc(a, n * sizeof *done);
-    if (!done) return err_set(err, -ENOMEM, "devices");
+    if (!done) return err_set(err, -ENOMEM, "cannot set up the container's devices");
     for (size_t i = 0; i < n; i++) {
         struct device d;
         const char *kind = *requests[i]->kind ? requests[i]->kind : gpu_kind(g);
@@ -186,7 +187,7 @@ static int resolve(struct registry *g, Orlop__DeviceRequest *const *requests, si
 int cdi_resolve(const struct cdi_dirs *dirs, Orlop__DeviceRequest *const *requests, size_t n,
                 struct arena *a, struct cdi_edits *ret, struct err *err) {
     struct registry *g = mem_zalloc(sizeof *g);
-    int r = g ? 0 : err_set(err, -ENOMEM, "CDI files");
+    int r = g ? 0 : err_set(err, -ENOMEM, "cannot load the CDI files");
     for (size_t i = 0; r == 0 && i < dirs->n; i++) r = add_dir(g, i, dirs->v[i], err);
     if (r == 0) r = resolve(g, requests, n, a, ret, err);
     if (g) registry_fini(g);

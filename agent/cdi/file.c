@@ -29,7 +29,7 @@ static int text(struct arena *a, json_t *obj, const char *key, const char *fallb
     int r = image__json_string(obj, key, &s, err);
     if (r < 0) return r;
     *ret = arena_strdup(a, s ? s : fallback);
-    return *ret ? 0 : err_set(err, -ENOMEM, "CDI file");
+    return *ret ? 0 : err_set(err, -ENOMEM, "cannot parse the CDI file");
 }
 
 static int path(struct arena *a, json_t *obj, const char *key, const char *fallback,
@@ -67,7 +67,7 @@ static int texts(struct arena *a, json_t *obj, const char *key, size_t max, char
     }
     *ret = v;
     *ret_n = n;
-    return v ? 0 : err_set(err, -ENOMEM, "CDI file");
+    return v ? 0 : err_set(err, -ENOMEM, "cannot parse the CDI file");
 }
 
 /* ---- one edit of each kind ---- */
@@ -147,7 +147,7 @@ static int add_hook(json_t *o, struct arena *a, struct cdi_edits *e, struct err 
     const char *when = "", *program = "";
     uint32_t seconds = CDI_HOOK_SECONDS_MAX;
     Orlop__SandboxHook *h = arena_alloc(a, sizeof *h);
-    if (!h) return err_set(err, -ENOMEM, "CDI file");
+    if (!h) return err_set(err, -ENOMEM, "cannot parse the CDI file");
     orlop__sandbox_hook__init(h);
     int r = only(o, keys, err);
     if (r == 0) r = text(a, o, "hookName", "", &when, err);
@@ -164,7 +164,7 @@ static int add_hook(json_t *o, struct arena *a, struct cdi_edits *e, struct err 
     h->path = arena_strdup(a, program);
     h->timeout_ms = 1000 * (seconds < CDI_HOOK_SECONDS_MAX ? seconds : CDI_HOOK_SECONDS_MAX);
     e->hooks[e->n_hooks++] = h;
-    return h->path ? 0 : err_set(err, -ENOMEM, "CDI file");
+    return h->path ? 0 : err_set(err, -ENOMEM, "cannot parse the CDI file");
 }
 
 static int add_variable(json_t *o, struct arena *a, struct cdi_edits *e, struct err *err) {
@@ -172,7 +172,7 @@ static int add_variable(json_t *o, struct arena *a, struct cdi_edits *e, struct 
     if (!s || !strchr(s, '=') || *s == '=')
         return err_say(err, -EINVAL, "a variable must be \"NAME=value\"");
     e->env[e->n_env] = arena_strdup(a, s);
-    return e->env[e->n_env++] ? 0 : err_set(err, -ENOMEM, "CDI file");
+    return e->env[e->n_env++] ? 0 : err_set(err, -ENOMEM, "cannot parse the CDI file");
 }
 
 /* SPEC.md: 0 is ignored. */
@@ -247,7 +247,7 @@ static int check_devices(json_t *doc, struct err *err) {
         if (r == 0 && json_object_get(names, name))
             r = err_say(err, -EINVAL, "duplicate device \"%.60s\"", name);
         if (r == 0 && json_object_set_new(names, name, json_true()) < 0)
-            r = err_set(err, -ENOMEM, "CDI file");
+            r = err_set(err, -ENOMEM, "cannot parse the CDI file");
         if (r < 0) return err_wrap(err, r, "devices[%zu]", i);
     }
     return r;

@@ -47,12 +47,12 @@ struct core {
     char node[ASTORE_NODE_MAX + 1];     /* this node's name */
     struct host_ip address;             /* advertised address; empty if standalone or unknown */
     int64_t cert_until_s;               /* certificate expiry; 0: never, or no certificate */
-    const char *microvms, *no_microvms; /* as in Inventory */
-    bool limits_disk;
-    uint8_t wireguard_key[32]; /* public key; zeros if standalone or without WireGuard */
+    const char *microvms, *no_microvms; /* "kvm", "emulated" or ""; the reason for "" */
+    bool limits_disk;                   /* the state directory supports disk quotas */
+    uint8_t wireguard_key[32];          /* public key; zeros if standalone or without WireGuard */
 
-    struct rec rec;
-    size_t jobs; /* background work in progress; shutdown waits for it */
+    struct rec rec; /* the reconciler */
+    size_t jobs;    /* background work in progress; shutdown waits for it */
     struct workq threads[CORE_WORKS];
     enum core_stop stop;
 
@@ -60,7 +60,7 @@ struct core {
     void *ctx;
     struct rec_actions actions;
     struct list events;
-    bool stepping, closed;
+    bool stepping, closed; /* events are being handled; core_close was called */
     struct timer tick;
 };
 

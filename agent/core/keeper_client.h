@@ -27,8 +27,8 @@ struct klink;
 /* A substitute exec (to enter a micro-VM), with one descriptor appended to the caller's. */
 struct klink_way {
     Orlop__KeeperExec exec;
-    int fd; /* closed when it was sent */
-    int32_t at;
+    int fd;     /* closed when it was sent */
+    int32_t at; /* FD's index among the descriptors that are sent */
     char user[32];
 };
 
@@ -51,9 +51,8 @@ must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_o
                        struct klink **ret);
 void klink_close(struct klink *k); /* frees K; not from one of its callbacks */
 
-bool klink_knows_groups(
-    const struct klink *k);                   /* supports per-tenant cgroups, as of the last list */
-uint64_t klink_losses(const struct klink *k); /* how often `lost` was called */
+bool klink_knows_groups(const struct klink *k); /* the keeper supports per-tenant cgroups */
+uint64_t klink_losses(const struct klink *k);   /* how often `lost` was called */
 
 /* All requests can fail with -ENOTCONN (nothing was sent), -EAGAIN or -ENOMEM. */
 must_use int klink_list(struct klink *k);
@@ -61,10 +60,12 @@ must_use int klink_list(struct klink *k);
 must_use int klink_start(struct klink *k, Orlop__SandboxSpec *spec, const int *fds, size_t n_fds);
 must_use int klink_signal(struct klink *k, const char *task, uint64_t boot, uint32_t attempt,
                           int signal);
+/* Kills TASK and makes the keeper reject later starts. Response: `closed`. */
 must_use int klink_close_task(struct klink *k, const char *task);
 
 /* Called exactly once if the request returned 0. STATUS is 0, the keeper's negative errno, or -ECONNRESET. */
 typedef void (*klink_done_cb)(void *ctx, int status);
+/* Deletes the keeper's records of a task that has exited and is closed. */
 must_use int klink_forget(struct klink *k, const char *task, klink_done_cb cb, void *ctx);
 
 /* Callbacks of an exec or attach. */

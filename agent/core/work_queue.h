@@ -35,8 +35,8 @@ enum { WORKQ_WAITING_MAX = 128, WORKQ_OTHERS_WAITING_MAX = 2048 };
 /* The queue of one class. */
 struct workq {
     uv_loop_t *loop;
-    size_t most;                /* WORKQ_... */
-    struct list waiting, taken; /* struct workq_job */
+    size_t most;                /* threads for tenants, and as many for non-tenants */
+    struct list waiting, taken; /* queued and running jobs (struct workq_job) */
 };
 
 typedef void workq_fn(void *ctx);

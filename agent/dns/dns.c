@@ -131,7 +131,7 @@ static bool is_own(void *arg, uint32_t address) {
 int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char *keeper,
                   struct agent_dns **ret, struct err *err) {
     struct agent_dns *d = mem_zalloc(sizeof *d);
-    if (!d) return err_set(err, -ENOMEM, "nameserver");
+    if (!d) return err_set(err, -ENOMEM, "cannot start the DNS server");
     d->loop = loop;
     d->handle_closed = maybe_closed;
     list_init(&d->listeners);
@@ -140,7 +140,7 @@ int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char *keeper,
     if (r < 0) {
         dns_handover_close(&d->kept);
         mem_free(d);
-        return err_set(err, r, "nameserver");
+        return err_set(err, r, "cannot start the DNS server");
     }
     if (dns_handover_take(&d->kept, take_pair, d)) leave_listeners(d);
     *ret = d;

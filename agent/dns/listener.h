@@ -18,8 +18,8 @@ struct agent_dns {
     struct dns_table *table; /* NULL before the first apply */
     struct dns_upstream *upstream;
     struct list listeners;
-    struct dns_handover kept; /* their sockets */
-    uint64_t asked;
+    struct dns_handover kept; /* keeps the listeners' sockets across restarts */
+    uint64_t asked;           /* counts TCP activity, to find the longest-idle client */
     struct ratelimit cpu_limits[TENANT_INDEXES]; /* per tenant, in ns */
     unsigned open_handles;                       /* listeners' and clients' */
     void (*handle_closed)(struct agent_dns *d);  /* called as each one closes; may free D */
@@ -40,7 +40,7 @@ struct dns_listener {
     uv_timer_t again;  /* deferred accept; embedded, so that it can retry without memory */
     struct timer rest; /* resumes reading datagrams */
     struct ratelimit *cpu_limit; /* NULL: not a tenant's network */
-    unsigned open_handles;       /* 3 to 0 = freed */
+    unsigned open_handles;       /* the listener is freed when this reaches 0 */
     bool started, closing;
     struct list jobs; /* forwarded UDP queries */
     struct list clients;

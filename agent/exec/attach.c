@@ -135,7 +135,7 @@ static int begin(struct session *x, const Orlop__AttachRequest *req, struct err 
     bool awaits = false;
     x->takes_input = req->stdin_open;
     x->attached = mem_strdup(req->task);
-    if (!x->attached) return err_set(err, -ENOMEM, "attach");
+    if (!x->attached) return err_set(err, -ENOMEM, "cannot attach to the container");
     int r = e->ops->look(e->ctx, req->task, &awaits, err);
     if (r < 0) return r;
     if (awaits) {

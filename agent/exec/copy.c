@@ -106,7 +106,7 @@ static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct er
     int code = pipes__make(x, true, &p);
     if (code == 0) code = exec__ask_keeper(x, &e, &p, -1);
     pipes__close(&p);
-    return code < 0 ? err_set(err, code, "copy") : 0;
+    return code < 0 ? err_set(err, code, "cannot start the copy") : 0;
 }
 
 static int start(struct session *x, struct copy *c) {
@@ -120,7 +120,7 @@ static int start(struct session *x, struct copy *c) {
     c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
     c->notes = steal_fd(&p.fds[ERR]);
     pipes__close(&p);
-    if (r < 0) return err_set(&c->err, r, "copy");
+    if (r < 0) return err_set(&c->err, r, "cannot start the copy");
     fair_share_take(&e->copies, &c->place, x->place.app);
     r = job_thread_start(e->loop, &thread_ops, c, NULL);
     if (r < 0) {

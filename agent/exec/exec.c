@@ -169,7 +169,7 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
     r = keeper_client_check(req->argv, req->n_argv, req->env, req->n_env, err);
     if (r < 0) return r;
     r = merge_env(arena, &e, req);
-    if (r < 0) return err_set(err, r, "exec");
+    if (r < 0) return err_set(err, r, "cannot start the exec process");
     r = keeper_client_check(req->argv, req->n_argv, e.env, e.n_env, err);
     if (r < 0) return r;
     e.argv = req->argv;

@@ -33,7 +33,7 @@ struct copy_files {
     char task[64], digest[80];
     /* If the path is in a volume of a stopped container, that volume is the root. */
     char volume[256], app[160], target[512]; /* VOLUME is "" otherwise */
-    bool read_only, fills;
+    bool read_only, fills;                   /* FILLS: populate an empty volume from the image */
 };
 
 struct execs_ops {
@@ -45,12 +45,13 @@ struct execs_ops {
                    Orlop__KeeperExec *exec, int *ret_seccomp, struct err *err);
     /* Returns 0 if TASK is running, or (*RET_AWAITS) will start once a client attaches. */
     int (*look)(void *ctx, const char *task, bool *ret_awaits, struct err *err);
-    void (*client_came)(void *ctx, const char *task); /* for a task that awaits one */
+    void (*client_came)(void *ctx, const char *task); /* a client attached to a waiting task */
     void (*signal)(void *ctx, const char *task, int signal);
     /* Locates PATH in TASK. The caller owns the descriptor in *RET. */
     int (*files)(void *ctx, const char *task, const char *path, struct copy_files *ret,
                  struct err *err);
-    int (*open_root)(const struct copy_files *f, struct err *err); /* [any] */
+    int (*open_root)(const struct copy_files *f,
+                     struct err *err); /* Opens the root directory that F describes. Any thread. */
 };
 
 struct execs;

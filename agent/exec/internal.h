@@ -46,7 +46,7 @@ struct session {
     uint8_t *packed;                   /* output waiting for credit */
     size_t packed_len;
     int32_t wait_status;
-    bool exit_told;
+    bool exit_told; /* the exit code was sent */
     size_t handles;
 };
 
@@ -73,7 +73,7 @@ must_use int session__send(struct session *x, const Orlop__ExecOutput *m);
 void session__write(struct session *x);
 /* Sends the remaining output, then the exit code. */
 void session__drain(struct session *x);
-/* One of x->handles is gone. */
+/* Call when one of X's libuv handles has closed. */
 void session__released(struct session *x);
 
 /* exec.c */

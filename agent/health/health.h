@@ -28,10 +28,10 @@ struct health_state {
     const struct spec_health *spec;
     Orlop__Health health;
     int64_t started_ms;
-    int64_t first_ms; /* of the first probe */
-    int64_t begun_ms; /* the last one */
-    int64_t next_ms;  /* of the next one; INT64_MAX while one runs */
-    bool looks;       /* it is an early probe */
+    int64_t first_ms; /* time of the first probe */
+    int64_t begun_ms; /* start of the latest probe */
+    int64_t next_ms;  /* time of the next probe; INT64_MAX while one runs */
+    bool looks;       /* the probe is an early one, whose failure is ignored */
     uint32_t failures;
 };
 /* HEALTH is an adopted task's last status, or HEALTH_STARTING. LOOKS enables early probes. */

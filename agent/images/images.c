@@ -175,7 +175,8 @@ static int inspect(struct job *j, bool with_config) {
     if (r == 0 && j->without_values && j->info.config_json) {
         auto_free char *whole = j->info.config_json;
         j->info.config_json = redact_image_config(whole);
-        if (!j->info.config_json) r = err_set(&j->call.err, -ENOMEM, "config of %s", j->name);
+        if (!j->info.config_json)
+            r = err_set(&j->call.err, -ENOMEM, "cannot redact the config of image %s", j->name);
     }
     if (r == 0 && j->foreign) { /* what others call it is not a tenant's to know */
         strv_fini(&j->info.names);

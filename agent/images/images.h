@@ -81,7 +81,7 @@ struct agent_images_wanted {
     const char *name; /* image reference, which names the registry */
     Orlop__RegistryLogin *const *logins;
     size_t n_logins;
-    uint64_t image_bytes; /* TaskSpec's */
+    uint64_t image_bytes; /* the tenant's image quota; 0: unlimited */
     bool machines;        /* try other nodes first */
 };
 

@@ -13,7 +13,7 @@
 struct arrival {
     struct list link;
     char digest[IMAGE_DIGEST_MAX];
-    atomic_int stage; /* -1: not created yet */
+    atomic_int stage; /* descriptor of the staging directory; -1: not created yet */
     uint64_t bytes;   /* received so far */
     bool whole;       /* all bytes were received */
     bool over;        /* the import succeeded or failed */

@@ -19,7 +19,7 @@ enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* how long a failed fetch is 
 
 struct agent_images {
     uv_loop_t *loop;
-    struct workq threads; /* of the pool */
+    struct workq threads; /* queue for jobs that change or transfer images */
     /* Separate queues for read-only requests, which viewers and tenants can flood. */
     struct workq looks, walks;
     struct image_store *store;
@@ -28,20 +28,20 @@ struct agent_images {
     void *ctx;
     unsigned refs;          /* the owner's, plus one per request */
     struct list imports;    /* import.c: struct fair_share */
-    struct list sendings;   /* send.c */
+    struct list sendings;   /* outgoing transfers (send.c) */
     struct list pulls;      /* pull.c; the oldest is first */
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, except in tests */
     int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, except in tests */
-    int64_t collected_ms;   /* 0: never */
+    int64_t collected_ms;   /* time of the last garbage collection; 0: never */
     struct map fetches;     /* struct fetch */
-    struct list sheds;      /* evict.c */
-    struct list arrivals;   /* struct arrival */
+    struct list sheds;      /* evictions (evict.c) */
+    struct list arrivals;   /* images being received (struct arrival) */
     struct images_use *use; /* NULL until first requested */
 
     /* Transfers between nodes. */
     struct agent_images_self self; /* no bus: standalone node */
     struct bus_listener *listener; /* NULL until the first offer */
-    struct list offers;            /* offer.c */
+    struct list offers;            /* peers that are authorized to connect (offer.c) */
     unsigned guests;               /* connections that other nodes have made */
     struct map guests_of;          /* node -> how many of them */
 };
@@ -77,7 +77,7 @@ struct images_call {
     bool working;
     atomic_bool needless; /* read-only, and the client has disconnected */
     struct strv in_use;
-    uint64_t takes; /* sampled together with in_use */
+    uint64_t takes; /* the store's use counter (image_takes) when IN_USE was built */
     int result;
     struct err err;
 };

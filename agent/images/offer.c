@@ -95,7 +95,7 @@ static int open_port(struct agent_images *a, struct err *err) {
              (unsigned) a->self.port);
     int r = bus_listen(a->self.bus, url, &ops, a, &a->listener, err);
     if (r < 0) log_warn("image.port", "err=\"%s\" next=\"relay through the scheduler\"", err->text);
-    return r < 0 ? err_wrap(err, -EOPNOTSUPP, "serve images to other nodes") : 0;
+    return r < 0 ? err_wrap(err, -EOPNOTSUPP, "cannot serve images to other nodes") : 0;
 }
 
 /* ---- the scheduler's word ---- */
@@ -103,7 +103,8 @@ static int open_port(struct agent_images *a, struct err *err) {
 static int name_guest(struct agent_images_peer *g, const char *node,
                       const ProtobufCBinaryData *ticket, struct err *err) {
     if (ticket->len != TICKET_LEN || strlen(node) > CERT_NAME_MAX)
-        return err_say(err, -EBADMSG, "the offer is malformed");
+        return err_say(err, -EBADMSG,
+                       "the scheduler's request to send data to another node is malformed");
     snprintf(g->node, sizeof g->node, "%s", node);
     memcpy(g->ticket, ticket->data, TICKET_LEN);
     return 0;
@@ -169,7 +170,8 @@ void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orl
     int r = open_port(a, &err);
     if (r == 0) r = name_guest(&guest, m->node, &m->ticket, &err);
     if (r == 0 && strlen(m->digest) >= IMAGE_DIGEST_MAX)
-        r = err_say(&err, -EBADMSG, "the offer is malformed");
+        r = err_say(&err, -EBADMSG,
+                    "the scheduler's request to send data to another node is malformed");
     struct offer *o = r < 0 ? NULL : mem_zalloc(sizeof *o);
     if (!o) {
         bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "out of memory");

@@ -79,7 +79,8 @@ static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf
         e = haproxy_command(&r->haproxy, route_diff_queries[i], answer, &r->outcome);
         if (!e) answers[i] = core_must(mem_strdup(buf_str(answer)));
     }
-    if (!e && (e = route_diff_plan(t, answers, ret)) < 0) (void) err_set(&r->outcome, e, "routes");
+    if (!e && (e = route_diff_plan(t, answers, ret)) < 0)
+        (void) err_set(&r->outcome, e, "cannot compute the ingress route changes");
     for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) mem_free(answers[i]);
     return e;
 }

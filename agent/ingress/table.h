@@ -18,22 +18,22 @@ struct table_server {
 };
 
 struct table_route {
-    bool plain;
-    struct table_server *servers; /* those that serve */
+    bool plain;                   /* also served over HTTP, without TLS */
+    struct table_server *servers; /* the replicas that accept traffic */
     size_t n;
 };
 
 struct table_certificate {
     char name[TABLE_CERTIFICATE_MAX]; /* "<host>_<hash of the PEM>" */
     ProtobufCBinaryData pem;          /* as received */
-    bool given;
+    bool given;                       /* supplied by the user; takes precedence */
 };
 
 struct route_table {
     struct arena arena;
     struct map routes;             /* route_key -> struct table_route */
     struct map certificates;       /* host -> struct table_certificate */
-    const char *thumbprint;        /* "": none */
+    const char *thumbprint;        /* of the ACME account key; "": none */
     Orlop__ViewRoute *const *lost; /* subnets of nodes that are down */
     size_t n_lost;
     size_t turn; /* counts sync rounds */

@@ -118,7 +118,7 @@ int log_socket_open(uv_loop_t *loop, const struct logging_address *to, unsigned 
                     const struct log_socket_ops *ops, void *ctx, struct log_socket **ret,
                     struct err *err) {
     struct log_socket *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "connect");
+    if (!s) return err_set(err, -ENOMEM, "cannot connect");
     *s = (struct log_socket){.loop = loop, .ops = ops, .ctx = ctx, .to = *to, .nth = nth, .fd = -1};
     int r;
     if (to->transport == LOGGING_UNIX) {

@@ -13,7 +13,7 @@ struct wanted {
     bool whole;   /* false: a delta, without networks and peers */
     bool ports;   /* published ports may have changed */
     struct pools pools;
-    struct net_own own;
+    struct net_own own; /* this node's number and address */
 
     Orlop__ViewNetwork **networks;
     Orlop__ViewService **services;
@@ -25,9 +25,9 @@ struct wanted {
 
     const Orlop__Port **forwarded; /* ports of SERVICES, sorted by pointer */
     size_t n_forwarded;
-    struct astore_object **held;
+    struct astore_object **held; /* references that keep the messages above valid */
     size_t n_held;
-    char (*ids)[TASK_ID_MAX]; /* of LOCAL */
+    char (*ids)[TASK_ID_MAX]; /* storage for the task IDs in LOCAL */
 };
 
 /* Call desired_net_fini on RET even after -ENOMEM. */

@@ -23,7 +23,7 @@ void afirewall_changed(struct afirewall *f);
 void afirewall_view(struct afirewall *f);
 /* Reports which firewall blocks published ports. RET borrows from F. */
 void afirewall_status(struct afirewall *f, Orlop__Firewall *ret);
-void afirewall_remove(struct afirewall *f); /* our rules; blocks */
+void afirewall_remove(struct afirewall *f); /* removes Orlop's rules; blocks */
 void afirewall_close(struct afirewall *f);
 
 #endif

@@ -12,12 +12,12 @@ enum { PORTS_HOLDER_MAX = 96, PORTS_AT_MAX = 33 };
 struct port_owner_socket {
     uint64_t inode;
     unsigned port;
-    bool searched; /* for its holder */
-    char at[PORTS_AT_MAX], holder[PORTS_HOLDER_MAX];
+    bool searched;                                   /* HOLDER was looked up */
+    char at[PORTS_AT_MAX], holder[PORTS_HOLDER_MAX]; /* listen address; owning process */
 };
 
 struct port_owner_table {
-    bool read, whole;
+    bool read, whole; /* the table was loaded; it is complete */
     struct port_owner_socket *v;
     size_t n, cap;
 };

@@ -68,7 +68,7 @@ static int make(int proc, const char *sandbox, const struct prepare_network *net
     arena_init(&a, ARENA_MAX);
     Orlop__SandboxLink **links = prepare_task_links(&a, sandbox, networks, n);
     size_t missing = links && !widen ? keep_missing(links, n) : n;
-    int r = !links    ? err_set(err, -ENOMEM, "links")
+    int r = !links    ? err_set(err, -ENOMEM, "cannot set up network interfaces")
             : missing ? attach_inside(netns, links, missing, widen, err)
                       : 0;
     arena_fini(&a);

@@ -23,7 +23,7 @@ static bool same_name(const char *a, const char *b) {
 static int add_variables(const struct cdi_edits *e, struct prepared *out, struct err *err) {
     Orlop__SandboxSpec *s = &out->spec;
     char **env = arena_alloc(&out->arena, (s->n_env + e->n_env + 1) * sizeof *env);
-    if (!env) return err_set(err, -ENOMEM, "environment");
+    if (!env) return err_set(err, -ENOMEM, "cannot build the container's environment");
     for (size_t i = 0; i < s->n_env; i++) env[i] = s->env[i];
     for (size_t i = 0; i < e->n_env; i++) {
         size_t k = 0;
@@ -39,7 +39,7 @@ static int add_groups(const struct cdi_edits *e, struct prepared *out, struct er
     Orlop__SandboxSpec *s = &out->spec;
     size_t n = s->n_extra_groups;
     uint32_t *groups = arena_alloc(&out->arena, (n + e->n_groups + 1) * sizeof *groups);
-    if (!groups) return err_set(err, -ENOMEM, "groups");
+    if (!groups) return err_set(err, -ENOMEM, "cannot add the groups of CDI devices");
     for (size_t i = 0; i < n; i++) groups[i] = s->extra_groups[i];
     for (size_t i = 0; i < e->n_groups; i++) groups[n + i] = e->groups[i];
     s->extra_groups = groups;
@@ -74,7 +74,7 @@ static int make_bundle(const char *private_dir, const Orlop__SandboxSpec *s,
                        char dir[static PREPARE_PATH_MAX], struct err *err) {
     auto_free char *config = config_of(s);
     char path[PREPARE_PATH_MAX + 16];
-    if (!config) return err_set(err, -ENOMEM, "config.json for hooks");
+    if (!config) return err_set(err, -ENOMEM, "cannot generate config.json for CDI hooks");
     snprintf(dir, PREPARE_PATH_MAX, "%s/bundle", private_dir);
     snprintf(path, sizeof path, "%s/rootfs", dir);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
@@ -92,7 +92,7 @@ static int add_hooks(const struct cdi_edits *e, const char *private_dir, struct 
     size_t bytes = 0;
     if (e->n_hooks == 0) return 0;
     s->hooks = arena_alloc(&out->arena, e->n_hooks * sizeof *s->hooks);
-    if (!s->hooks) return err_set(err, -ENOMEM, "hooks");
+    if (!s->hooks) return err_set(err, -ENOMEM, "cannot add the hooks of CDI devices");
     for (size_t i = 0; i < e->n_hooks; i++) {
         s->hooks[s->n_hooks++] = e->hooks[i];
         bytes += bytes_of(e->hooks[i]->args, e->hooks[i]->n_args) +
@@ -104,7 +104,7 @@ static int add_hooks(const struct cdi_edits *e, const char *private_dir, struct 
     int r = make_bundle(private_dir, s, dir, err);
     if (r < 0) return r;
     s->bundle = arena_strdup(&out->arena, dir);
-    return s->bundle ? 0 : err_set(err, -ENOMEM, "hooks");
+    return s->bundle ? 0 : err_set(err, -ENOMEM, "cannot add the hooks of CDI devices");
 }
 
 int cdi_apply(const struct cdi_edits *e, const char *private_dir, struct prepared *out,

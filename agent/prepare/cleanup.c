@@ -35,7 +35,7 @@ int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgro
     int r = fd_remove_tree(AT_FDCWD, dir);
     if (r < 0) return err_set(err, r, "cannot remove %s", dir);
     r = remove_cgroup(p, cgroup, err);
-    return r < 0 ? err_wrap(err, r, "remove cgroup %s/%s", p->cgroup, cgroup) : 0;
+    return r < 0 ? err_wrap(err, r, "cannot remove cgroup %s/%s", p->cgroup, cgroup) : 0;
 }
 
 int cleanup_task(const struct paths *p, const char *task, struct err *err) {

@@ -112,7 +112,7 @@ int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
     auto_free uint8_t *rights = pack_rights(s, &len);
     auto_fd int fd = openat(folder, RIGHTS_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : !rights ? -ENOMEM : fd_write_all(fd, rights, len);
-    return r < 0 ? err_set(err, r, "record the container's privileges") : 0;
+    return r < 0 ? err_set(err, r, "cannot record the container's privileges") : 0;
 }
 
 int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {

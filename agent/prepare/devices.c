@@ -26,7 +26,7 @@ static int look_at(const char *source, struct stat *st, struct err *err) {
 static int add_node(const Orlop__SandboxDevice *node, const char *access, struct prepared *out,
                     struct cgroup_device *ret_rule, struct err *err) {
     Orlop__SandboxDevice *n = arena_alloc(&out->arena, sizeof *n);
-    if (!n) return err_set(err, -ENOMEM, "devices");
+    if (!n) return err_set(err, -ENOMEM, "cannot set up the container's devices");
     *n = *node;
     out->spec.devices[out->spec.n_devices++] = n;
     *ret_rule =
@@ -71,7 +71,7 @@ static int add_described(const struct cdi_node *d, struct prepared *out,
     if (r == 0 && !d->has_numbers) r = look_at(d->host_path, &st, err);
     if (r < 0) return r;
     n.target = arena_strdup(&out->arena, d->path);
-    if (!n.target) return err_set(err, -ENOMEM, "devices");
+    if (!n.target) return err_set(err, -ENOMEM, "cannot set up the container's devices");
     n.block = d->has_numbers ? d->type == 'b' : S_ISBLK(st.st_mode);
     if (d->type && n.block != (d->type == 'b'))
         return err_say(err, -EINVAL, "the device type of %s does not match its CDI file",
@@ -110,7 +110,8 @@ int devices_add(const Orlop__Service *s, const struct cdi_edits *e, struct prepa
     if (n > LIMIT_DEVICES) return err_say(err, -E2BIG, "more than %d devices", LIMIT_DEVICES);
     struct cgroup_device *rules = arena_alloc(&out->arena, (n + 1) * sizeof *rules);
     out->spec.devices = arena_alloc(&out->arena, (n + 1) * sizeof *out->spec.devices);
-    if (!rules || !out->spec.devices) return err_set(err, -ENOMEM, "devices");
+    if (!rules || !out->spec.devices)
+        return err_set(err, -ENOMEM, "cannot set up the container's devices");
     int r = add_all(s, e, out, rules, ret_n, err);
     *ret_rules = s->privileged ? &any : rules;
     if (s->privileged) *ret_n = 1;

@@ -154,7 +154,9 @@ bool microvm_has_target(const struct microvm *vm, const char *target) {
 
 int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *err) {
     if (vm->start.n_files == LIMIT_MOUNTS)
-        return err_say(err, -E2BIG, "more than %d files", LIMIT_MOUNTS);
+        return err_say(err, -E2BIG,
+                       "a micro-VM cannot have more than %d files for secrets, configs and /etc",
+                       LIMIT_MOUNTS);
     Orlop__GuestFile *own = arena_copy(&vm->out->arena, &f->base);
     if (!own) return no_memory(err);
     vm->start.files[vm->start.n_files++] = own;
@@ -168,7 +170,8 @@ int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *
 static int open_tap(const char *name, struct err *err) {
     struct ifreq r = {.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR};
     auto_fd int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "/dev/net/tun, which a micro-VM's network needs");
+    if (fd < 0)
+        return err_set(err, -errno, "cannot open /dev/net/tun, which a micro-VM's network needs");
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", name);
     if (ioctl(fd, TUNSETIFF, &r) < 0)
         return err_set(err, -errno, "cannot create interface %s", name);
@@ -185,7 +188,7 @@ static int limit_queue(const struct microvm *vm, const char *name, struct err *e
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", name);
     auto_fd int any = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (any >= 0 && ioctl(any, SIOCSIFTXQLEN, &r) == 0) return 0;
-    return err_set(err, -errno, "limit the queue of the link %s", name);
+    return err_set(err, -errno, "cannot set the queue length of interface %s", name);
 }
 
 static int add_tap(struct microvm *vm, Orlop__SandboxLink *l, struct err *err) {

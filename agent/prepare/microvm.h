@@ -28,7 +28,7 @@ struct microvm {
     Orlop__GuestStart start;
     int32_t *keep; /* indexes into out->fds that `order` uses */
     size_t n_keep;
-    size_t image_volumes;     /* that its image declares, once those of its file are there */
+    size_t image_volumes; /* number of the image's VOLUMEs; set after the service's own mounts */
     uint64_t inherited_bytes; /* size of the inherited anonymous disks mounted so far */
 };
 

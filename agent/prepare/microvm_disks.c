@@ -49,7 +49,7 @@ static int add_disk(struct microvm *vm, int fd, bool read_only, struct err *err)
         fd_close(&fd);
         return v ? err_say(err, -E2BIG, "a micro-VM has at most %d disks and networks together",
                            VM_DEVICES_MAX)
-                 : err_set(err, -ENOMEM, "disk");
+                 : err_set(err, -ENOMEM, "cannot add a micro-VM disk");
     }
     int n = microvm__keep(vm, fd, err);
     if (n < 0) return n;
@@ -67,7 +67,7 @@ static int use(struct microvm *vm, int index, Orlop__GuestDisk *d, struct err *e
         return err_say(err, -E2BIG, "more than %d mounts", LIMIT_MOUNTS);
     d->index = (uint32_t) index;
     Orlop__GuestDisk *own = arena_copy(&vm->out->arena, &d->base);
-    if (!own) return err_set(err, -ENOMEM, "disk");
+    if (!own) return err_set(err, -ENOMEM, "cannot add a micro-VM disk");
     vm->start.disks[vm->start.n_disks++] = own;
     return 0;
 }
@@ -135,7 +135,7 @@ static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct 
     volume_unlock(&lock);
     if (r < 0) return r;
     auto_fd int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, ret) < 0) return err_set(err, -errno, "the disk %s", path);
+    if (fd < 0 || fstat(fd, ret) < 0) return err_set(err, -errno, "cannot open the disk %s", path);
     return S_ISREG(ret->st_mode) ? steal_fd(&fd)
                                  : err_say(err, -EINVAL, "disk %s is not a regular file", path);
 }

@@ -100,10 +100,10 @@ static int set_identity(const struct microvm *vm, Orlop__SandboxSpec *s, struct 
 static int set_links(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     const Orlop__SandboxSpec *w = vm->start.spec;
     s->links = arena_alloc(&vm->out->arena, (w->n_links + 1) * sizeof *s->links);
-    if (!s->links) return err_set(err, -ENOMEM, "links");
+    if (!s->links) return err_set(err, -ENOMEM, "cannot set up network interfaces");
     for (; s->n_links < w->n_links; s->n_links++) {
         Orlop__SandboxLink *l = arena_alloc(&vm->out->arena, sizeof *l);
-        if (!l) return err_set(err, -ENOMEM, "links");
+        if (!l) return err_set(err, -ENOMEM, "cannot set up network interfaces");
         *l = *w->links[s->n_links];
         l->tap = true;
         s->links[s->n_links] = l;

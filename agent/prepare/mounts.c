@@ -238,9 +238,10 @@ static int admit_foreign(const struct mounts *m, const Orlop__Mount *mount, cons
     bool has_quota = m->in->owner.set && task->disk_bytes && r && r->root_bytes;
     bool is_gift = !borrowed(m, mount) && volumes_is_made(dir, ".");
     if (!has_quota || quota_is_limited(data) || is_gift) return 0;
-    return err_say(err, -EAGAIN,
-                   "the volume at %.100s has no limit yet: start the container that owns it first",
-                   mount->target);
+    return err_say(
+        err, -EAGAIN,
+        "the volume at %.100s has no disk quota yet: start the container that owns it first",
+        mount->target);
 }
 
 static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
@@ -428,7 +429,7 @@ static int add_guest_file(struct mounts *m, const char *target, const struct fil
     Orlop__GuestFile g = ORLOP__GUEST_FILE__INIT;
     auto_free char *own = mem_strdup(target);
     auto_free uint8_t *data = mem_dup(f->data, f->len);
-    if (!own || !data) return err_set(err, -ENOMEM, "file %s", target);
+    if (!own || !data) return err_set(err, -ENOMEM, "cannot add file %s to the micro-VM", target);
     g.target = own;
     g.content = (ProtobufCBinaryData){f->len, data};
     g.uid = f->uid;
@@ -483,7 +484,7 @@ static int set_owner(const struct mounts *m, const Orlop__ContentUse *u, struct 
     f->gid = u->gid;
     if (!u->of_user) return 0;
     int r = user_lookup_outside(m->out->fds[m->out->spec.fd_root], m->out->merged.user, &who, err);
-    if (r < 0) return err_wrap(err, r, "owner of %s", u->target);
+    if (r < 0) return err_wrap(err, r, "cannot look up the owner of %s", u->target);
     f->uid = who.uid;
     f->gid = who.gid;
     return 0;

@@ -60,7 +60,7 @@ int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
         r = write_note(p, project, text);
         pthread_mutex_unlock(&mutex);
     }
-    return r < 0 ? err_set(err, r, "record the tenant of %s", dir) : 0;
+    return r < 0 ? err_set(err, r, "cannot record the tenant of %s", dir) : 0;
 }
 
 int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {

@@ -73,7 +73,8 @@ static int find_image(struct prepare *p, const char *image, const char *pinned, 
     if (r == -ENOENT)
         return err_say(err, r, "image %s is not on this node: load it with `orlop image import`",
                        image);
-    if (r == 0 && (r = strv_add(&p->out->images, digest)) < 0) err_set(err, r, "digest");
+    if (r == 0 && (r = strv_add(&p->out->images, digest)) < 0)
+        err_set(err, r, "cannot record the image digest");
     return r < 0 ? err_wrap(err, r, "image %s", image) : 0;
 }
 
@@ -121,7 +122,7 @@ static int find_devices(struct prepare *p, struct err *err) {
     p->edits = &none;
     if (s->n_device_requests == 0) return 0;
     struct cdi_edits *edits = arena_alloc(&p->out->arena, sizeof *edits);
-    if (!edits) return err_set(err, -ENOMEM, "devices");
+    if (!edits) return err_set(err, -ENOMEM, "cannot set up the container's devices");
     p->edits = edits;
     cdi_dirs_init(&dirs);
     return cdi_resolve(&dirs, s->device_requests, s->n_device_requests, &p->out->arena, edits, err);
@@ -219,7 +220,7 @@ static int make_cgroup(struct prepare *p, struct err *err) {
     char name[CGROUP_NAME_MAX];
     cgroup_name_new(p->sandbox, p->in->task, p->in->keeper_knows_groups, name);
     p->out->spec.cgroup = arena_strdup(&p->out->arena, name);
-    if (!p->out->spec.cgroup) return err_set(err, -ENOMEM, "cgroup");
+    if (!p->out->spec.cgroup) return err_set(err, -ENOMEM, "cannot name the container's cgroup");
     return cgroup_make(p->in->paths->cgroup, name, &limits, err);
 }
 
@@ -260,13 +261,13 @@ static int add_sysctls(struct prepare *p, struct err *err) {
     spec->sysctls = arena_alloc(&p->out->arena, (s->n_sysctls + 1) * sizeof *spec->sysctls);
     for (size_t i = 0; spec->sysctls && i < s->n_sysctls; i++) {
         Orlop__SandboxSysctl *c = arena_alloc(&p->out->arena, sizeof *c);
-        if (!c) return err_set(err, -ENOMEM, "sysctls");
+        if (!c) return err_set(err, -ENOMEM, "cannot set sysctls");
         orlop__sandbox_sysctl__init(c);
         c->name = s->sysctls[i]->key;
         c->value = s->sysctls[i]->value;
         spec->sysctls[spec->n_sysctls++] = c;
     }
-    return spec->sysctls ? 0 : err_set(err, -ENOMEM, "sysctls");
+    return spec->sysctls ? 0 : err_set(err, -ENOMEM, "cannot set sysctls");
 }
 
 /* What the kernel counts by user, and root of all containers is one: tenants together leave a part to others. They
@@ -283,7 +284,7 @@ static int add_tenant_limits(struct prepare *p, struct err *err) {
         if (prlimit(0, by_user[i].resource, NULL, &has) < 0 || has.rlim_max == RLIM_INFINITY)
             continue;
         Orlop__SandboxLimit *l = arena_alloc(&p->out->arena, sizeof *l);
-        if (!l) return err_set(err, -ENOMEM, "ulimits");
+        if (!l) return err_set(err, -ENOMEM, "cannot set ulimits");
         orlop__sandbox_limit__init(l);
         l->resource = (uint32_t) by_user[i].resource;
         l->soft = l->hard = has.rlim_max / by_user[i].part;
@@ -297,10 +298,10 @@ static int add_limits(struct prepare *p, struct err *err) {
     Orlop__SandboxSpec *spec = &p->out->spec;
     spec->limits =
         arena_alloc(&p->out->arena, (s->n_ulimits + array_len(by_user)) * sizeof *spec->limits);
-    if (!spec->limits) return err_set(err, -ENOMEM, "ulimits");
+    if (!spec->limits) return err_set(err, -ENOMEM, "cannot set ulimits");
     for (size_t i = 0; i < s->n_ulimits; i++) {
         Orlop__SandboxLimit *l = arena_alloc(&p->out->arena, sizeof *l);
-        if (!l) return err_set(err, -ENOMEM, "ulimits");
+        if (!l) return err_set(err, -ENOMEM, "cannot set ulimits");
         int resource = os_rlimit(s->ulimits[i]->name, err);
         if (resource < 0) return resource;
         if (resource == RLIMIT_NPROC && p->in->owner.set && !p->vm)
@@ -360,14 +361,14 @@ static int add_links(struct prepare *p, struct err *err) {
     spec->links =
         prepare_task_links(&p->out->arena, p->sandbox, p->in->networks, p->in->n_networks);
     spec->n_links = spec->links ? p->in->n_networks : 0;
-    return spec->links ? 0 : err_set(err, -ENOMEM, "links");
+    return spec->links ? 0 : err_set(err, -ENOMEM, "cannot set up network interfaces");
 }
 
 static int set_log(struct prepare *p, struct err *err) {
     static const Orlop__Logging defaults = ORLOP__LOGGING__INIT;
     const Orlop__Logging *l = p->in->task->spec->logging ? p->in->task->spec->logging : &defaults;
     Orlop__LogOptions *log = arena_alloc(&p->out->arena, sizeof *log);
-    if (!log) return err_set(err, -ENOMEM, "logging");
+    if (!log) return err_set(err, -ENOMEM, "cannot configure logging");
     if (str_eq(l->driver, "journald") && access(LOGGING_JOURNAL, F_OK) < 0)
         return err_say(err, -ENOENT,
                        "logging driver journald: this node has no journal (" LOGGING_JOURNAL ")");
@@ -404,9 +405,9 @@ static int set_identity(struct prepare *p, struct err *err) {
     spec->join_pid = writable(a, p->in->join_pid);
     spec->join_ipc = writable(a, p->in->join_ipc);
     if (!spec->join_network || !spec->join_pid || !spec->join_ipc)
-        return err_set(err, -ENOMEM, "sandbox");
+        return err_set(err, -ENOMEM, "cannot build the container's configuration");
     if (!spec->task || !spec->user || !spec->cwd || !spec->hostname)
-        return err_set(err, -ENOMEM, "sandbox");
+        return err_set(err, -ENOMEM, "cannot build the container's configuration");
     return keeper_client_check(m->argv, m->n_argv, m->env, m->n_env, err);
 }
 
@@ -466,7 +467,7 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
                      struct err *err) {
     struct prepare p;
     begin(&p, in);
-    int r = p.out ? run(&p, err) : err_set(err, -ENOMEM, "prepare");
+    int r = p.out ? run(&p, err) : err_set(err, -ENOMEM, "cannot prepare the container");
     *ret_retry = prepare_is_transient(r);
     return end(&p, r, ret);
 }
@@ -474,7 +475,8 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
 int prepare_task_describe(const struct prepare_input *in, struct prepared **ret, struct err *err) {
     struct prepare p;
     begin(&p, in);
-    int r = p.out ? read_images(&p, true, err) : err_set(err, -ENOMEM, "describe");
+    int r = p.out ? read_images(&p, true, err)
+                  : err_set(err, -ENOMEM, "cannot recover the container's configuration");
     if (r == 0) prepared_trim(p.out);
     return end(&p, r, ret);
 }

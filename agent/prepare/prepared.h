@@ -60,7 +60,7 @@ struct prepared {
     Orlop__SandboxSpec spec;
     int *fds; /* LIMIT_MOUNTS + 6 */
     size_t n_fds;
-    struct prepared_mount *places; /* LIMIT_MOUNTS; not mounted yet */
+    struct prepared_mount *places; /* host and external mounts, not mounted yet; LIMIT_MOUNTS */
     size_t n_places;
     /* Needed while the container runs. */
     struct arena kept;

@@ -37,7 +37,7 @@ static enum cgroup_rate_kind kind_of(Orlop__DeviceRate__Kind k) {
 static int add_rates(const Orlop__Resources *r, struct arena *a, struct cgroup_limits *l,
                      struct err *err) {
     struct cgroup_rate *v = arena_alloc(a, (r->n_device_rates + 1) * sizeof *v);
-    if (!v) return err_set(err, -ENOMEM, "limits of block devices");
+    if (!v) return err_set(err, -ENOMEM, "cannot set the limits of block devices");
     for (size_t i = 0; i < r->n_device_rates; i++) {
         const Orlop__DeviceRate *d = r->device_rates[i];
         struct stat st;
@@ -122,7 +122,7 @@ int resources_share(uint64_t bytes, const char *path, struct arena *a, struct cg
     int r = resources_disk(path, &disk[0], &disk[1], err);
     if (r < 0) return r;
     struct cgroup_rate *v = arena_alloc(a, (l->n_rates + array_len(both)) * sizeof *v);
-    if (!v) return err_set(err, -ENOMEM, "limits of block devices");
+    if (!v) return err_set(err, -ENOMEM, "cannot set the limits of block devices");
     for (size_t i = 0; i < l->n_rates; i++) v[i] = l->rates[i];
     for (size_t i = 0; i < array_len(both); i++)
         v[l->n_rates + i] = (struct cgroup_rate){

@@ -46,7 +46,7 @@ static int merge_argv(struct arena *a, const Orlop__Service *s, const struct ima
     m->argv = arena_alloc(a, (m->n_argv + 1) * sizeof *m->argv);
     char **to = m->argv ? add_words(a, m->argv, entry.v, entry.n) : NULL;
     if (to) to = add_words(a, to, cmd.v, cmd.n);
-    if (!to) return err_set(err, -ENOMEM, "command");
+    if (!to) return err_set(err, -ENOMEM, "cannot build the container's command");
     if (!*m->argv[0])
         return err_say(err, -EINVAL, "nothing to run: the first word of the command is empty");
     return 0;
@@ -104,24 +104,26 @@ static int merge_env(struct arena *a, const Orlop__TaskSpec *task, const struct 
         return err_say(err, -E2BIG, "the image's environment has %zu variables; at most %d",
                        image->env.n, LIMIT_WORDS);
     m->env = arena_alloc(a, (image->env.n + s->n_environment + 2) * sizeof *m->env);
-    if (!m->env) return err_set(err, -ENOMEM, "environment");
+    if (!m->env) return err_set(err, -ENOMEM, "cannot build the container's environment");
     m->env[m->n_env++] = assignment(a, "HOSTNAME", spec_hostname(task, host), own);
-    if (!m->env[0]) return err_set(err, -ENOMEM, "environment");
+    if (!m->env[0]) return err_set(err, -ENOMEM, "cannot build the container's environment");
     for (size_t i = 0; i < image->env.n; i++) {
         const char *e = image->env.v[i];
         size_t len = key_length(e);
         if (len == 0 || !e[len]) continue; /* "K" without "=": Docker drops it, too */
         char *copy = arena_strdup(a, e);
-        if (!copy) return err_set(err, -ENOMEM, "environment");
+        if (!copy) return err_set(err, -ENOMEM, "cannot build the container's environment");
         m->env[m->n_env++] = copy;
     }
     for (size_t i = 0; i < s->n_environment; i++) {
         const Orlop__KeyValue *kv = s->environment[i];
         char *made = assignment(a, kv->key, kv->value, own);
-        if (!made) return err_set(err, -ENOMEM, "environment");
+        if (!made) return err_set(err, -ENOMEM, "cannot build the container's environment");
         m->env[m->n_env++] = made;
     }
-    return env_unique(m->env, &m->n_env) < 0 ? err_set(err, -ENOMEM, "environment") : 0;
+    return env_unique(m->env, &m->n_env) < 0
+               ? err_set(err, -ENOMEM, "cannot build the container's environment")
+               : 0;
 }
 
 static uint64_t or_else(uint64_t v, uint64_t image, uint64_t fallback) {
@@ -140,13 +142,13 @@ static int probe_argv(struct arena *a, struct words test, struct spec_health *h,
             test.v[0]);
     size_t n = test.n - 1 + (through_shell ? 2 : 0);
     h->test = arena_alloc(a, (n + 1) * sizeof *h->test);
-    if (!h->test) return err_set(err, -ENOMEM, "healthcheck");
+    if (!h->test) return err_set(err, -ENOMEM, "cannot configure the healthcheck");
     for (size_t i = 0; through_shell && i < array_len(shell); i++) {
         h->test[i] = arena_strdup(a, shell[i]);
-        if (!h->test[i]) return err_set(err, -ENOMEM, "healthcheck");
+        if (!h->test[i]) return err_set(err, -ENOMEM, "cannot configure the healthcheck");
     }
     char **to = add_words(a, h->test + (through_shell ? 2 : 0), test.v + 1, test.n - 1);
-    if (!to) return err_set(err, -ENOMEM, "healthcheck");
+    if (!to) return err_set(err, -ENOMEM, "cannot configure the healthcheck");
     h->n_test = n;
     h->enabled = true;
     return 0;
@@ -185,7 +187,8 @@ int spec_merge(struct arena *a, const Orlop__TaskSpec *task, const struct image_
     const char *cwd = !str_empty(s->working_dir) ? s->working_dir : image->working_dir;
     m.user = arena_strdup(a, !str_empty(s->user) ? s->user : image->user);
     m.cwd = arena_strdup(a, str_empty(cwd) ? "/" : cwd);
-    if (!m.user || !m.cwd) return err_set(err, -ENOMEM, "user and working directory");
+    if (!m.user || !m.cwd)
+        return err_set(err, -ENOMEM, "cannot set the user and working directory");
     const char *signal = !str_empty(s->stop_signal) ? s->stop_signal : image->stop_signal;
     m.stop_signal = os_signal(str_empty(signal) ? "SIGTERM" : signal, err);
     if (m.stop_signal < 0) return err_wrap(err, m.stop_signal, "stop signal");

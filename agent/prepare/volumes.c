@@ -74,7 +74,8 @@ static int make_new(const char *tmp, const struct origin *o, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot create volume directory %s", tmp);
     auto_fd int data = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (data < 0) return err_set(err, -errno, "cannot open %s", path);
-    if (fchmod(data, 0755) < 0) return err_set(err, -errno, "chmod %s", path);
+    if (fchmod(data, 0755) < 0)
+        return err_set(err, -errno, "cannot set the permissions of %s", path);
     if ((r = limit(path, o, err)) < 0) return r;
     r = fill(data, o->root, o->target, err);
     if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "cannot sync %s", path);

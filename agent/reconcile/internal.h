@@ -47,23 +47,26 @@ void rec__thaw(struct rec *r, struct task *t);
 
 /* Policies. */
 struct rec__verdict {
-    bool again;
+    bool again; /* restart the task */
     int64_t delay_ms;
 };
+/* Evaluates T's restart policy after a run of RAN_MS. */
 struct rec__verdict rec__policy(const struct task *t, int64_t ran_ms, uint32_t *ret_failures);
 /* True if T must not run because another node may be running it. */
 bool rec__is_fenced(const struct rec *r, const struct task *t);
 bool rec__never_again(const struct task *t); /* restart: no */
 /* True if another replica accepts new connections while T drains. */
 bool rec__drain_helps(struct rec *r, const struct task *t);
+/* Returns a task that must release an address, volume or root before T starts, or NULL. */
 const struct task *rec__blocker(const struct rec *r, const struct task *t);
 /* An upper bound on rec__blocker's comparisons per volume of T. */
 size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
 /* Returns a service whose namespace T shares and that is not running or has exited since T started, or NULL. */
 const char *rec__missing_ns_owner(const struct rec *r, struct task *t);
+/* True if a task that depends on T has not stopped yet. */
 bool rec__dependants_live(const struct rec *r, const struct task *t);
-int64_t rec__start_ms(const struct task *t);
+int64_t rec__start_ms(const struct task *t); /* start timeout */
 int64_t rec__grace_ms(const struct task *t);
 int64_t rec__drain_ms(const struct task *t);
 void rec__describe_exit(const struct task *t, char ret[static ERR_TEXT_MAX]);

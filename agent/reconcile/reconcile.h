@@ -45,10 +45,10 @@ enum rec_event_kind {
     REC_EV_PREPARED, /* health: HEALTH_STARTING if there is a check, else HEALTH_NONE; text: the command, if
                             * the image contributes to it */
     REC_EV_PREPARE_FAILED, /* retry: the error is transient */
-    REC_EV_DEFERRED,       /* PREPARE has to wait for the sweep, the network or the proxy */
-    REC_EV_RESUME,         /* one of those is ready */
-    REC_EV_NO_CLIENT,      /* START was not sent: its client is not attached */
-    REC_EV_CLIENT,         /* now it is */
+    REC_EV_DEFERRED,  /* PREPARE has to wait for orphan cleanup, the network or the port proxy */
+    REC_EV_RESUME,    /* one of those is ready */
+    REC_EV_NO_CLIENT, /* START was not sent: its client is not attached */
+    REC_EV_CLIENT,    /* now it is */
     REC_EV_STARTED,
     REC_EV_START_FAILED, /* error, phase, text */
     REC_EV_DESCRIBED,    /* error: set on failure */
@@ -101,28 +101,28 @@ struct rec_event {
     const char *phase, *text;
     Orlop__Health health;
     Orlop__TaskState state; /* COMMITTED */
-    bool gone;
+    bool gone;              /* COMMITTED: the task's resources are recorded as released */
     struct task_ports ports;
     const struct rec_entry *list;
     size_t n_list;
 };
 
 enum rec_action_kind {
-    REC_PREPARE = 1, /* -> PREPARED, PREPARE_FAILED, PUT_OFF */
+    REC_PREPARE = 1, /* set up root, mounts and cgroup -> PREPARED, PREPARE_FAILED, DEFERRED */
     REC_DISCARD,     /* throw away what PREPARE made */
     REC_START,       /* note the attempt, then START -> STARTED, START_FAILED, EXITED, NO_CLIENT */
     REC_DESCRIBE,    /* recover an adopted task's configuration -> DESCRIBED */
     REC_PRE_STOP,    /* its hooks -> PRE_STOP_OVER */
     REC_SIGNAL,      /* arg = signal, 0 = the task's stop signal */
-    REC_CLOSE,       /* -> CLOSED */
+    REC_CLOSE,       /* kill the task and reject later starts -> CLOSED */
     REC_CLEAN,       /* cgroup, links, private files of the attempt ARG -> CLEANED, CLEAN_FAILED */
     REC_DRAIN_CHECK, /* -> DRAINED once it gets no new traffic and (arg 1) has no connections; polled */
-    REC_FORGET,      /* conntrack; arg 0 = leaving, 1 = dead */
+    REC_FORGET,      /* flush conntrack entries; arg 0: the task drains, 1: it has exited */
     REC_WATCH,       /* start port checks and, unless adopted, health checks and post_start */
     REC_PROBE,       /* start health checks of an adopted task, once described */
     REC_UNWATCH,
     REC_FREEZE, /* arg 1: pause -> FROZEN, polled; 0: unpause */
-    REC_NOTE,   /* attempts file */
+    REC_NOTE,   /* record the attempt in the store */
     REC_SAVE,   /* fsync the end (task_status, gone as arg) -> SAVED */
     REC_STATUS, /* tell the scheduler */
     REC_DELETE, /* all records and files of it -> DELETED, DELETE_FAILED */
@@ -143,10 +143,10 @@ void rec_actions_fini(struct rec_actions *a);
 
 /* The desired state, from the store's tables. */
 struct rec_input {
-    const struct map *tasks;    /* struct astore_task */
-    const struct map *services; /* struct astore_object: ViewService */
-    const struct map *facts;    /* key "app/service" */
-    const struct strv *volumes_gone;
+    const struct map *tasks;         /* struct astore_task */
+    const struct map *services;      /* struct astore_object: ViewService */
+    const struct map *facts;         /* completed one-shot services, by "app/service" */
+    const struct strv *volumes_gone; /* volumes to remove */
     uint64_t boot;
 };
 
@@ -156,11 +156,11 @@ typedef void (*rec_trace_cb)(void *ctx, const struct task *t, const char *from, 
 struct rec {
     struct map tasks; /* struct task */
     struct rec_input in;
-    bool keeper_up; /* its list was received on this connection */
-    bool halting;
+    bool keeper_up;    /* its list was received on this connection */
+    bool halting;      /* the node is shutting down */
     bool knows_takers; /* has_taker is up to date */
     bool leased;       /* the lease for `on_partition: stop` is valid */
-    uint64_t view_idx;
+    uint64_t view_idx; /* version of the applied network configuration */
     int64_t now_ms;
     int64_t hurry_ms; /* REC_HALT_MS after the halt began */
     uint32_t
@@ -198,7 +198,7 @@ const struct task *rec_first_replica(const struct rec *r, const struct task *t, 
 must_use int rec_volume_holders(const struct rec *r, struct map *ret);
 
 struct task *rec_task(const struct rec *r, const char *id); /* NULL: unknown, or deleted */
-/* Sandboxes of another store that are not deleted yet. */
+/* Counts the containers that the keeper has but the store does not know, until they are deleted. */
 size_t rec_strays(const struct rec *r);
 /* True once HALT has stopped and cleaned up every attempt. */
 bool rec_halted(const struct rec *r);

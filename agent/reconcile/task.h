@@ -18,7 +18,7 @@
 
 enum task_state {
     TASK_NEW = 0,   /* awaiting the keeper's list */
-    TASK_WAITING,   /* for back-off, leftovers, view, interlock, dependencies */
+    TASK_WAITING,   /* for back-off, cleanup, network, conflicting tasks or dependencies */
     TASK_PREPARING, /* a pool job makes root, mounts, cgroup */
     TASK_STARTING,  /* START was sent to the keeper */
     TASK_RUNNING,
@@ -77,7 +77,7 @@ enum attempt_pre_stop { PRE_STOP_NOT_YET = 0, PRE_STOP_RUNS, PRE_STOP_OVER };
 struct attempt {
     /* Before it runs. */
     bool first;               /* first since assignment: the scheduler checked depends_on */
-    struct task_last last;    /* the one before it */
+    struct task_last last;    /* the previous attempt's exit */
     int64_t not_before_ms;    /* back-off, retry of a prepare */
     int64_t turn_ms;          /* a tenant's next rate-limited conflict check; 0: none */
     int64_t clean_after_ms;   /* retry of a cleaning */
@@ -111,7 +111,7 @@ struct attempt {
 
     /* How it ended. */
     bool exited, exit_known, oom;
-    bool explained; /* by the task's reason */
+    bool explained; /* the task's `reason` already explains the exit */
     int exit_code, signal;
     int64_t ended_unix_ms;
 };
@@ -139,27 +139,28 @@ struct task_parts {
 
 struct task {
     char id[TASK_ID_MAX];
-    const struct astore_task *st; /* NULL: a stray of another store, or being deleted */
-    int state;                    /* enum task_state */
+    const struct astore_task
+        *st;   /* the stored assignment; NULL: unknown to the store, or being deleted */
+    int state; /* enum task_state */
     int64_t state_since_ms;
     int64_t deadline_ms; /* of the state; INT64_MAX: it may wait for ever */
-    unsigned pending;
-    bool closed;        /* the keeper refuses every later start */
-    uint32_t dirty;     /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
-    uint32_t dirty_too; /* another one, cleaned after that; 0: none */
-    bool ran;           /* some attempt of it was RUNNING */
-    bool committed;     /* the scheduler has committed its final status and release */
-    bool leaving;       /* conntrack was told that it drains */
-    bool has_taker;     /* another replica takes new connections; valid by rec.knows_takers */
-    bool was_healthy;   /* healthy before a reboot, and not yet since */
+    unsigned pending;    /* enum task_pending */
+    bool closed;         /* the keeper refuses every later start */
+    uint32_t dirty;      /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
+    uint32_t dirty_too;  /* another one, cleaned after that; 0: none */
+    bool ran;            /* some attempt of it was RUNNING */
+    bool committed;      /* the scheduler has committed its final status and release */
+    bool leaving;        /* conntrack was told that it drains */
+    bool has_taker;      /* another replica takes new connections; valid by rec.knows_takers */
+    bool was_healthy;    /* healthy before a reboot, and not yet since */
     uint32_t restarts, failures;
     uint32_t links;       /* its weight in rec.starting */
     uint32_t signals;     /* requested signals that were delivered or predate the attempt */
-    Orlop__TaskState end; /* once it is decided */
+    Orlop__TaskState end; /* the final state, once it is decided */
     char reason[ERR_TEXT_MAX];
     char command[TASK_COMMAND_MAX]; /* "" if the service defines all of it, or not known yet */
 
-    uint64_t boot;
+    uint64_t boot; /* the node's boot number for the current attempt */
     uint32_t attempt;
     struct attempt run; /* the current attempt */
     struct task_parts parts;
@@ -179,7 +180,8 @@ bool task_must_stop(const struct task *t); /* stopped by the scheduler, or unkno
 /* True if T is stopping or about to be stopped. */
 bool task_leaves(const struct task *t);
 
-/* "<task>-<boot>.<attempt>": FIFOs, links, and how its cgroup's name begins. */
+/* Formats the sandbox name, "<task>-<boot>.<attempt>". It identifies one start of a container, and names its FIFOs,
+ * interfaces and cgroup. */
 enum { TASK_SANDBOX_MAX = TASK_ID_MAX + 34 };
 void task_sandbox_name(const char *id, uint64_t boot, uint32_t attempt,
                        char ret[static TASK_SANDBOX_MAX]);

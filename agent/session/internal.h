@@ -60,7 +60,7 @@ struct asession {
 
     struct link *leader; /* sender of the newest Welcome, or NULL */
     enum stage stage;
-    uint64_t inc, number; /* of that Welcome */
+    uint64_t inc, number; /* cluster incarnation and session number of that Welcome */
     uint64_t n_heartbeat, applied_idx;
     bool leased;                    /* from the latest heartbeat response */
     int64_t sent_ms[SESSION__SENT]; /* of the last heartbeats, by their numbers; CLOCK_BOOTTIME */
@@ -68,8 +68,8 @@ struct asession {
     struct list untold; /* tasks with an unreported status */
     /* Status bytes, in microseconds: of all tenants together, and of each. */
     struct ratelimit total_limit, tenant_limits[TENANT_INDEXES];
-    struct assignments sets;
-    struct survey survey;
+    struct assignments sets; /* received, and not stored yet */
+    struct survey survey;    /* scan of the host's addresses and IP routes */
     struct timer heartbeat, status;
     bool closing;
     int refs; /* the owner, a host scan, and streams while closing */
@@ -94,7 +94,7 @@ bool session_send_resync(struct asession *s);
 void session_send_heartbeat(struct asession *s);
 
 /* links.c */
-void session__poll(struct asession *s);
+void session__poll(struct asession *s);  /* opens the streams that are due */
 void session__again(struct asession *s); /* reopens superseded streams */
 void session__close_links(struct asession *s);
 

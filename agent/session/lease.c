@@ -40,7 +40,7 @@ void alease_renew(struct alease *l, int64_t sent_ms, bool needed) {
 int alease_new(struct core *core, struct alease **ret, struct err *err) {
     char path[PATHS_FULL_MAX];
     struct alease *l = mem_zalloc(sizeof *l);
-    if (!l) return err_set(err, -ENOMEM, "lease");
+    if (!l) return err_set(err, -ENOMEM, "cannot set up the node's lease");
     l->core = core;
     int r = lease_open(paths_run(&core->paths, "lease", path), &l->page, err);
     if (r < 0) return r; /* the process ends */

@@ -57,7 +57,7 @@ bool session_send_hello(struct link *l) {
     h.inventory = &inv;
     if (!h.node || !h.store.data || !h.boot_id ||
         inventory_fill(&a, &l->session->survey.known, &inv) < 0)
-        core_fatal("cannot build Hello", -ENOMEM);
+        core_fatal("cannot build the node's registration message", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
     say_address(core, &inv);
     inv.microvms = (char *) (uintptr_t) core->microvms;

@@ -66,7 +66,7 @@ struct inventory_addresses {
 };
 void inventory_addresses(struct inventory_addresses *ret); /* [any]; may wait for the kernel */
 struct inventory_net {
-    struct host_subnets reaches;
+    struct host_subnets reaches; /* address ranges that the host has IP routes to */
     struct inventory_addresses addresses;
 };
 /* Strings are in the arena. */

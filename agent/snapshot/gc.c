@@ -44,7 +44,7 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     for (size_t i = 0; i < j->request->n_stores; i++)
         if (str_eq(j->request->stores[i]->tenant, tenant)) of = j->request->stores[i];
     auto_free struct snapstore_id *roots = mem_array(of->n_trees + 1, sizeof *roots);
-    if (!roots) return err_set(&j->err, -ENOMEM, "sweep");
+    if (!roots) return err_set(&j->err, -ENOMEM, "cannot remove unused snapshot data");
     for (size_t i = 0; i < of->n_trees; i++)
         if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
             return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");

@@ -10,10 +10,10 @@ enum { ASNAPSHOTS_REQUEST_BUDGET = 16 << 20 };
 struct asnapshots {
     struct core *core;
     struct klink *klink;
-    const struct map *volumes_going; /* that are being removed, by name */
-    struct list stills, captures, swaps;
-    struct list packs;
-    bool sweeping;
+    const struct map *volumes_going;     /* that are being removed, by name */
+    struct list stills, captures, swaps; /* quiesced containers, snapshots being taken, restores */
+    struct list packs;                   /* transfers */
+    bool sweeping;                       /* garbage collection is running */
 };
 
 #endif

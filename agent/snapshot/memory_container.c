@@ -144,7 +144,7 @@ static int save_container(struct asnapshots *p, struct task *t, int folder, memo
     *s = (struct criu_saving){.answer = steal_fd(&from), .done = done, .ctx = ctx};
     r = uv_poll_init(p->core->loop, &s->poll, s->answer);
     if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_criu_answer);
-    if (r < 0) core_fatal("orlop-criu cannot be watched", r);
+    if (r < 0) core_fatal("cannot poll the output of orlop-criu", r);
     *saving = s;
     return 0;
 }

@@ -352,8 +352,8 @@ int restore_dir_swap(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open_fill(f);
     int r = dir < 0 ? dir : sync_folder(dir, "..");
     if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
-    if (r == -ENODATA) return err_say(err, r, "the staged files no longer exist");
-    return r < 0 ? err_set(err, r, "swap the files in %s", f->dir) : 0;
+    if (r == -ENODATA) return err_say(err, r, "the files staged for the restore no longer exist");
+    return r < 0 ? err_set(err, r, "cannot swap in the restored files in %s", f->dir) : 0;
 }
 
 /* ---- back ---- */

@@ -11,10 +11,11 @@ struct restore_dir {
     const Orlop__SwapFill *what; /* with a validated `place` */
     const struct paths *paths;
     const char *app;
-    const char *dir;     /* snapdir_swap */
-    const char *present; /* the volume's directory (may not exist), or snapdir_of_slot */
+    const char *dir; /* the staging directory (snapdir_swap) */
+    const char *
+        present; /* the files to replace: a volume's directory (may not exist), or snapdir_of_slot */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
-    bool of_clone;
+    bool of_clone;       /* a container's root gets a new machine-id */
 };
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,

@@ -131,7 +131,8 @@ static int offer_pack(struct pack_job *j, struct agent_images *images, struct er
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
     j->guest.takes = on_guest;
     int r = agent_images_expect(images, &j->guest, j->order->node, &j->order->ticket, &m.port, err);
-    if (r == 0 && bus_send_pb(j->asked, &m.base) < 0) r = err_set(err, -ENOMEM, "answer");
+    if (r == 0 && bus_send_pb(j->asked, &m.base) < 0)
+        r = err_set(err, -ENOMEM, "cannot send the response");
     return r;
 }
 

@@ -28,7 +28,7 @@ struct astore_attempt {
     uint64_t boot; /* 0: none yet */
     uint32_t attempt, restarts, failures;
     Orlop__Health health;
-    bool halted, frozen;
+    bool halted, frozen; /* stopped by a node shutdown; paused */
     uint32_t signals;
 };
 
@@ -40,9 +40,9 @@ struct astore_task {
     bool amended;                /* updated in place; limits or networks may differ */
     Orlop__Want want;            /* current; spec has the original want, orders and revision */
     uint64_t revision;
-    Orlop__TaskOrders orders;
-    uint64_t accept_boot; /* if older than the current boot, a reboot ended its processes */
-    bool in_set;
+    Orlop__TaskOrders orders;     /* user requests such as kill, pause and signals */
+    uint64_t accept_boot;         /* if older than the current boot, a reboot ended its processes */
+    bool in_set;                  /* the leader still assigns it to this node */
     bool beyond_share;            /* exceeded the tenant address limits on arrival */
     const Orlop__TaskStatus *end; /* final state, NULL = none yet */
     struct astore_attempt last;
@@ -60,13 +60,13 @@ struct astore_object {
     struct arena arena;
     void *message; /* ViewNetwork, ViewService, ViewPeer, ViewFact */
     unsigned held; /* references besides the table's */
-    bool dropped;
+    bool dropped;  /* no longer in the table; the last release frees it */
 };
 /* Keeps O valid and unchanged until released, even if the table replaces it. */
 void astore_hold(struct astore_object *o);
 void astore_release(struct astore_object *o);
 
-/* ViewProxy. */
+/* This node's ingress settings, from ViewProxy. */
 struct astore_proxy {
     uint32_t http_port, https_port; /* 0: not an ingress node */
     char thumbprint[48];
@@ -78,9 +78,9 @@ struct astore_info {
     char node[ASTORE_NODE_MAX];
     bool is_new; /* created by this astore_open */
     uint64_t boot;
-    bool new_boot; /* this astore_open raised it */
+    bool new_boot; /* this astore_open incremented `boot` */
     char boot_id[ASTORE_BOOT_ID_MAX];
-    uint64_t inc, idx;
+    uint64_t inc, idx;      /* cluster incarnation; version of the stored assignment */
     uint32_t number;        /* node number in the cluster; 0: standalone */
     struct host_ip address; /* advertised address */
     struct pools pools;     /* of the cluster */

@@ -39,13 +39,13 @@ static int stage(struct astore *s, Orlop__StoreItem *item, struct err *err) {
     batch.items = items;
     size_t len;
     auto_free uint8_t *data = pb_pack(&batch.base, &len);
-    if (!data) return err_set(err, -ENOMEM, "stage a change");
+    if (!data) return err_set(err, -ENOMEM, "cannot queue a change to the agent's store");
     size_t before = s->staged.len;
     int r = buf_add(&s->staged, data, len);
     if (r < 0) {
         s->staged.error = 0; /* what was there is whole: only this item is refused */
         ensure(s->staged.len == before);
-        return err_set(err, r, "stage a change of %zu bytes", len);
+        return err_set(err, r, "cannot queue a change of %zu bytes to the agent's store", len);
     }
     return 0;
 }
@@ -73,8 +73,8 @@ static int load_attempt(void *ctx, const uint8_t *data, size_t len, struct err *
                                           .signals = m->signals};
     }
     int r = m             ? 0
-            : a.exhausted ? err_set(err, -ENOMEM, "cannot read an attempt")
-                          : err_say(err, -EBADMSG, "malformed attempt record");
+            : a.exhausted ? err_set(err, -ENOMEM, "cannot read the record of a container start")
+                          : err_say(err, -EBADMSG, "malformed record of a container start");
     arena_fini(&a);
     return r;
 }
@@ -103,7 +103,7 @@ static int make_head(struct astore *s, const char *node, struct err *err) {
         return err_set(err, -errno, "cannot generate a store ID");
     Orlop__StoreHead head = ORLOP__STORE_HEAD__INIT;
     char *name = mem_strdup(node);
-    if (!name) return err_set(err, -ENOMEM, "name the store");
+    if (!name) return err_set(err, -ENOMEM, "cannot save the node name in the agent's store");
     head.store = (ProtobufCBinaryData){.data = id, .len = sizeof id};
     head.node = name;
     Orlop__StoreItem item = ORLOP__STORE_ITEM__INIT;
@@ -149,7 +149,7 @@ int astore_open(const char *dir, const char *boot_id, const char *node, struct a
         return err_say(err, -EINVAL, "boot id or node name is too long");
     struct astore *s = mem_zalloc(sizeof *s);
     if (s) s->t.info.pools = POOLS_FIXED;
-    if (!s) return err_set(err, -ENOMEM, "cannot open the store");
+    if (!s) return err_set(err, -ENOMEM, "cannot open the agent's store");
     s->dirfd = s->log.fd = s->attempts.fd = -1;
     buf_init(&s->staged, ASTORE_BYTES_MAX);
     buf_init(&s->writing, ASTORE_BYTES_MAX);
@@ -255,7 +255,7 @@ int astore_stage_end(struct astore *s, const Orlop__TaskStatus *end, struct err 
 static int stage_text(struct astore *s, Orlop__StoreItem__WhatCase what, const char *text,
                       struct err *err) {
     auto_free char *copy = mem_strdup(text);
-    if (!copy) return err_set(err, -ENOMEM, "stage a change");
+    if (!copy) return err_set(err, -ENOMEM, "cannot queue a change to the agent's store");
     Orlop__StoreItem item = ORLOP__STORE_ITEM__INIT;
     item.what_case = what;
     item.deleted = copy; /* every text member of the oneof lies in the same place */
@@ -370,13 +370,13 @@ static int dump_attempts(struct astore *s, struct err *err) {
 int astore_note_attempt(struct astore *s, const char *task, const struct astore_attempt *a,
                         struct err *err) {
     struct astore_task *t = astore_task(s, task);
-    if (!t) return err_say(err, -ENOENT, "task %s is not in the store", task);
+    if (!t) return err_say(err, -ENOENT, "task %s is not in the agent's store", task);
     struct astore_attempt before = t->last;
     t->last = *a;
     size_t len;
     auto_free uint8_t *data = store_tables_pack_attempt(t, &len);
     int r = data ? storelog_append(&s->attempts, data, len, false, err)
-                 : err_set(err, -ENOMEM, "record an attempt");
+                 : err_set(err, -ENOMEM, "cannot record a container start");
     if (r < 0) {
         t->last = before;
         return r;

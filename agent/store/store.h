@@ -34,9 +34,9 @@ struct astore_task *astore_task(const struct astore *s, const char *id);
 const struct map *astore_tasks(const struct astore *s);
 const struct map *astore_networks(const struct astore *s);
 const struct map *astore_services(const struct astore *s);
-const struct map *astore_peers(const struct astore *s); /* key: the node's name */
-const struct map *astore_facts(const struct astore *s); /* key "app/service" */
-const struct strv *astore_volumes_gone(const struct astore *s);
+const struct map *astore_peers(const struct astore *s);         /* key: the node's name */
+const struct map *astore_facts(const struct astore *s);         /* key "app/service" */
+const struct strv *astore_volumes_gone(const struct astore *s); /* volumes to remove */
 
 /* Returns the unapplied changes to the view (changes.h). The caller resets them. */
 struct store_changes *astore_changes(struct astore *s);

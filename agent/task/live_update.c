@@ -46,7 +46,7 @@ static int cut(const struct job *j, uint32_t network, struct err *err) {
     net_link_name(j->sandbox, network, name);
     unsigned index = ifname_index(name);
     int r = index ? link_remove_fully(index) : 0;
-    return r < 0 ? err_set(err, r, "cannot delete the link %s", name) : 0;
+    return r < 0 ? err_set(err, r, "cannot delete network interface %s", name) : 0;
 }
 
 /* When the link with the way out has gone, the next one is made anew, with that. Its connections go on. */
