@@ -56,10 +56,12 @@ static int put_layer(const struct build_base *b, const char *id, const char *dif
     if (r < 0) return r;
     snprintf(path, sizeof path, "%s/overlay/%s/diff", b->dir, id);
     snprintf(target, sizeof target, "%s/layers/%s", b->images, diff + PREFIX_LEN);
-    if (symlink(target, path) < 0) return err_set(err, -errno, "link %s", path);
+    if (symlink(target, path) < 0)
+        return err_set(err, -errno, "cannot create the symlink %s", path);
     snprintf(path, sizeof path, "%s/overlay/l/%s", b->dir, link);
     snprintf(target, sizeof target, "../%s/diff", id);
-    return symlink(target, path) < 0 ? err_set(err, -errno, "link %s", path) : 0;
+    return symlink(target, path) < 0 ? err_set(err, -errno, "cannot create the symlink %s", path)
+                                     : 0;
 }
 
 static bool has_layer(const struct build_base *b, const char *id) {

@@ -19,7 +19,7 @@
 struct build_base {
     char dir[PATHS_FULL_MAX];    /* a new directory for this build */
     char images[PATHS_FULL_MAX]; /* the node's image store */
-    char made[PATHS_FULL_MAX];   /* layer_blob.h */
+    char made[PATHS_FULL_MAX];   /* cache of verified layer descriptors (layer_blob.h) */
     json_t *layers, *list;
     json_t *added; /* digest -> manifest */
     bool adds;     /* an added image has ONBUILD ADD */

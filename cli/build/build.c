@@ -123,7 +123,8 @@ static int put_runtime(struct build *b, struct err *err) {
             buf_putc(&script, *p);
     buf_puts(&script, "' build " STEP_FLAG " \"$@\"\n");
     r = files_put(b->dir, buf_str(&script), script.len, err, "runtime");
-    if (r == 0 && chmod(b->runtime, 0700) < 0) r = err_set(err, -errno, "chmod %s", b->runtime);
+    if (r == 0 && chmod(b->runtime, 0700) < 0)
+        r = err_set(err, -errno, "cannot set the permissions of %s", b->runtime);
     buf_fini(&script);
     return r;
 }

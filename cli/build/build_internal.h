@@ -13,29 +13,29 @@
 struct build {
     struct cli *cli;
     struct client *client;
-    const struct compose_build *what;
+    const struct compose_build *what; /* the `build` section */
     bool quiet;
-    enum import_print says;
+    enum import_print says; /* what the final import prints */
     char program[PROGRAM_PATH_MAX];
     char store[PATHS_FULL_MAX]; /* STATE/build */
     char dir[PATHS_FULL_MAX];   /* this build's directory */
     char cache[PATHS_FULL_MAX + 8], run[PATHS_FULL_MAX], own[PATHS_FULL_MAX + 8];
     char dockerfile[PATHS_FULL_MAX + 16], ignorefile[PATHS_FULL_MAX + 16], id[PATHS_FULL_MAX + 8],
         inlined[PATHS_FULL_MAX + 8], runtime[PATHS_FULL_MAX + 16], views[PATHS_FULL_MAX + 8];
-    struct build_paths places;
+    struct build_paths places; /* the paths that are passed to Buildah */
     int lock;
-    int piped; /* piped_secret.h */
+    int piped; /* memfd with the piped secrets (piped_secret.h) */
     struct arena arena;
     const Orlop__ImageListAnswer *images;
     struct build_base base;
-    struct strv named;   /* dockerfile.h */
+    struct strv named;   /* an image can influence an ADD source */
     struct strv given;   /* names of the images that Buildah may use */
     struct strv digests; /* parallel to GIVEN */
     struct strv ignored; /* patterns of the context's .dockerignore */
-    struct strv folders; /* buildah.h */
+    struct strv folders; /* named build contexts: "NAME=DIR" */
     struct strv known;   /* "STAGE=DIGEST" */
     char *seen;          /* path of the filtered context */
-    bool open_source;    /* dockerfile.h */
+    bool open_source;    /* an image can influence an ADD source */
 };
 
 /* These two return an exit code, and print any error. */

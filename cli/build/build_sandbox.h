@@ -19,7 +19,7 @@ struct build_sandbox {
     const char *dir; /* Buildah runs in DIR/empty, as it sometimes reads its working directory */
     const char *own; /* TMPDIR, which holds cache mounts */
     bool quiet;      /* show output only on failure */
-    int piped;       /* piped_secret.h */
+    int piped;       /* memfd with the piped secrets (piped_secret.h) */
 };
 
 enum { BUILD_SANDBOX_LINE_MAX = 4096 };

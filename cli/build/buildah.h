@@ -13,7 +13,7 @@ struct build_paths {         /* absolute */
     const char *context;
     const struct strv *folders;          /* "NAME=DIR", for `COPY --from=NAME` */
     const char *dockerfile, *ignorefile; /* IGNOREFILE is empty: the context is already filtered */
-    const char *runtime;                 /* step.h */
+    const char *runtime;                 /* the OCI runtime wrapper (step.h) */
     const char *id;                      /* file that receives the image ID */
     uint64_t files_max, processes_max;   /* this process's rlimits */
 };

@@ -29,10 +29,10 @@ struct reader {
     const char *at;
     unsigned line;
     char escape;
-    const struct dockerfile_ops *asks;
+    const struct dockerfile_ops *asks; /* options and callbacks */
     struct dockerfile *out;
     struct strv stages, shells; /* of the file so far; their SHELL as JSON, "" = the default */
-    struct strv unseen;         /* dockerfile__indirect_uses */
+    struct strv unseen;         /* stages that mounts or ONBUILD read (dockerfile__indirect_uses) */
     struct strv volumes;        /* of the current stage */
     char *shell;                /* JSON; NULL: the default */
     bool no_folder;             /* WORKDIR has not been created yet */
@@ -40,8 +40,8 @@ struct reader {
     unsigned first_line, first_column; /* of the current instruction */
     struct variables global, own;      /* before the first FROM; in the current stage */
     struct variables seen;             /* OWN plus the base image's ENV */
-    bool asks_images;                  /* SEEN is needed */
-    struct kept *kept;                 /* of the stages so far */
+    bool asks_images;                  /* base images' ENV must be fetched for SEEN */
+    struct kept *kept;                 /* variables of each earlier stage */
     size_t n_kept, kept_cap;
     struct strv arguments; /* the current stage's ARGs: "NAME" or "NAME=DEFAULT" */
     bool start_interval;   /* a HEALTHCHECK set it, so later ones must override it */

@@ -167,7 +167,7 @@ static int finish_source(json_t *mount, struct err *err) {
     struct stat st;
     if (str_starts(to, has_mode) && stat(source, &st) == 0 && S_ISDIR(st.st_mode) &&
         chmod(source, strtoul(to + sizeof has_mode - 1, NULL, 8) & 07777) < 0)
-        return err_set(err, -errno, "cannot change the mode of a cache");
+        return err_set(err, -errno, "cannot change the mode of a cache mount");
     int r = piped_secret_swap(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
@@ -254,7 +254,7 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     auto_free char *mountinfo = NULL, *real = realpath(bundle, NULL);
     json_t *m;
     size_t i;
-    if (!real) return err_set(err, -errno, "access %s", bundle);
+    if (!real) return err_set(err, -errno, "cannot access %s", bundle);
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
     if (r < 0) return err_set(err, r, "cannot read the mount table");
     json_array_foreach(json_object_get(config, "mounts"), i, m) {
@@ -311,7 +311,7 @@ static int narrow_devices(const char *name, struct err *err) {
     if (r == 0) r = str_to_u32(file, INT32_MAX, &pid);
     if (r < 0) return err_set(err, r, "cannot read the step's pid");
     r = confine_devices((pid_t) pid, name, err);
-    return r < 0 ? err_wrap(err, r, "restrict the build step's device access") : 0;
+    return r < 0 ? err_wrap(err, r, "cannot restrict the build step's device access") : 0;
 }
 
 static int prepare(const char *bundle, struct err *err) {

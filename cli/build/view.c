@@ -139,7 +139,7 @@ static int look_at_one(const struct layer *l, const char *path, const char *full
     bool out = is_hidden(l->view, path);
     *ret = out ? SEEN_NOTHING : SEEN_SOMETHING;
     if (lstat(full, &st) < 0)
-        return errno == ENOENT ? 0 : err_set(l->err, -errno, "access %s", full);
+        return errno == ENOENT ? 0 : err_set(l->err, -errno, "cannot access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(l->view, path))) return 0;
     if (!S_ISLNK(st.st_mode) && mount_of(full) != l->mount)
         return look_at_mount(l, path, full, ret);
@@ -225,12 +225,12 @@ static int mount_one(const char *at, struct err *err) {
     struct stat st;
     ssize_t n = -1;
     if (chdir(at) == 0) n = readlink("source", source, sizeof source - 1);
-    if (n < 0) return err_set(err, -errno, "access %s", at);
+    if (n < 0) return err_set(err, -errno, "cannot access %s", at);
     source[n] = 0;
     /* It had no links when it was looked at: who may write into the context has put one there since. */
     auto_fd int fd = sys_openat2(AT_FDCWD, source, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0)
-        return err_set(err, fd < 0 ? fd : -errno, "access %s", source);
+        return err_set(err, fd < 0 ? fd : -errno, "cannot access %s", source);
     auto_fd int seen = open_seen();
     int r = seen < 0 ? seen : mount_source(fd, S_ISDIR(st.st_mode), seen);
     if (r == -EINVAL)
@@ -265,7 +265,8 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     struct stat st;
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
     bool out = *path && is_hidden(v, path);
-    if (lstat(full, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "access %s", full);
+    if (lstat(full, &st) < 0)
+        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(v, path))) return 0;
     auto_free char *facts =
         need(mem_printf("%o %lld", st.st_mode, S_ISREG(st.st_mode) ? (long long) st.st_size : 0));

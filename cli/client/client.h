@@ -25,7 +25,7 @@ must_use int client_try_open(struct cli *cli, unsigned wait_ms, struct client **
 /* Connects once to a bus_dial() URL, within WAIT_MS. ID is borrowed, for tls://. */
 must_use int client_dial(const char *url, const struct identity *id, unsigned wait_ms,
                          struct client **ret, struct err *err);
-/* To one of SCHEDULERS that can serve (failover.h). client_try selects again before each retry. */
+/* Connects to one of SCHEDULERS that can serve requests (failover.h). client_try selects again before each retry. */
 must_use int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
                              struct client **ret, struct err *err);
 void client_close(struct client *c); /* NULL allowed */

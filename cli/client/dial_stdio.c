@@ -39,5 +39,5 @@ int dial_stdio(const char *path, struct err *err) {
     int r = -pthread_create(&thread, NULL, send_input, (void *) (intptr_t) fd);
     if (r == 0) (void) pthread_detach(thread);
     if (r == 0) r = pass_on(steal_fd(&fd), STDOUT_FILENO);
-    return r < 0 ? err_set(err, r, "relay data from %s", path) : 0;
+    return r < 0 ? err_set(err, r, "cannot relay data from %s", path) : 0;
 }

@@ -126,7 +126,7 @@ static int reach(const char *address, struct err *err) {
     if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
     r = connect_within(found, REACH_MS);
     freeaddrinfo(found);
-    return r < 0 ? err_set(err, r, "connect") : 0;
+    return r < 0 ? err_set(err, r, "cannot connect") : 0;
 }
 
 static int say_no_scheduler(const char *address, const struct err *err) {

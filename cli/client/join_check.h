@@ -5,8 +5,8 @@
 
 #include "client.h"
 
-/* A scheduler must replicate the log, and vote if a vote is due. A plain node must reach a scheduler at its advertised
- * address. Orlop runs here already. 0, or an exit code with the reason printed. */
+/* Checks that a scheduler replicates the log, and votes if it should; or that a worker node reaches a scheduler at
+ * its advertised address. Orlop must already be running. Prints errors and returns an exit code. */
 must_use int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted);
 
 #endif

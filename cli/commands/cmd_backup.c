@@ -45,7 +45,8 @@ static int write_all(struct client *c, const struct age_keys *who, struct output
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     int r = who ? age_begin(who, write_out, o, &o->age, err) : 0;
     if (!r) r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, write_part, o, err);
-    if (!r && o->age && (r = age_end(o->age)) < 0) (void) err_set(err, r, "encrypt");
+    if (!r && o->age && (r = age_end(o->age)) < 0)
+        (void) err_set(err, r, "cannot encrypt the backup");
     age_free(o->age);
     return r;
 }

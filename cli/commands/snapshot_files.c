@@ -191,7 +191,7 @@ static int read_file_head(int fd, struct arena *a, Orlop__SnapFileHead **ret, st
     size_t len = n == sizeof prefix ? snap_file_head_len(prefix) : 0;
     uint8_t *data = need(arena_alloc(a, len + 1));
     if (len) n = fd_read_full(fd, data, len);
-    if (n < 0) return err_set(err, (int) n, "cannot read the file");
+    if (n < 0) return err_set(err, (int) n, "cannot read the snapshot file");
     *ret = len && (size_t) n == len ? arena_unpack(a, &orlop__snap_file_head__descriptor, data, len)
                                     : NULL;
     return *ret ? 0 : err_say(err, -EBADMSG, "not a snapshot file");

@@ -19,14 +19,14 @@ struct list_command {
     const char *key;                          /* the field that -q prints; NULL: Name */
     bool sorted;                              /* by `name`; otherwise in response order */
     bool of_nodes;                       /* collected from the nodes; see subcommand_warn_down */
-    bool (*several)(const void *answer); /* rows.several; NULL: never */
+    bool (*several)(const void *answer); /* true to show COLUMN_OF_SEVERAL columns; may be NULL */
     json_t *(*spread)(json_t *list);   /* expands items into table rows; takes ownership of LIST */
     void (*after)(const void *answer); /* called after the table is printed */
     /* Custom --filter syntax; NULL for "name=EXPRESSION". Called before the request with ANSWER NULL to validate
      * TEXTS, then again to filter the response in place. Returns 0 or an exit code. */
     int (*filter)(const struct usage *u, const struct strv *texts, void *answer);
-    const char *filter_words;
-    const char *all; /* help text of -a, which is ignored; NULL: no -a option */
+    const char *filter_words; /* placeholder for the --filter value in --help */
+    const char *all;          /* help text of -a, which is ignored; NULL: no -a option */
 };
 
 /* Sends the request and prints the response according to --format and -q. Returns the exit code. */

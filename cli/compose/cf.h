@@ -30,7 +30,7 @@ enum {
     CF_PORTS = 65536,                 /* of a service, before the next entry is read */
     CF_ISSUES = 200,                  /* kept; the rest is counted */
     CF_PATH = 2048,
-    CF_STEPS = 300, /* of a path */
+    CF_STEPS = 300, /* components of a key path */
 };
 
 enum cf_kind {
@@ -114,7 +114,7 @@ struct compose_project {
     bool permissive;
     const struct compose_upload *sent; /* uploaded files, under CF_UPLOAD_DIR */
     size_t n_sent;
-    struct compose_frozen *held; /* options.held */
+    struct compose_frozen *held; /* frozen file contents (compose_freeze), or NULL */
     struct cf_file **files;
     uint32_t n_files, cap_files;
 

@@ -35,7 +35,7 @@ void cf_check_value(struct compose_project *c, const struct cf_node *n, const ch
 void cf_refuse_keys(struct compose_project *c, const struct cf_node *n, const struct cf_key *k);
 
 uint64_t cf_m_ms(struct cf_manifest *m, const struct cf_node *map,
-                 const char *key); /* of a duration */
+                 const char *key); /* a duration, in milliseconds */
 /* A number of 0 to MAX; 0 for NULL. */
 uint64_t cf_m_amount(struct cf_manifest *m, const struct cf_node *n, const char *what,
                      uint64_t max);
@@ -45,26 +45,27 @@ void cf_m_pairs(struct cf_manifest *m, const struct cf_node *map, Orlop__KeyValu
 void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, char ***list, size_t *n);
 /* `image`, or Docker Compose's default name for a built image; NULL if neither applies. */
 const char *cf_image_name(struct compose_project *c, const char *service, const struct cf_node *n);
-void cf_m_contents(struct cf_manifest *m);
+void cf_m_contents(struct cf_manifest *m); /* secrets and configs */
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_ports(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 bool cf_m_limits(struct cf_manifest *m, Orlop__Resources *r,
                  const struct cf_node *service); /* true if any is set */
 void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *logging);
 void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
-/* After the policies. */
+/* Call after cf_m_policies. */
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
-/* After `deploy`: it changes the number of replicas. */
+/* Loads the time zone NAME. */
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* Call after cf_m_deploy: it changes the number of replicas. */
 void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
-/* After ports, networks and the schedule. */
+/* Call after converting ports, networks and the schedule. */
 void cf_m_routes(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* ASKED is the `route: traefik` node, which makes unsupported labels an error. If it is NULL, `up` and `why` report
  * them. */
 void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service,
                   const struct cf_node *asked);
-/* Not checked yet: the host in lower case, the path (NULL: none) without its last "/". */
+/* Builds an unvalidated route. Lower-cases HOST, and strips the trailing "/" of PATH, which may be NULL. */
 Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path);
 /* The only TCP port that S exposes or publishes; 80 where it has none; 0: it has several. */
 uint32_t cf_m_default_port(const Orlop__Service *s);
@@ -72,6 +73,7 @@ uint32_t cf_m_default_port(const Orlop__Service *s);
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Whether SERVICE asks for Docker's default bridge, and so joins COMPOSE_BRIDGE. */
 bool cf_m_uses_bridge(const struct cf_node *service);
+/* Converts shared namespaces: network_mode, pid and ipc. */
 void cf_m_joins(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_devices(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

@@ -19,7 +19,7 @@ struct project_flags {
     const char *name, *directory;
 };
 
-enum called { CALLED_ORLOP, CALLED_COMPOSE }; /* mode.h */
+enum called { CALLED_ORLOP, CALLED_COMPOSE }; /* invoked as `orlop`, or in Compose mode (mode.h) */
 
 struct cli_command;
 struct usage;
@@ -44,7 +44,7 @@ struct cli {
     bool no_file;                    /* the failure was caused by a missing Compose file */
     bool dry_run;                    /* see dry_run.h */
     const char *run_dir, *state_dir; /* NULL: environment, default */
-    const char *context;             /* the same: context.h */
+    const char *context;             /* --context; NULL: environment, default */
     const char *tenant;              /* the tenant that an administrator acts for; NULL: none */
     struct paths paths;              /* valid after cli_paths() */
     struct project_flags project;

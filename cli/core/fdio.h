@@ -13,15 +13,16 @@
 
 struct watch {
     uv_poll_t poll;
-    int ready; /* -1: FD cannot be watched, it is always ready */
+    int ready; /* descriptor to poll; -1: always ready */
     bool open;
 };
 
+/* Reads a descriptor, such as stdin. */
 struct inlet {
     struct watch watch;
     uv_idle_t idle; /* for descriptors that cannot be polled */
     int fd;
-    bool on, over;
+    bool on, over; /* reading is enabled; EOF or an error ended it */
     /* N is a byte count, 0 for EOF, or a negative errno. The last two are final. */
     void (*got)(void *ctx, const char *data, ssize_t n);
     void *ctx;
@@ -34,6 +35,7 @@ void inlet_on(struct inlet *in);
 void inlet_off(struct inlet *in);
 void inlet_close(struct inlet *in); /* run the loop once more afterwards */
 
+/* Writes to a descriptor, such as stdout, through a queue. */
 struct outlet {
     struct watch watch;
     int fd;     /* to write to */

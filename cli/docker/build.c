@@ -57,7 +57,7 @@ static json_t *value_of(const char *name, const char *text) {
 
 static int add_parameter(json_t *to, const char *name, const char *text, struct err *err) {
     if (!str_is_utf8(name, strlen(name)) || !str_is_utf8(text, strlen(text)))
-        return err_say(err, -EINVAL, "a parameter is not UTF-8");
+        return err_say(err, -EINVAL, "a query parameter is not UTF-8");
     if (!strcasecmp(name, "prune") || !strcasecmp(name, "logins"))
         return err_say(err, -EINVAL, "%s is not supported by Orlop", name);
     json_t *list = is_among(" t extrahosts ", name) ? json_object_get(to, name) : NULL;

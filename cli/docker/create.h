@@ -49,9 +49,9 @@ json_t *docker_shown_links(const json_t *sent, const Orlop__Service *s, const ch
 #define DOCKER_NOTE_UNSET DOCKER_MADE ".unset"     /* names in `Env` without a value */
 #define DOCKER_NOTE_OPTIONS DOCKER_MADE ".options" /* a network -> `DriverOpts` */
 json_t *docker_note(const Orlop__Service *s, const char *key); /* a new reference; NULL: none */
-/* TAKES VALUE. */
+/* Sets the annotation KEY, and takes ownership of VALUE. */
 void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a);
-/* ENDPOINT may be NULL. */
+/* Stores the `DriverOpts` of ENDPOINT, which may be NULL, for `inspect`. */
 void docker_keep_options(Orlop__Service *s, const char *network, const json_t *endpoint,
                          struct arena *a);
 

@@ -53,7 +53,7 @@ void create_join(Orlop__Service *s, const json_t *host, struct arena *a);
 /* Resolves VolumesFrom into the object RET: target -> `Binds` entry. */
 must_use int create_borrowed(const json_t *host, const json_t *others, json_t *ret,
                              struct err *err);
-char *create_first_word(const json_t *text); /* of "NAME" and "NAME:MORE"; the caller's */
+char *create_first_word(const json_t *text); /* NAME of "NAME[:MORE]"; the caller frees it */
 must_use int create_find_other(const json_t *others, const char *field, const char *name,
                                const json_t **ret, struct err *err);
 

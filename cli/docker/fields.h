@@ -26,7 +26,7 @@ extern const struct container_field {
     const char *swarm; /* the path in a Swarm service spec, or NULL */
     unsigned flags;
     enum schema_type type;
-    const char *key;
+    const char *key;                         /* the equivalent Compose key, or NULL */
     json_t *(*convert)(const json_t *value); /* to the value of KEY; NULL: copy it */
     const char *implied; /* a value that equals unset; without KEY, the only one accepted */
     const char *word;    /* stores a flag in the DOCKER_MADE label */

@@ -20,7 +20,7 @@ struct docker_index {
     struct map volumes; /* "NODE/NAME" -> const Orlop__VolumeInfo */
 };
 
-/* Both are borrowed. */
+/* Borrows NETWORKS and VOLUMES. */
 void docker_index_init(struct docker_index *x, const Orlop__NetworkListAnswer *networks,
                        const Orlop__VolumeListAnswer *volumes);
 void docker_index_fini(struct docker_index *x);

@@ -20,7 +20,7 @@ struct docker_labels {
 
 void docker_labels_init(struct docker_labels *l, const Orlop__TaskInfo *t);
 const char *docker_labels_added(const struct docker_labels *l, const char *key); /* NULL: none */
-/* WISH: "KEY", or "KEY=VALUE". */
+/* True if a label matches the filter WISH: "KEY" or "KEY=VALUE". */
 bool docker_labels_have(const struct docker_labels *l, const char *wish);
 json_t *docker_labels(const Orlop__TaskInfo *t); /* a new reference */
 

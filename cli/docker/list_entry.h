@@ -13,7 +13,7 @@ const Orlop__TaskPlaces *docker_places(const Orlop__TaskInfo *t);
 /* True if the entry shows port P (NULL: an exposed port). Ports of other replicas and of stopped containers are
  * omitted. */
 bool docker_lists_port(const Orlop__TaskInfo *t, const Orlop__Port *p);
-/* The members of its object, without the braces. */
+/* Writes the JSON members of T's entry, without the braces. */
 void docker_write_listed(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x);
 
 #endif

@@ -6,9 +6,9 @@
 #include "api.pb-c.h"
 #include "cli/output/rows.h"
 
-/* Of a row that is Orlop.Process, with its container and service. */
+/* The columns of a process row: an Orlop.Process, with its container and service. */
 extern const struct field docker_process_fields[];
-/* As ps(1) writes them. New references. */
+/* Format a start time and a CPU time like ps(1). Both return new references. */
 json_t *docker_process_start(int64_t unix_ms);
 json_t *docker_process_time(uint64_t ms);
 

@@ -54,7 +54,7 @@ int64_t swarm_created_ms(const Orlop__Service *s); /* 0: that is not known */
 /* SPEC is swarm_spec of S. NOW is NULL if the status is unknown. */
 json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop__Service *s,
                       const Orlop__ServiceStatus *now, int64_t updated_unix_ms);
-/* SERVICE is swarm_service's. */
+/* Renders T as a Swarm task. SERVICE is the result of swarm_service. */
 json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
                    const struct docker_index *networks);
 /* True if T matches its service's `Spec`. */

@@ -27,6 +27,7 @@ json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name);
 enum { DOCKER_TAR_BLOCK = 512 };
 void docker_tar_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
 void docker_tar_add(struct buf *to, const char *name, json_t *doc); /* a whole file; takes DOC */
-void docker_tar_end(struct buf *to, uint64_t size); /* of the tar, whose last file had SIZE */
+void docker_tar_end(struct buf *to,
+                    uint64_t size); /* ends the archive; SIZE is that of its last file */
 
 #endif

@@ -16,7 +16,7 @@ struct logview {
     bool json;                    /* one object per line, with time, container and stream */
     bool to_stderr;               /* only without follow */
     bool short_names;             /* "web-1", without the app's */
-    struct logview_hooks *beside; /* NULL: nothing */
+    struct logview_hooks *beside; /* optional hooks */
 };
 
 /* Hooks for concurrent work on the connection that follows the logs. */

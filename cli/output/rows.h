@@ -47,7 +47,7 @@ struct rows {
 };
 
 #define ROWS_FORMAT_HELP "Go template: '{{.Name}}', 'table {{.Name}}\\t...'"
-/* `--format X` for a verb that has fields. */
+/* The --format option of a command that prints rows. */
 #define ROWS_FORMAT(to)                                                                            \
     { 0, "format", "table|json|TEMPLATE", OPT_TEXT, to, ROWS_FORMAT_HELP }
 

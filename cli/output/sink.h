@@ -13,7 +13,7 @@ struct sink {
     struct outlet out;
     struct client *client;
     struct bus_stream *stream; /* NULL: ended */
-    size_t held;
+    size_t held;               /* bytes of flow-control credit withheld until OUT drains */
     struct err err;
     bool stopped; /* sink_stop */
     const struct sink_ops *ops;

@@ -12,7 +12,7 @@ struct step {
     const char *model;   /* of `run`: a Compose file's text; else NULL */
 };
 
-/* Pure. *RET points into A. -EINVAL with a sentence. */
+/* Parses LINE without I/O, allocating in A. On -EINVAL, WHY has the message. */
 must_use int step_parse(const char *line, struct arena *a, struct step *ret, struct err *why);
 
 #endif

@@ -8,7 +8,7 @@
 #include "calls.h"
 
 json_t *openapi_new(void);
-/* OPEN: it needs no token. */
+/* Adds the endpoint CALL. OPEN: it needs no token. */
 void openapi_add(json_t *document, const struct api_call *call, bool open);
 
 #endif

@@ -69,7 +69,7 @@ static int unpack(const char *to, struct err *err) {
     (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL); /* less: it is no tar either */
     int r =
         first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
-    return r < 0 ? err_wrap(err, r, "the context") : 0;
+    return r < 0 ? err_wrap(err, r, "cannot unpack the context") : 0;
 }
 
 /* --- the build --------------------------------------------------------------------------------- */

@@ -34,7 +34,7 @@ void docker_inspect_container(struct call *c);
 void docker_gather_containers(struct call *c, bool sizes,
                               void (*then)(struct call *c, json_t *list,
                                            const Orlop__VolumeListAnswer *volumes));
-/* The container that the path names: "web", "/web", an id. The client gets a 404 where there is none. */
+/* Looks up the container in the request path ("web", "/web" or an ID). Sends a 404 if there is none. */
 void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret);
 
 /* events.c, logs.c */

@@ -6,19 +6,19 @@
 #include "cli/gateway/server/call.h"
 
 struct swarm_service {
-    const Orlop__AppSpecAnswer *of;
+    const Orlop__AppSpecAnswer *of; /* its app's manifest */
     Orlop__Service *def;
     const Orlop__ServiceStatus *now;  /* NULL: created or removed during the fetch */
     const Orlop__AppSpecAnswer *back; /* the revision it was rolled back to, or NULL */
     int64_t updated_unix_ms;
-    json_t *shown;
+    json_t *shown; /* the service in Docker's JSON format */
 };
 
 struct services {
     struct swarm_service *all;
     size_t n;
-    json_t *filters; /* a handler's, and freed with the rest */
-    void *data;      /* a handler's */
+    json_t *filters; /* set by the handler; freed with this struct */
+    void *data;      /* for the handler's own use */
     struct app_asked *apps;
     const Orlop__AppListAnswer *app_list;
     const Orlop__TaskListAnswer *tasks;

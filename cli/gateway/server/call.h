@@ -33,11 +33,11 @@ struct orlop {
     uv_loop_t *loop;
     struct bus_conn *conn;
     struct http_server *server;
-    size_t coming;  /* bytes of partial responses */
-    uint8_t id[16]; /* this worker, in RequestId */
-    uint64_t writes;
+    size_t coming;                      /* bytes of partial responses */
+    uint8_t id[16];                     /* this worker, in RequestId */
+    uint64_t writes;                    /* the last RequestId number */
     bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: numbers in use */
-    int door;                           /* builder.h */
+    int door;                           /* control socket that starts builders (builder.h) */
     bool of_service;                    /* clients are containers or remote, and cannot build */
     unsigned builds;                    /* in progress */
     struct list execs, consoles;        /* exec.c */
@@ -54,18 +54,18 @@ struct call {
     struct orlop *orlop;
     struct http_request *http;
     char name[ENDPOINT_NAME_MAX]; /* what "*" stands for in the path */
-    const char *kind;   /* NAME's object type, for a 404; NULL: use the scheduler's text */
-    struct arena arena; /* holds the responses */
-    struct list asks;
-    char group[HTTP_GROUP_MAX];       /* rate limit group (http_rate_limit.h) */
-    struct list waits;                /* for the rate limit, or for its stream to start */
-    struct feed *feed;                /* the open scheduler stream, or NULL */
-    void (*writable)(struct call *c); /* call_send would take more; NULL allowed */
+    const char *kind;           /* NAME's object type, for a 404; NULL: use the scheduler's text */
+    struct arena arena;         /* holds the responses */
+    struct list asks;           /* pending scheduler requests */
+    char group[HTTP_GROUP_MAX]; /* rate limit group (http_rate_limit.h) */
+    struct list waits;          /* for the rate limit, or for its stream to start */
+    struct feed *feed;          /* the open scheduler stream, or NULL */
+    void (*writable)(struct call *c); /* optional; called when call_send can accept more */
     struct {
         struct buf waiting; /* not yet sent to the scheduler */
         bool raw, eof;
-    } up;         /* call_upload */
-    json_t *body; /* call_body */
+    } up;         /* upload state (call_upload) */
+    json_t *body; /* the validated request body (call_body) */
     bool *writer; /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
     Orlop__RequestId request_id;
@@ -131,7 +131,7 @@ void call_upgrade(struct call *c, const char *type,
  * A call has one write in flight at a time. */
 Orlop__RequestId *call_request_id(struct call *c);
 
-/* TAKES BODY. */
+/* Sends a JSON response, and takes ownership of BODY. */
 void call_respond(struct call *c, unsigned status, json_t *body);
 void call_respond_text(struct call *c, unsigned status, const char *type, const char *text);
 /* Validates the body (empty means {}); the result lives as long as C. NULL: an error response was sent. */
@@ -140,7 +140,7 @@ must_use json_t *call_body(struct call *c, const struct schema *members);
 char *call_text(struct call *c, const char *text);
 /* Parses `filters`, with KNOWN as in endpoint_filters. NULL: an error response was sent. */
 must_use json_t *call_filters(struct call *c, const char *known);
-/* {"message": "..."} */
+/* Sends the error response {"message": "..."}. */
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) printf_like(3, 4);
 /* Sends ERR with the HTTP status for its errno, or aborts a response that has started. */
 void call_fail(struct call *c, const struct err *err);

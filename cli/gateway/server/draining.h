@@ -11,7 +11,7 @@
 
 /* Updates INSPECTED, the `inspect` output of T. */
 void draining_show(const Orlop__TaskInfo *t, json_t *inspected);
-/* For /events; NULL: E is about something else. */
+/* Returns the `health_status` message of /events for E, or NULL if E is not about draining. */
 json_t *draining_message(const Orlop__Event *e);
 
 #endif

@@ -106,6 +106,6 @@ void http_upgrade(struct http_request *r, const char *type,
 void http_upgrade_websocket(struct http_request *r,
                             bool (*input)(void *ctx, const char *data, size_t n),
                             void (*drained)(void *ctx));
-void http_more(struct http_request *r);
+void http_more(struct http_request *r); /* resumes paused input */
 
 #endif

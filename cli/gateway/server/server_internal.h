@@ -14,17 +14,17 @@ struct http_server {
     uv_poll_t traffic, hangup;
     uv_idle_t woken; /* runs the server in the next loop iteration */
     uv_loop_t *loop;
-    struct timer timer, heads;
-    int hangups;
+    struct timer timer, heads;     /* libmicrohttpd's timeout; polling of `unread` */
+    int hangups;                   /* epoll descriptor for suspended and upgraded connections */
     int64_t rests, rests_until_ns; /* loop iterations to skip after a long run */
     const struct http_ops *ops;
     void *ctx;
     struct list requests;
-    struct list unread; /* requests whose client has not read the headers yet */
-    size_t queued;      /* in all `out` */
-    size_t kept;        /* of all requests */
-    struct timer late;
-    struct list strangers, vouched; /* struct http_peer, the oldest first */
+    struct list unread;             /* requests whose client has not read the headers yet */
+    size_t queued;                  /* unsent output of all requests, in bytes */
+    size_t kept;                    /* memory charged to all requests, in bytes */
+    struct timer late;              /* expires unauthenticated connections */
+    struct list strangers, vouched; /* unauthenticated and authenticated http_peers, oldest first */
     unsigned n_strangers;
 };
 
@@ -32,8 +32,8 @@ struct http_server {
 struct http_peer {
     struct list link;
     int fd;
-    uint64_t came_ms;
-    uint64_t group; /* a hash; 0: none */
+    uint64_t came_ms; /* when the unauthenticated timeout started */
+    uint64_t group;   /* a hash; 0: none */
     char group_name[HTTP_GROUP_MAX];
     const void *bearer;
     bool stranger, vouched; /* unauthenticated, authenticated; neither: closing */
@@ -49,12 +49,12 @@ struct http_request {
     unsigned status;
     char *method, *path;
     struct buf body, out;
-    size_t sent; /* of OUT */
-    size_t kept; /* BODY plus http_charge_memory; 0 once evicted */
-    bool asked, answered, suspended;
-    bool streams; /* TAKE gets the body */
-    bool paused;  /* input is paused */
-    bool taken;   /* the body and its EOF were delivered */
+    size_t sent;                     /* bytes of OUT already sent */
+    size_t kept;                     /* BODY plus http_charge_memory; 0 once evicted */
+    bool asked, answered, suspended; /* ASKED: ops.request was called */
+    bool streams;                    /* TAKE gets the body */
+    bool paused;                     /* input is paused */
+    bool taken;                      /* the body and its EOF were delivered */
     bool (*take)(void *ctx, const char *data, size_t n);
     struct {
         const char *name; /* NULL: no more */
@@ -67,7 +67,8 @@ struct http_request {
     void (*gone)(void *ctx);
     void *ctx;
     /* Once it is upgraded: */
-    struct MHD_UpgradeResponseHandle *plain; /* NULL: not yet, or closed */
+    struct MHD_UpgradeResponseHandle
+        *plain; /* the raw connection; NULL: not upgraded yet, or closed */
     int fd;
     uint64_t head_until_ms; /* output waits until the client has read the headers; 0: it has */
     uint32_t watched;       /* of EPOLLIN and EPOLLOUT */
@@ -83,8 +84,8 @@ void http__forget(struct http_request *r); /* discards its output */
 /* server_upgrade.c */
 void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
                        MHD_socket fd, struct MHD_UpgradeResponseHandle *h);
-void http__on_plain(struct http_request *r, uint32_t events);
-void http__pump(struct http_request *r);
+void http__on_plain(struct http_request *r, uint32_t events); /* handles epoll events */
+void http__pump(struct http_request *r);                      /* sends queued output */
 
 /* server_clients.c */
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,

@@ -9,7 +9,7 @@
 enum { DEV_ONE_MACHINE = UINT32_MAX };
 
 struct dev_cluster {
-    uint32_t nodes; /* else DEV_ONE_MACHINE */
+    uint32_t nodes; /* --nodes; DEV_ONE_MACHINE if not given */
     const char *kill, *revive;
     const char *as; /* internal: run as a daemon (dev_daemon.h) */
     struct pools_options pools;
@@ -19,7 +19,7 @@ struct dev_cluster {
 must_use int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop);
 /* True if the options select a cluster, or one already exists. */
 bool dev_cluster_selected(const struct cli *cli, const struct dev_cluster *d);
-/* An exit code. */
+/* Starts, stops or changes the cluster as the options request. Returns an exit code. */
 int dev_cluster_run(struct cli *cli, const struct dev_cluster *d, bool detach, bool stop);
 
 #endif

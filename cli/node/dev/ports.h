@@ -15,8 +15,8 @@ struct ports {
     struct list all;
     int host, here; /* network namespaces */
     const struct machine *machines;
-    unsigned n, relays, turn;
-    int failed; /* the last scan error, logged once */
+    unsigned n, relays, turn; /* nodes; open connections; round-robin counter */
+    int failed;               /* the last scan error, logged once */
 };
 
 /* MACHINES is borrowed. HOST is the listeners' namespace, HERE is this process's. */

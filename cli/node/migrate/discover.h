@@ -7,7 +7,7 @@
 
 /* *RET: name -> {Stack, Services: [names], Running: containers on this node}. */
 must_use int discover_apps(const struct engine *e, json_t **ret);
-/* *RET: inventory.h. */
+/* Sets *RET to the inventory of app NAME (inventory.h). */
 must_use int discover_app(const struct engine *e, const char *name, json_t **ret);
 
 #endif

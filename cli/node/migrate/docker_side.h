@@ -14,7 +14,7 @@ must_use int docker_side_runs(const struct engine *e, const json_t *steps, bool 
 must_use int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_s);
 /* Restores the previous state. STOPPING: docker_side_stop may still be in progress in Docker. */
 must_use int docker_side_start(const struct engine *e, const json_t *steps, bool stopping);
-/* Containers, services and networks; never a volume. */
+/* Removes the app's containers, services and networks from Docker, but never a volume. */
 must_use int docker_side_remove(const struct engine *e, const json_t *steps);
 
 #endif

@@ -33,7 +33,7 @@ struct journal {
  * failure. */
 must_use int journal_open(struct journal *j, const struct paths *p, const char *name);
 void journal_close(struct journal *j);
-/* PHASE_NONE removes it. */
+/* Records PHASE on disk. PHASE_NONE deletes the journal. */
 must_use int journal_enter(struct journal *j, enum phase phase);
 const char *journal_word(enum phase phase);
 /* Maps app names to phase names; a new reference. */

@@ -10,8 +10,8 @@
 struct move {
     struct cli *cli;
     const char *name;
-    const char *output; /* NULL: NAME/compose.yaml */
-    struct strv skipped;
+    const char *output;  /* NULL: NAME/compose.yaml */
+    struct strv skipped; /* volumes that are not copied */
     uint32_t wait_s;
     struct engine engine;
     struct journal journal;

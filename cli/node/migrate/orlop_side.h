@@ -8,7 +8,7 @@
 #include "engine.h"
 #include "plan.h"
 
-/* *RET: migration_input.ours. */
+/* Lists the objects that already exist in Orlop, in the format of migration_input.ours. */
 must_use int orlop_side_read(struct cli *cli, json_t **ret);
 /* Adds a note for each image name that refers to a different image in Orlop. */
 must_use int orlop_side_compare_images(struct cli *cli, const json_t *found, struct migration *p);

@@ -18,7 +18,7 @@
 #define PLAN_PARKED "orlop.migrated"
 
 struct migration_input {
-    const json_t *found;
+    const json_t *found; /* the app in Docker (inventory.h) */
     const Orlop__App *app;
     /* What Orlop has: lists of names (Apps, Volumes, Networks, secret, config), and Cluster. */
     const json_t *ours;

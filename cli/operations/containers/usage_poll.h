@@ -19,7 +19,7 @@ struct live {
     void *ctx;
 };
 
-/* An exit code. */
+/* Polls and prints as L specifies. Returns an exit code. */
 int usage_poll_run(struct cli *cli, const struct live *l);
 
 /* The usage of TASK; NULL if it is not running. */

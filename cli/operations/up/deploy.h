@@ -20,10 +20,10 @@ struct deploy {
 /* Long-polls an app's status. The first call returns immediately; later ones when it differs from SEEN, or after
  * HOLD_MS. Start with SEEN = {.revision}. *RET is in A. -EINTR after Ctrl-C. */
 struct deploy_seen {
-    uint64_t revision; /* ServiceStatus.replaced_by is about it; 0: none */
-    bool last_good;    /* AppStatusRequest.last_good */
-    bool any;
-    uint64_t mark, idx;
+    uint64_t revision;  /* report whether this revision was superseded; 0: none */
+    bool last_good;     /* also request the last revision that became ready */
+    bool any;           /* a status has been received */
+    uint64_t mark, idx; /* that status's change marker and log index */
 };
 must_use int deploy_next_status(struct client *c, const char *app, struct deploy_seen *seen,
                                 uint32_t hold_ms, struct arena *a,
@@ -41,7 +41,7 @@ must_use int deploy_check_wait(struct wait *w, const struct deploy *d,
                                const Orlop__AppStatusAnswer *now);
 /* Wait until the app is gone, or its removal is blocked. */
 must_use int deploy_follow_removal(struct client *c, const char *app, uint32_t timeout_s);
-/* Print WHY of a service, indented, on stderr. */
+/* Prints the `orlop why` explanation of SERVICE to stderr, indented. */
 void deploy_print_why(struct client *c, const char *app, const char *service);
 
 #endif

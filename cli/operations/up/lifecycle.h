@@ -27,7 +27,7 @@ struct life {
 
 /* Parses -t SECONDS; "-1" and NULL mean no limit. 0 or EXIT_USAGE. */
 must_use int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *ret_ms);
-/* NAMES: services or containers; none: all of the app. An exit code. */
+/* Applies L to NAMES (services or containers; empty: the whole app). Returns an exit code. */
 int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
                   const struct args *names);
 

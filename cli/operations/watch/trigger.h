@@ -11,7 +11,7 @@ struct trigger {
     const struct compose_watch *what;
     char *real, *real_above;     /* what->path and its parent, with symlinks resolved at startup */
     struct strv ignore, include; /* relative to what->path */
-    struct strv left_out;        /* relative to CONTEXT */
+    struct strv left_out;        /* .dockerignore patterns, relative to CONTEXT */
     const char *context;         /* NULL: nothing is built */
 };
 
@@ -20,7 +20,7 @@ must_use int trigger_init(struct trigger *t, const char *service, const struct c
                           const struct compose_build *build, struct err *err);
 void trigger_fini(struct trigger *t);
 
-/* PATH is absolute. */
+/* True if the absolute PATH matches the rule. */
 bool trigger_wants(const struct trigger *t, const char *path);
 /* True if directory PATH may contain matching files, including those that a "!" pattern re-includes. */
 bool trigger_enters(const struct trigger *t, const char *path);
