@@ -367,7 +367,7 @@ static void propose_start(struct sched *s) {
     }
     for (size_t i = 0; i < n; i++) list[i] = &entries[i];
     int r = sched_propose(s, list, n, started, s);
-    if (r < 0) sched_die("the first entry of the leader cannot be proposed");
+    if (r < 0) sched_die("the new leader cannot write its first Raft log entry");
 }
 
 static void leading(void *ctx, bool now, uint64_t term) {

@@ -82,7 +82,7 @@ static int open_or_join(struct program *p, struct err *err) {
     char path[PATHS_FULL_MAX];
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
-    if (r < 0) return err_set(err, r, "cannot start the bus");
+    if (r < 0) return err_set(err, r, "cannot start the RPC transport");
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);

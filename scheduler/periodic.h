@@ -13,9 +13,9 @@ struct periodic {
     struct measure measure;
     struct timer timer;
     size_t from;              /* app position at which the last plan filled up, or 0 */
-    uint64_t started_idx;     /* the scheduler's, at the last tick */
+    uint64_t started_idx;     /* sched.clock_offset_ms at the last tick */
     int64_t patient_until_ms; /* monotonic; grace period for nodes to reconnect */
-    int64_t clock_offset_ms;  /* the scheduler's, at the last tick */
+    int64_t clock_offset_ms;  /* sched.clock_offset_ms at the last tick */
     bool proposing;
 };
 

@@ -15,6 +15,7 @@ enum { BEARER_SESSION_DAYS = 7 };
 must_use int bearer_unwrap(struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
                            struct err *why);
 
+/* Handlers that describe the caller's token, redeem a login link, and end a session. */
 void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void bearer_end(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

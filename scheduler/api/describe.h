@@ -16,18 +16,18 @@ struct describe {
     const struct state *s;
     const struct sched *sched;   /* NULL: omit notes from features' in-memory data */
     const struct agents *agents; /* NULL: omit notes on firewalls */
-    uint64_t acked_idx;
-    int64_t now_ms;      /* cluster time */
-    bool without_values; /* redact.h */
-    bool last_good;      /* AppStatusRequest.last_good */
+    uint64_t acked_idx;          /* log index that all live nodes have applied */
+    int64_t now_ms;              /* cluster time */
+    bool without_values;         /* redact values that may be secret (redact.h) */
+    bool last_good;              /* as in AppStatusRequest.last_good */
     struct arena arena;
     const struct spec_service
         *waiting_def; /* WAITING caches the reason for PENDING tasks of this spec */
     struct err waiting;
     const struct spec_service *open_def; /* the last spec whose depends_on was met */
-    struct gate_memo gates;
-    size_t repeated_bytes; /* describe_repeats */
-    size_t search_steps;   /* describe_may_search */
+    struct gate_memo gates;              /* cache for depends_on checks */
+    size_t repeated_bytes;               /* total counted by describe_repeats() */
+    size_t search_steps;                 /* total counted by describe_may_search() */
 };
 
 enum { DESCRIBE_BUDGET_BYTES = 64 << 20, DESCRIBE_SEARCH_STEPS = 2 << 20 };

@@ -19,13 +19,13 @@ struct change_feed {
     struct list order;
     uint64_t last; /* the number of the last change */
     uint64_t pass;
-    size_t n_gone;
+    size_t n_gone; /* tombstones */
 };
 
 void feed_init(struct change_feed *b);
 void feed_fini(struct change_feed *b);
 
-/* Keeps the row and returns true if it was last put with the same MARK. */
+/* Keeps the row and returns true if MARK, a fingerprint of its content, is unchanged since feed_put(). */
 bool feed_keep(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark);
 /* Stores ROW; it counts as a change only if its encoding differs. -ENOMEM. */
 must_use int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark,

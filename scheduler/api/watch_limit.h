@@ -9,7 +9,7 @@
 
 struct watch_slot {
     struct list link;
-    struct tenant_id tenant; /* that is charged */
+    struct tenant_id tenant; /* the tenant charged for it */
 };
 
 /* Registers a watch on APP, a full name. -EAGAIN: too many are open. */

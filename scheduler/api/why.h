@@ -16,7 +16,7 @@ struct why {
     Orlop__WhyLog *logs[WHY_LOGS_MAX];
     size_t n_logs;
     struct map seen; /* services that were explained */
-    struct map away; /* service -> what is_away has found */
+    struct map away; /* service -> cached result of is_away() */
 };
 
 /* Adds a line, unless the response is full. */

@@ -61,7 +61,7 @@ static bool joined_later(const struct sched *s, const char *name) {
 static int expect_key(const struct cluster *c, struct err *err) {
     bool member = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
     int r = member && c->sched->seal ? seal_expect_key(c->sched->seal, err) : 0;
-    return r < 0 ? err_wrap(err, r, "read the log") : 0;
+    return r < 0 ? err_wrap(err, r, "cannot read the log") : 0;
 }
 
 int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,

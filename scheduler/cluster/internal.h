@@ -20,11 +20,11 @@ enum {
 struct peer {
     struct member member;  /* copied from the member list */
     struct bus_conn *conn; /* NULL: unused slot */
-    int64_t since_ms;      /* of the dial, or of its success */
+    int64_t since_ms;      /* when connecting began, or succeeded */
     bool up;
     struct bus_conn *requests; /* for non-Raft traffic; closed with CONN */
-    int64_t requests_ms;       /* of its dial */
-    bool hears_askers;         /* it supports FOR_MEMBER */
+    int64_t requests_ms;       /* when connecting `requests` began */
+    bool hears_askers;         /* it authorizes forwarded callers (caller.h) */
 };
 
 /* Callbacks into cluster.c. */
@@ -47,15 +47,15 @@ struct cluster {
     /* The member list: from the state, or from the file while that is newer. */
     struct member book[STATE_MEMBERS_MAX];
     size_t n_book;
-    uint64_t book_idx;
+    uint64_t book_idx; /* log index of that list */
     struct peer peers[STATE_MEMBERS_MAX];
     struct timer beat;   /* runs while there are peers */
     struct timer minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
-    uint64_t leader; /* at the last check */
-    bool closing, proposing, dropping;
-    bool renewed; /* our certificate, and the CAs that we trust, since the last minute */
-    bool removed; /* this scheduler was removed from the cluster */
+    uint64_t leader;                   /* the leader's Raft ID at the last check */
+    bool closing, proposing, dropping; /* dropping: removal of the old CA is proposed */
+    bool renewed;                      /* certificate and CAs were refreshed in this minute */
+    bool removed;                      /* this scheduler was removed from the cluster */
 
     char log_dir[PATHS_FULL_MAX]; /* "" unless we join */
     void (*joined)(void *ctx);

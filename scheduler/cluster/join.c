@@ -81,7 +81,7 @@ static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
     arena_init(&a, 1 << 20);
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
     m.members = (Orlop__Members *) (uintptr_t) member_list_get(s->cluster, &a);
-    int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "respond to a join request");
+    int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "cannot respond to a join request");
     if (!r) r = sign_issue(&s->state, p, c->request, &cert, &err);
     if (!r && role_of_name(p->role) == ROLE_SCHEDULER) {
         r = seal_key(s->seal, key, &err);

@@ -6,7 +6,7 @@
 
 #include "internal.h"
 
-const char *member_list_self(const struct cluster *c); /* of this node */
+const char *member_list_self(const struct cluster *c); /* this node's name */
 const struct member *member_list_find(const struct cluster *c, uint64_t id, const char *node);
 bool member_list_is_joining(const struct cluster *c);
 void member_list_set(struct cluster *c, const Orlop__Members *m);

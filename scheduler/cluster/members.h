@@ -6,7 +6,7 @@
 
 #include "internal.h"
 
-void members_turn(struct cluster *c); /* as leader: the next step */
+void members_turn(struct cluster *c); /* on the leader: makes the next change */
 /* Announces this scheduler's ID and address to OTHER or, while joining, requests an ID. */
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn);
 bool members_have_moved(const struct cluster *c); /* our address differs from the listed one */

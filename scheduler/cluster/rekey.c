@@ -121,7 +121,8 @@ void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     if (!r)
         r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add(s->seal, m->key.data, &err) : -EINVAL;
     if (r < 0)
-        bus_fail(stream, r, "%s", err.code ? err.text : "the key must be 32 bytes");
+        bus_fail(stream, r, "%s",
+                 err.code ? err.text : "the Raft log encryption key must be 32 bytes");
     else
         bus_respond_pb(stream, &yes.base);
 }

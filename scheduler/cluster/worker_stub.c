@@ -83,7 +83,7 @@ int worker_stub_run(uv_loop_t *loop, const struct paths *paths, struct err *err)
     snprintf(url, sizeof url, "ipc://%s", paths_run(paths, "api.sock", path));
     int r = watch_signals(loop, &b);
     if (!r) r = bus_new(loop, &b.bus);
-    if (r < 0) return err_set(err, r, "cannot start the bus");
+    if (r < 0) return err_set(err, r, "cannot start the RPC transport");
     r = bus_listen(b.bus, url, &ops, &b, NULL, err);
     if (r < 0) return r; /* the process ends */
     group_grant_access(paths);

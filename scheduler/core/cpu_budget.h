@@ -36,7 +36,7 @@ struct cpu_budget_work {
 void cpu_budget_begin(struct cpu_budget_work *w, const char *of);
 void cpu_budget_end(struct sched *s, const struct cpu_budget_work *w, enum cpu_budget_kind kind);
 
-int64_t cpu_budget_now_ns(void); /* of this thread */
+int64_t cpu_budget_now_ns(void); /* this thread's CPU time */
 void cpu_budget_fini(struct sched *s);
 
 #endif

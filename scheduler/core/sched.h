@@ -46,7 +46,7 @@ struct sched {
     struct store *store;
     struct bus *bus;
     struct bus_listener *listener;
-    const struct method_binding *methods;   /* of the core */
+    const struct method_binding *methods;   /* handlers that belong to no feature */
     void *feature_data[SCHED_FEATURES_MAX]; /* feature.h */
     struct agents *agents;
     struct cluster *cluster;
@@ -55,7 +55,7 @@ struct sched {
     struct events *events;
     struct problems *problems;     /* problems/problems.h */
     struct http_port *http;        /* listeners/http_port.h; NULL: none */
-    const struct samples *figures; /* owned by periodic.c; may be NULL */
+    const struct samples *figures; /* autoscaling metrics (periodic.c); may be NULL */
     struct seal *seal;             /* NULL: the log is not encrypted */
 
     uint64_t term;
@@ -65,13 +65,13 @@ struct sched {
     int64_t clock_offset_ms; /* cluster time = CLOCK_MONOTONIC + this */
     bool setting_clock;      /* an EntryClockSet is in the log and not applied yet */
 
-    struct timer plan_timer; /* the earliest wake of the plans */
+    struct timer plan_timer; /* fires when the planner must next run */
     uv_idle_t soon;          /* not a 0 ms timer, which libuv 1.44 may run without polling */
     uv_idle_cb turn;         /* SOON's callback, in loop.c */
     bool planning;           /* a plan's entries are in the log and not applied yet */
     struct map apps;         /* name -> struct app_work */
     size_t plan_from;        /* position in APPS at which the last plan filled up, or 0 */
-    uint64_t acked_idx;      /* at the last check */
+    uint64_t acked_idx;      /* log index that all nodes had applied at the last check */
     unsigned restores;       /* 1 + the restores seen by this process */
     unsigned restoring;      /* restores proposed but not yet applied */
     struct sched_plans plans;
@@ -97,11 +97,11 @@ struct sched {
         applying_ns; /* cpu_budget_now_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */
     struct list event_readers; /* api/events.c */
-    struct list gatherings;    /* struct fair_share: fanout/gather.h */
+    struct list gatherings;    /* struct fair_share: running metrics requests */
     struct list rounds;        /* struct fair_share: fan-outs of tenants and viewers */
     struct map rounds_bytes;   /* "<caller>/<node>" -> buffered bytes of a worker node */
     struct map boards;         /* tenant -> overview feed with readers: api/overview.c */
-    unsigned listings;         /* api/container_list.c */
+    unsigned listings;         /* container lists being streamed */
     size_t log_bytes;          /* buffered for log readers */
 };
 

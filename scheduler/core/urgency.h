@@ -13,7 +13,7 @@ enum urgency {
     URGENCY_VITAL,   /* stops, removals, and what a scheduler needs to lead */
 };
 
-/* That of the most urgent entry: one plan covers several apps, and none may hold up another's removal. */
+/* Returns the highest urgency of ENTRIES: one plan covers several apps, and none may delay another's removal. */
 enum urgency urgency_of(const struct state *s, Orlop__Entry *const *entries, size_t n);
 
 #endif

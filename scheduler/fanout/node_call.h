@@ -21,7 +21,7 @@ struct node_call {
 
 /* Every callback is optional. */
 struct node_call_ops {
-    const ProtobufCMessageDescriptor *type; /* of a response */
+    const ProtobufCMessageDescriptor *type; /* message type of a response */
     size_t decode_bytes;                    /* memory limit for decoding one */
     bool streaming;                         /* false: responses after the first are dropped */
     /* MESSAGE is borrowed; NULL if it is malformed or over the limit, or if there is no TYPE. */

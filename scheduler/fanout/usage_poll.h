@@ -11,8 +11,8 @@ enum { USAGE_POLL_BYTES = 4 << 20 };
 
 struct measure {
     struct sched *sched;
-    struct samples figures;
-    struct map asked; /* node -> pending request */
+    struct samples figures; /* the collected metrics */
+    struct map asked;       /* node -> pending request */
     uint64_t seconds;
 };
 

@@ -246,7 +246,7 @@ static int read_given(const struct http_port *p, struct tls_contexts *ret, struc
     if (r < 0) return err_set(err, r, "cannot read %s", p->key_file);
     r = tls_contexts_init_public(ret, chain, key, err);
     cert_forget_key(key);
-    return r < 0 ? err_wrap(err, r, "use %s", p->cert_file) : 0;
+    return r < 0 ? err_wrap(err, r, "cannot use %s", p->cert_file) : 0;
 }
 
 /* Files that were renewed are read again. While they do not fit each other, the pair of before serves. */

@@ -26,8 +26,8 @@ struct fit_row {
     struct node *node;
     uint32_t rank;
     uint16_t class, leaf; /* LEAF indexes the class's tree */
-    bool up, takes;
-    bool loaded, marked; /* membership in the lists of these names */
+    bool up, takes;       /* takes: it accepts new tasks */
+    bool loaded, marked;  /* membership in the lists of these names */
 };
 
 struct fit_vertex {
@@ -52,14 +52,14 @@ struct fit_nodes {
     bool pack;
     struct fit_row *rows;
     uint32_t n_rows, n_up, last_number;
-    uint16_t *row_of;    /* by number */
+    uint16_t *row_of;    /* node number -> row */
     uint16_t *number_of; /* by row; separate for cache locality */
     uint16_t *class_of;  /* by number; n_classes if down or absent */
-    uint16_t *by_size;   /* rows */
+    uint16_t *by_size;   /* row indexes, sorted by node size */
     struct fit_class *classes;
     uint32_t n_classes;
-    struct fit_vertex *twigs;
-    struct map questions; /* -> struct fit_results */
+    struct fit_vertex *twigs; /* the vertices of all trees */
+    struct map questions;     /* query text -> struct fit_results */
     size_t questions_bytes;
     uint16_t *loaded, *marked; /* rows with planned load; rows with overridden keys */
     uint32_t n_loaded, n_marked;

@@ -11,7 +11,7 @@ struct load_step {
     const struct node *node;
     const struct service *svc; /* NULL: not counted as a replica */
     const struct spec_service *def;
-    int32_t by;      /* 1, -1 */
+    int32_t by;      /* 1: a task is added; -1: it leaves */
     uint32_t before; /* 1 + the step of SVC before this one; 0: none */
 };
 
@@ -24,15 +24,15 @@ struct loads {
     uint64_t plan;       /* its number for the index; 0: none yet */
     uint32_t summed;     /* steps included in `nodes` and `mates` */
     struct index nodes;  /* number -> struct load */
-    struct index mates;  /* (node's number, service) -> how many */
+    struct index mates;  /* (node number, service) -> replica count */
     struct index told;   /* (tenant, node's number) -> loads_spec_bytes(), as of some step */
     struct index logins; /* cache for quota_nodes_spec_bytes() */
 };
 
 /* Negative deltas use unsigned wraparound. */
 struct load {
-    uint64_t cpu_millis, memory_bytes, told_bytes;
-    uint32_t tasks, global, light;
+    uint64_t cpu_millis, memory_bytes, told_bytes; /* told_bytes: size of task specs */
+    uint32_t tasks, global, light; /* all; of global services; with rule_is_light() */
 };
 
 void loads_fini(struct loads *l);

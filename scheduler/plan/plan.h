@@ -24,7 +24,7 @@ enum {
     PLAN_DEPENDS_MS = 30000, /* longest wait for dependencies when a task is rescheduled */
 };
 
-/* preempt.h */
+/* Preemption state of one plan (preempt.h). */
 struct preempting {
     struct index victims; /* tasks that this plan preempts */
     uint32_t found;       /* successful full searches for the current app */
@@ -45,7 +45,7 @@ struct plan {
     Orlop__Entry *entries[PLAN_ENTRIES_MAX];
     size_t n;
     size_t looked;   /* tasks examined */
-    size_t n_many;   /* tasks in its EntryTasksMake */
+    size_t n_many;   /* tasks created by bulk entries */
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* when to plan again even without a change; INT64_MAX: never */
     struct loads loads;
@@ -53,7 +53,7 @@ struct plan {
     struct preempting preempting;
     struct index above;  /* by tenant: 1 + is_over_quota() */
     struct index moving; /* moves in progress, by tenant; empty: not counted yet */
-    struct index networks, picked, given, aux; /* address.h */
+    struct index networks, picked, given, aux; /* IP allocation state (address.c) */
     int error;                                 /* -ENOMEM */
 };
 

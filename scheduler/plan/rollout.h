@@ -23,7 +23,7 @@ struct work {
     struct plan *p;
     const struct service *svc;
     const struct release *release;
-    struct wish wish;
+    struct wish wish; /* the service's desired state */
     uint32_t replicas;
     uint32_t last_slot;
     struct slot *slots; /* 1 .. last_slot */
@@ -32,8 +32,8 @@ struct work {
     bool has_away;      /* `away` has been computed */
     bool stuck;         /* a placement failed, so skip other tasks of this spec */
     bool nowhere;       /* a replacement fits on no node, and that was reported */
-    enum gate gate;
-    bool gate_passed; /* it is open, or was for this revision */
+    enum gate gate;     /* whether depends_on is met */
+    bool gate_passed;   /* it is open, or was for this revision */
 };
 
 /* Whether T, the ended newest task of its slot, ran the current definition and was not told to stop. */
@@ -43,6 +43,6 @@ static inline bool plan__was_wanted(const struct task *t) {
 
 /* True: the update enters another phase; nothing else is planned for the service now. */
 bool plan__update_step(struct work *w);
-void plan__roll(struct work *w);
+void plan__roll(struct work *w); /* plans the next replacements */
 
 #endif

@@ -81,7 +81,7 @@ void problems_observe(struct sched *s, const struct change *c) {
     }
     if (c->kind == CHANGE_JOURNAL &&
         journal_apply(&s->problems->journal, c->journal, s->state.now_ms) < 0)
-        sched_die("out of memory for the journal");
+        sched_die("out of memory for the event journal");
     if (!s->ready) return;
     if (c->kind == CHANGE_APP_DELETED) resolve_app(live_table(s), c->app->name);
     if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, live_table(s));

@@ -17,7 +17,7 @@ enum { CONFIRM_VOTERS_MAX = 16 };
 typedef void (*confirm_cb)(void *ctx, int status);
 
 struct confirm {
-    struct list asked, waiting; /* of this round; for the next one */
+    struct list asked, waiting; /* requests in this round, and for the next */
     uint64_t round;
     uint64_t said[CONFIRM_VOTERS_MAX]; /* voters that know of no newer term */
     size_t n_said;

@@ -68,7 +68,7 @@ int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
     if (r == 0 && fsync(fd) < 0) return err_set(err, -errno, "cannot sync %s", dir);
     /* "new": nothing was ever acknowledged from here, the half-made log can go. */
     r = r == 0 ? other_files(fd, true) : make_new(fd, dir, err);
-    if (r < 0) return err && err->code ? r : err_set(err, r, "empty %s", dir);
+    if (r < 0) return err && err->code ? r : err_set(err, r, "cannot empty %s", dir);
     *ret_bootstrap = true;
     return steal_fd(&fd);
 }
@@ -103,7 +103,7 @@ int datadir_set_recover(int dirfd, bool on, struct err *err) {
         r = fd_replace_file(dirfd, RECOVER, "", 0, 0600);
     else if ((unlinkat(dirfd, RECOVER, 0) < 0 && errno != ENOENT) || fsync(dirfd) < 0)
         r = -errno;
-    return r < 0 ? err_set(err, r, on ? "cannot write " RECOVER : "delete " RECOVER) : 0;
+    return r < 0 ? err_set(err, r, on ? "cannot write " RECOVER : "cannot delete " RECOVER) : 0;
 }
 
 bool datadir_is_recovering(int dirfd) {

@@ -14,9 +14,9 @@ struct work_thread;
 struct raftio_request;
 
 struct raftio {
-    struct raftlog log; /* the thread's while BUSY */
+    struct raftlog log; /* owned by the worker thread while BUSY */
     struct raftlog_found found;
-    struct work_thread *lane;
+    struct work_thread *lane; /* the worker thread */
     void (*failed)(void *ctx, const struct err *err);
     void *ctx;
     struct list queue;   /* requests */
@@ -32,13 +32,13 @@ struct raftio {
     uint64_t written_term; /* of the entry or snapshot that was written last; 0: there is none */
     unsigned appends;      /* pending append requests */
     bool installing;       /* a leader's snapshot is pending */
-    bool busy, save_turn;
-    bool full;       /* preallocation is suspended */
-    int64_t full_ms; /* since then */
-    bool is_long;    /* the log needs a snapshot */
-    bool goes_first; /* the thread's priority has been raised */
-    bool found_full; /* the thread found the disk full */
-    int job;         /* the thread's current job */
+    bool busy, save_turn;  /* save_turn: alternates snapshot chunks with entries */
+    bool full;             /* preallocation is suspended */
+    int64_t full_ms;       /* when the disk became full */
+    bool is_long;          /* the log needs a snapshot */
+    bool goes_first;       /* the thread's priority has been raised */
+    bool found_full;       /* the thread found the disk full */
+    int job;               /* the thread's current job */
     struct err err;
     int status;
     void (*closed)(void *ctx);

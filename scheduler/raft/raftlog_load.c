@@ -96,8 +96,8 @@ static int load_record(void *ctx, const uint8_t *data, size_t len, struct err *e
             : kind == RECORD_ENTRIES ? load_entries(x, data, len)
                                      : -EBADMSG;
     x->at += storelog_size(len);
-    return r == -EBADMSG ? err_say(err, r, "the record is malformed or out of sequence")
-           : r < 0       ? err_set(err, r, "cannot read the record")
+    return r == -EBADMSG ? err_say(err, r, "the Raft log record is malformed or out of sequence")
+           : r < 0       ? err_set(err, r, "cannot read the Raft log record")
                          : 0;
 }
 

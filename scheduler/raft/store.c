@@ -224,7 +224,7 @@ int store_open(uv_loop_t *loop, const char *dir, const struct store_ops *ops, vo
     int r = datadir_member(dirfd, &member, err);
     if (r < 0) return r;
     struct store *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "cannot open the log");
+    if (!s) return err_set(err, -ENOMEM, "cannot open the Raft log");
     *s = (struct store){.loop = loop,
                         .ops = ops,
                         .ctx = ctx,

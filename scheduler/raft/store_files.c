@@ -62,7 +62,8 @@ static int go_on_alone(struct store *s, struct strv *said, struct err *err) {
     e.term = s->term.now.term;
     raft_configuration_init(&conf);
     if (conf_add(&conf, s->id, RAFT_VOTER) != 0 || raft_configuration_encode(&conf, &e.buf) != 0)
-        r = err_set(err, -ENOMEM, "cannot recover as the only member");
+        r = err_set(err, -ENOMEM,
+                    "cannot recover the Raft log with this scheduler as the only member");
     if (r == 0) r = raftlog_add(&log, log.next, &e, 1, err);
     if (r == 0) r = raftlog_sync(&log, err);
     raft_configuration_close(&conf);
@@ -88,9 +89,9 @@ static int check_found(const struct store *s, struct err *err) {
         return err_say(err, -EBADMSG,
                        "it was in use but is empty now; restore the directory from a backup");
     if (last > s->term.now.term)
-        return err_say(
-            err, -EBADMSG,
-            "term-1 and term-2 belong to another log: their term is older than the entries");
+        return err_say(err, -EBADMSG,
+                       "the Raft term files term-1 and term-2 belong to another log: they record "
+                       "an older election term than this log's last entry");
     return 0;
 }
 

@@ -29,7 +29,7 @@ struct proposal {
     struct list in_queue;
     uint8_t *data;
     size_t len;
-    bool vital;
+    bool vital; /* may use the disk reserve */
     store_cb cb;
     void *ctx;
 };
@@ -46,7 +46,7 @@ struct store {
     struct term_files term;
     raft_io_close_cb on_io_closed;
     bool fresh;    /* a joined member that has stored nothing yet */
-    bool no_entry; /* the same, of its log */
+    bool no_entry; /* a joined member whose log is still empty */
     bool recovering, retired;
     bool hurry;        /* take a snapshot after the next entry */
     int64_t replay_ns; /* apply time since the last snapshot */
@@ -62,14 +62,14 @@ struct store {
     uint64_t flight_idx; /* index of the first of FLIGHT */
     uint64_t flight_term;
     int64_t yield_ms;         /* when store__yield last began a transfer */
-    unsigned yields;          /* since its last pause */
+    unsigned yields;          /* leadership transfers since the last pause */
     bool yielding;            /* proposals wait: C-Raft takes none during a transfer */
     store_drained_cb drained; /* or NULL */
     void *drained_ctx;
     bool in_flight;
     bool leading;
     bool closing;
-    bool reserved;      /* for the next start, and for terms and votes on a full disk */
+    bool reserved;      /* disk space is reserved for restarts and votes */
     uint64_t start_idx; /* the log's end when it was opened */
     unsigned open_handles;
     void (*done)(void *ctx);
@@ -79,7 +79,7 @@ struct store {
     struct links links;
     struct confirm confirm;
     struct timer tick;
-    unsigned ticks, pace_ms, election_ms;
+    unsigned ticks, pace_ms, election_ms; /* pace_ms: the tick interval */
     int64_t led_ms; /* last time with a leader, or with no election possible */
     raft_io_tick_cb on_tick;
     struct raft_change change;
@@ -92,9 +92,10 @@ struct store {
     /* store_messages.c */
     raft_io_recv_cb on_message;
     struct raft_message held; /* a leader's snapshot that waits for the disk; type 0: none */
-    /* How far the log is known to be the leader's, in its term. */
+    /* VOUCHED: the last index known to match the leader's log. OFFERED: the last index of the leader's message that
+     * is being processed. */
     uint64_t vouched, vouched_term, offered, offered_term;
-    bool offering, answered;
+    bool offering, answered; /* that message is in C-Raft; C-Raft has responded */
     uint64_t leader_heard_ms;
 };
 

@@ -44,7 +44,7 @@ struct agents_taken {
     size_t n;
 };
 
-/* ProxyStatus. */
+/* The ingress proxy's last reported status. */
 struct agents_proxy {
     uint64_t idx;
     char fault[ERR_TEXT_MAX];
@@ -62,7 +62,7 @@ bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest
 struct agent {
     char name[64];
     struct session *session;
-    int64_t heard_ms; /* monotonic */
+    int64_t heard_ms; /* last contact, in monotonic time */
     bool seen;        /* it has sent Hello to this process */
     struct agents_lag lag;
     uint64_t acked_idx; /* never decreases, even across sessions */
@@ -75,7 +75,7 @@ struct agent {
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_proxy proxy;
-    struct ratelimit shares[AGENTS_SHARE__COUNT];
+    struct ratelimit shares[AGENTS_SHARE__COUNT]; /* its rate limits */
     struct map crowded; /* tenants reported at their connection limit since crowded_ms */
     int64_t crowded_ms;
     struct map images; /* tenant -> image usage in KiB, cast to a pointer */

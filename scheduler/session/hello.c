@@ -101,7 +101,8 @@ static void raised(void *ctx, int status, uint64_t idx) {
         session_fail_all(a);
         agents__renew_all(a);
     } else {
-        session_fail(s, status, "cannot advance the cluster state's incarnation now");
+        session_fail(s, status,
+                     "cannot record a new state generation after the restore from backup");
     }
     session_unref(s);
 }
@@ -113,8 +114,9 @@ static void raise_inc(struct session *s) {
     uint64_t from = s->agents->sched->state.inc, more = s->hello->acked->inc - from;
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
     if (g && g->raised_after == s->agents->sched->restores) { /* others want to rest */
-        session_fail(s, -ESTALE,
-                     "the cluster state's incarnation was already advanced for this node");
+        session_fail(
+            s, -ESTALE,
+            "this node has already requested a new state generation since the restore from backup");
         return;
     }
     if (more >= RAISE_MAX) {
@@ -135,7 +137,7 @@ static void raise_inc(struct session *s) {
              (unsigned long) (from + 1 + more));
     int r = sched_propose(s->agents->sched, list, more + 1, raised, s);
     if (r < 0)
-        session_fail(s, r, "cannot advance the cluster state's incarnation now");
+        session_fail(s, r, "cannot record a new state generation after the restore from backup");
     else
         s->refs++;
 }
@@ -227,7 +229,9 @@ void session_hello(struct session *s, const Orlop__Hello *h) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     int r = check_hello(h, &err);
     if (!r && !roles_speaks_for(&peer, h->node))
-        r = err_say(&err, -EPERM, "%s claims to be %s", peer.name, h->node);
+        r = err_say(&err, -EPERM,
+                    "the certificate holder %s claims to be %s, which is another node", peer.name,
+                    h->node);
     if (!r && count_waiting(s->agents, h->node) >= WAITING_MAX)
         r = err_say(&err, -EBUSY, "node %s already has %d waiting sessions", h->node, WAITING_MAX);
     if (!r) s->hello = arena_copy(&s->hello_arena, &h->base);

@@ -33,7 +33,7 @@ typedef void (*session_message_cb)(struct session *s, const Orlop__AgentUp *m);
 
 struct session {
     struct list link;
-    session_message_cb said;
+    session_message_cb said; /* handles incoming messages */
     struct agents *agents;
     struct agent *agent;       /* NULL before Hello */
     struct bus_stream *stream; /* NULL: closed */
@@ -43,7 +43,7 @@ struct session {
     struct arena hello_arena;
     Orlop__Hello *hello;
 
-    uint64_t sent_idx;    /* of the newest Wanted sent */
+    uint64_t sent_idx;    /* log index of the last update sent */
     uint64_t checked_idx; /* nothing for this node between sent_idx and here */
     uint64_t acked_idx;
     uint64_t sync_idx; /* of its NodeSync, which the node must apply to be up */

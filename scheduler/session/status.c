@@ -42,7 +42,8 @@ struct sync_call {
 static void sync_applied(void *ctx, int status, uint64_t idx) {
     struct sync_call *c = ctx;
     struct session *s = c->session;
-    if (!session_over(s) && status < 0) session_fail(s, status, "cannot store the report now");
+    if (!session_over(s) && status < 0)
+        session_fail(s, status, "cannot store the node's container status report now");
     if (!session_over(s)) {
         s->stage = SESSION_SYNCED;
         s->sync_idx = idx;
@@ -122,7 +123,8 @@ void session_report(struct session *s, const Orlop__Report *report) {
     int r = check_statuses(report->tasks, report->n_tasks, &err);
     if (!r) r = propose_sync(s, report);
     if (r < 0)
-        session_fail(s, r, err.code ? err.text : "cannot store the report now");
+        session_fail(s, r,
+                     err.code ? err.text : "cannot store the node's container status report now");
     else
         s->stage = SESSION_SYNCING;
 }
@@ -193,7 +195,7 @@ void session_statuses(struct session *s, const Orlop__StatusBatch *b) {
     if (!r && s->pending.n > CHECK_REPORT_TASKS_MAX) r = -ENOBUFS;
     for (size_t i = 0; i < b->n_tasks && !r; i++) r = batch_add(&s->pending, b->tasks[i]);
     if (r < 0) {
-        session_fail(s, r, err.code ? err.text : "too many statuses at once");
+        session_fail(s, r, err.code ? err.text : "the node sent too many statuses at once");
         return;
     }
     session_flush(s);

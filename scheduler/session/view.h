@@ -17,7 +17,7 @@ struct view_part {
 
 /* What a session was sent. */
 struct view_sent {
-    struct map facts;    /* "app/service" that is done */
+    struct map facts;    /* completed one-shot services, as "app/service" */
     struct index places; /* view ID -> position in that service's endpoint change log */
 };
 

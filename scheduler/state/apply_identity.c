@@ -417,7 +417,8 @@ static int join(struct state *s, const Orlop__EntryPrincipal *e, struct err *why
 }
 
 int apply__principal(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
-    if (!e->principal) return err_say(why, -EINVAL, "the entry names no member");
+    if (!e->principal)
+        return err_say(why, -EINVAL, "the log entry for a certificate names no node or user");
     int r = check_principal(s, e->principal, why);
     if (r < 0) return r;
     if (e->token.len) return join(s, e, why);

@@ -11,8 +11,8 @@ enum { BLOCK_PREFIX = 28, BLOCK_SIZE = 1 << (32 - BLOCK_PREFIX) };
 
 struct block {
     uint32_t address;             /* the first */
-    uint16_t holders[BLOCK_SIZE]; /* node numbers; 0: free */
-    uint16_t held;                /* a bit for each */
+    uint16_t holders[BLOCK_SIZE]; /* node number for each address; 0: free */
+    uint16_t held;                /* bit mask of the addresses in use */
     uint16_t owner;               /* the node with the most addresses */
 };
 

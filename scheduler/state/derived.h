@@ -31,14 +31,14 @@ struct mates {
 
 /* Upper bounds on the usage of all apps. Far from a limit, they save a scan of every app. */
 struct derived_most {
-    bool has_bytes, has_told;
-    uint32_t rules;       /* state version for which `bytes` is valid */
-    size_t nodes;         /* node count for which `view` and `tasks` are valid */
-    uint64_t bytes;       /* quota_bytes.h */
-    uint64_t view, tasks; /* quota_nodes.h */
+    bool has_bytes, has_told; /* `bytes` is valid; `view` and `tasks` are valid */
+    uint32_t rules;           /* state version for which `bytes` is valid */
+    size_t nodes;             /* node count for which `view` and `tasks` are valid */
+    uint64_t bytes;           /* size of manifests: quota_bytes.h */
+    uint64_t view, tasks;     /* bytes sent to nodes: quota_nodes.h */
 };
 
-/* The tasks, in order of task_head() and then of their table. */
+/* Index of tasks by container ID prefix (task_head()); ties are in table order. */
 struct derived_heads {
     struct task **tasks; /* NULL: not known */
     uint32_t *ends;      /* end offset for each ID prefix */

@@ -72,6 +72,7 @@ const char *locality_copy_key(const char *volume, const char *node,
 void locality_forget(struct state *s, const char *volume); /* or one copy, by its key */
 void locality_forget_everywhere(struct state *s, const char *volume);
 void locality_forget_node(struct state *s, const char *node);
+/* Marks the volumes on N as lost. */
 void locality_lose_disk(struct state *s, const struct node *n);
 void locality_set_lost(struct state *s, const char *volume, bool lost);
 

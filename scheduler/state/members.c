@@ -58,7 +58,7 @@ static int remove_member(struct state *s, uint64_t id, struct err *why) {
 
 /* The node's last one goes: it has moved, or comes back with an empty disk. Number 1 began alone. */
 int apply__member(struct state *s, const Orlop__EntryMember *e, struct err *why) {
-    if (!e->member) return err_say(why, -EINVAL, "the entry names no scheduler");
+    if (!e->member) return err_say(why, -EINVAL, "the membership log entry names no scheduler");
     if (e->remove) return remove_member(s, e->member->id, why);
     uint64_t id = e->member->id, next = s->next_member > 1 ? s->next_member : 2;
     if (id && id >= next && s->n_members)

@@ -15,7 +15,7 @@ struct task *names_container(const struct state *s, const char *app, const char 
 
 /* The set of names in a request. Matching a task against it takes constant time. */
 struct names {
-    struct map said;
+    struct map said;     /* the names as given */
     struct map id_heads; /* the first 12 digits of those that may be ids */
     uint64_t id_lengths; /* bit N - 1: one of them may be the first N digits of a container's id */
 };

@@ -35,6 +35,7 @@ const struct app *net_user(const struct state *s, const struct network *n, const
 must_use int net_leave(struct state *s, struct network *n);
 /* The network matching DEF that an earlier app with A's name left behind, or NULL. */
 struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def);
+/* Makes A the owner of such a network again. */
 void net_take_back(struct state *s, struct app *a, struct network *n);
 
 #endif

@@ -19,6 +19,7 @@ uint64_t rule_memory(const Orlop__Service *s);
 struct reservation {
     uint64_t cpu_millis, memory_bytes;
 };
+/* The CPU and memory that one task of DEF reserves. */
 struct reservation rule_room(const struct spec_service *def);
 /* Whether a reservation is too small to indicate how many such tasks a node can run. */
 static inline bool rule_is_light(uint64_t memory_bytes) {

@@ -27,7 +27,7 @@ int64_t rule_update_at_ms(const struct service *svc);
  * any change other than those that these two functions allowed. */
 must_use int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
                              const char *replaces, struct budget_cache *l, struct err *why);
-/* ALONE: no node has room for its successor beside it. */
+/* ALONE: no node has capacity for both T and its replacement. */
 must_use int rule_may_drain(const struct state *s, const struct task *t, bool alone,
                             struct budget_cache *l, struct err *why);
 void rule_use_budget(struct budget_cache *l); /* after each such entry */

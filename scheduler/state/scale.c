@@ -18,7 +18,7 @@ const Orlop__Service *scale_def(const struct service *svc) {
 int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
     const struct app *a = svc->app;
     if (autoscale_within(scale_def(svc), to) != to)
-        return err_say(why, -ERANGE, "%u is not between its min and max", to);
+        return err_say(why, -ERANGE, "%u replicas is outside the service's autoscaling range", to);
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
     if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
     /* Its most was within the quota when it was written; that may have been lowered. */

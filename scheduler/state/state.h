@@ -69,10 +69,10 @@ struct app {
     struct spec *spec;     /* the newest revision */
     struct spec **history; /* older ones, newest first */
     size_t n_history;
-    struct credentials logins; /* of all revisions */
-    bool removing, remove_volumes, leave_networks;
+    struct credentials logins;                     /* of all revisions */
+    bool removing, remove_volumes, leave_networks; /* leave: keep those that other apps use */
     int64_t updated_ms;
-    uint64_t mod;
+    uint64_t mod;         /* log index of its last change */
     struct map services;  /* name -> struct service; removed ones until their last task is gone */
     struct list networks; /* struct network.app_link: those that it owns */
     size_t n_tasks;
@@ -130,7 +130,7 @@ struct service {
     char facts[STATE_FACTS_MAX][SPEC_HASH_MAX]; /* specs that completed, newest first */
     size_t n_facts;
     struct mates mates;
-    struct task **newest; /* of each slot below n_slots; NULL: it has none */
+    struct task **newest; /* newest task of each replica number, or NULL */
     uint32_t n_slots;
     uint32_t place;      /* hint: its index in a revision's services */
     struct list tasks;   /* struct task.service_link, oldest first */
@@ -143,32 +143,32 @@ struct node {
     uint32_t number; /* from 1; determines its overlay addresses */
     Orlop__NodeMode mode;
     bool up;
-    bool has_moves; /* false: none of its tasks has `move` */
-    bool has_lost;  /* may have volumes that were lost with a former disk (locality.h) */
-    bool leased;    /* stops `on_partition: stop` tasks when its lease expires */
-    uint64_t mod;
+    bool has_moves;    /* false: none of its tasks has `move` */
+    bool has_lost;     /* may have volumes that were lost with a former disk (locality.h) */
+    bool leased;       /* stops `on_partition: stop` tasks when its lease expires */
+    uint64_t mod;      /* log index of its last change */
     struct list tasks; /* struct task.node_link, oldest change first */
     size_t n_tasks;    /* tasks that hold resources */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
     size_t n_global;     /* those of global services */
-    size_t n_light;      /* of those: rule_is_light */
+    size_t n_light;      /* tasks that reserve little memory: rule_is_light() */
     uint64_t told_bytes; /* size of their task specs: LIMIT_NODE_TASKS_BYTES */
     uint64_t cpu_claimed_millis, memory_claimed_bytes;
-    struct list stirred; /* in state.derived.stirred */
+    struct list stirred; /* linked while its placement index entry is stale */
     struct state *state;
     Orlop__Inventory *inventory;
     char *name;
     struct map labels;  /* name -> value, a string */
     struct list claims; /* struct preemption.link: capacity claimed by pending tasks */
-    uint8_t store[16];
-    uint64_t boot;
+    uint8_t store[16];  /* random ID of the agent's state directory */
+    uint64_t boot;      /* boot counter that the agent reported */
     struct arena arena;
     uint64_t returning_idx; /* idx at which it reconnected while down, or 0 */
     int64_t down_ms;        /* when it went down; 0: up, or unknown */
-    uint64_t mod_before;
-    uint64_t synced_inc;
-    struct list changed; /* in state.nodes_changed, ordered by ver */
-    uint64_t ver;        /* idx of the last change that other nodes must see */
+    uint64_t mod_before;    /* `mod` before the entry that is being applied */
+    uint64_t synced_inc;    /* state.inc at its last full status report */
+    struct list changed;    /* in state.nodes_changed, ordered by ver */
+    uint64_t ver;           /* idx of the last change that other nodes must see */
 };
 
 struct network {
@@ -179,10 +179,10 @@ struct network {
     bool retired;          /* no longer in its app's spec; deleted with its last user */
     uint32_t next_host;    /* where the search for a free address starts */
     size_t n_users;        /* addresses and VIPs held in it */
-    struct index reserved; /* ipv4_address: of specs -> struct service */
-    struct index blocks;   /* blocks.h */
+    struct index reserved; /* static address -> struct service */
+    struct index blocks;   /* per-node address blocks: blocks.h */
     struct list app_link, changed;
-    uint64_t ver;
+    uint64_t ver; /* log index of the last change that nodes must see */
     int64_t created_ms;
     Orlop__Network *def; /* standalone only: its definition, in `arena` */
     char *left_by;       /* standalone only: its former app; NULL if a user created it */
@@ -199,6 +199,7 @@ struct holding {
     struct list rest; /* in state.resting, oldest first */
 };
 
+/* A client's last write and its response, kept to make retries idempotent. */
 struct client {
     char *key;
     char tenant[TENANT_NAME_MAX]; /* of its last request */
@@ -235,9 +236,9 @@ enum change_kind {
     CHANGE_TASK_STATE,
     CHANGE_TASK_HEALTH,    /* only its health changed */
     CHANGE_TASK_RESTARTED, /* a new attempt on its node */
-    CHANGE_TASK_GONE,
+    CHANGE_TASK_GONE,      /* its resources were released */
     CHANGE_TASK_DELETED,
-    CHANGE_FACT,
+    CHANGE_FACT, /* a one-shot service completed */
     CHANGE_NODE_REGISTERED,
     CHANGE_NODE_SYNCED,
     CHANGE_NODE_UP,
@@ -307,10 +308,10 @@ struct budget_cache {
 };
 
 struct state {
-    uint64_t inc, applied_idx;
-    bool restored;  /* ever restored from a backup: nodes may know a higher INC */
-    uint32_t rules; /* the state version (proto/model/state_version.h), from 0 */
-    bool admitted;  /* the entry being applied has passed the policy checks on the leader */
+    uint64_t inc, applied_idx; /* inc: the incarnation, which a restore increments */
+    bool restored;             /* ever restored from a backup: nodes may know a higher INC */
+    uint32_t rules;            /* the state version (proto/model/state_version.h), from 0 */
+    bool admitted; /* the entry being applied has passed the policy checks on the leader */
     int64_t now_ms;
     int64_t node_up_ms; /* when a node last came up; no progress was possible before */
     uint64_t term;      /* of the last LeaderStart applied by this process, or 0 */
@@ -324,9 +325,10 @@ struct state {
     struct index addresses; /* (network, address) -> struct holding */
     /* Entries of `addresses` by the low byte of the network ID, so that new networks can skip lookups. */
     uint32_t n_holdings[UINT8_MAX + 1];
+    /* resting: addresses in cooldown. tombs: tombstones of deleted objects. */
     struct list resting, clients_by_age, services_changed, networks_changed, nodes_changed, tombs;
-    uint64_t networks_ver; /* of the one that changed last */
-    struct list standing;  /* struct network.app_link of those without an app */
+    uint64_t networks_ver; /* log index of the last network change */
+    struct list standing;  /* standalone networks, by network.app_link */
     size_t n_tombs;
     uint64_t
         tombs_since;    /* deletions up to this idx are forgotten: older sessions need a full set */
@@ -334,10 +336,10 @@ struct state {
     uint32_t next_network, next_vip, next_node;
     uint64_t next_service;
     uint32_t next_task;         /* within the entry that is being applied */
-    struct budget_cache leeway; /* within its batch */
-    struct list volumes_gone;   /* struct tomb, TOMB_VOLUME */
+    struct budget_cache leeway; /* update budget cache for the current batch */
+    struct list volumes_gone;   /* tombstones of removed volumes */
     size_t n_volumes_gone;
-    struct map contents; /* secret_store.h */
+    struct map contents; /* secrets and configs: secret_store.h */
     size_t contents_bytes;
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */

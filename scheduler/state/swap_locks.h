@@ -23,7 +23,7 @@ static inline bool snaps_swap_holds(const Orlop__Swap *w) {
 }
 
 bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
-const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
+const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback", "clone" or "move" */
 
 /* --- locks --- */
 

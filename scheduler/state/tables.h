@@ -36,6 +36,7 @@ void state__respec(struct task *t, struct spec *p);
 
 must_use int state__push_history(struct app *a, struct spec *old); /* takes ownership of OLD */
 void state__trim_history(struct app *a);
+/* A fact records that a one-shot service has completed with the spec HASH. */
 bool state__has_fact(const struct service *svc, const char *hash);
 void state__add_fact(struct service *svc, const char *hash);
 

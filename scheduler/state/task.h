@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The task row, kept small because there may be a million (measured by tests/bench/place). Rarely used fields are in
- * `more`, a shared default until it is written. Event loop only; -ENOMEM is fatal, as in tables.h. */
+/* A task is one run of a replica's container on one node. The record is kept small because there may be a million
+ * (measured by tests/bench/place). Rarely used fields are in `more`, a shared default until it is written. Event
+ * loop only; -ENOMEM is fatal, as in tables.h. */
 #ifndef ORLOP_SCHEDULER_STATE_TASK_H
 #define ORLOP_SCHEDULER_STATE_TASK_H
 
@@ -23,29 +24,33 @@ struct task_address {
     uint32_t network, address;
 };
 
-/* As in TaskStatus. The task owns the strings, which are never NULL. */
+/* The last status that the node reported (see TaskStatus). An attempt is one start of the container's process. The
+ * task owns the strings, which are never NULL. */
 struct task_status {
     Orlop__TaskState state;
     Orlop__Health health;
-    uint64_t boot;
+    uint64_t boot; /* with `attempt`, identifies the attempt */
     int64_t started_unix_ms, ended_unix_ms;
     char *reason, *command;
-    uint32_t attempt, restarts, failures;
+    uint32_t attempt, restarts, failures; /* failures: consecutive early exits */
     int32_t exit_code, pid;
-    uint8_t n_silent_ports;
+    uint8_t n_silent_ports; /* length of task_more.silent_ports */
+    /* gone: its sandbox and mounts are deleted. anonymous: it has anonymous volumes. */
     bool exit_known : 1, oom : 1, gone : 1, paused : 1, anonymous : 1;
 };
 
 struct task_more {
-    char root[STATE_TASK_ID_MAX]; /* "": the task itself */
-    Orlop__TaskOrders orders;
-    struct preemption *preemption; /* NULL unless it is a claimant or victim */
-    /* The rest of TaskStatus. */
+    char root[STATE_TASK_ID_MAX];  /* see task_root(); "": the task itself */
+    Orlop__TaskOrders orders;      /* user commands for the node: signals, pause, stop timeout */
+    struct preemption *preemption; /* NULL unless it preempts or is preempted */
+    /* Output of the last failed health check; how the previous attempt ended; why it did not
+     * resume from a memory snapshot. */
     char *health_output, *last_end, *not_resumed;
     int64_t last_ended_unix_ms;
     int32_t signal, last_exit_code;
     bool last_exit_known, resumed;
     uint8_t n_heard_ports;
+    /* silent: published TCP ports without a listener. heard: ports that it listens on instead. */
     uint32_t silent_ports[LIMIT_STATUS_PORTS], heard_ports[LIMIT_STATUS_PORTS];
 };
 
@@ -54,30 +59,32 @@ struct task {
     struct service *service;
     const struct spec_service *def;
     struct node *node;          /* NULL while PENDING */
-    struct task *older, *newer; /* of its slot */
-    uint64_t generation;
-    uint32_t slot;
-    Orlop__Want want;
-    uint32_t tries;          /* rejected or lost predecessors in a row */
-    uint16_t container_head; /* task_head(), if `has_head` */
+    struct task *older, *newer; /* previous and next task of the same replica */
+    uint64_t generation;        /* compared with service.current_from */
+    uint32_t slot;              /* replica number, from 1 */
+    Orlop__Want want;           /* desired state: run, drain or stop */
+    uint32_t tries;             /* rejected or lost predecessors in a row */
+    uint16_t container_head;    /* task_head(), if `has_head` */
     uint8_t n_addresses;
+    /* forced: stopped before all nodes acknowledged its drain. lost: ended without a report from
+     * its node. */
     bool forced : 1, lost : 1;
     bool renew : 1;  /* replace it, however it ended */
     bool forget : 1; /* removed by a user: deleted as soon as it is gone */
-    bool move : 1;   /* to another node, when one has room */
+    bool move : 1;   /* move it once another node has capacity */
     bool holds : 1;  /* addresses and resources are accounted to it */
-    bool mate : 1;   /* it is in service.mates */
+    bool mate : 1;   /* included in its service's per-node replica count */
     bool has_head : 1;
     struct task_status status;
-    const struct task_more *more; /* never NULL */
-    int64_t ready_ms;             /* since when rule_healthy() holds, or 0 */
-    char *id;                     /* the key of state.tasks */
-    struct spec *spec;            /* of its revision */
-    struct task_address *addresses, only_address;
-    uint64_t assigned_idx, drain_idx;
+    const struct task_more *more;                 /* never NULL */
+    int64_t ready_ms;                             /* since when rule_healthy() holds, or 0 */
+    char *id;                                     /* the key of state.tasks */
+    struct spec *spec;                            /* the app revision that defines it */
+    struct task_address *addresses, only_address; /* only_address: storage for a single one */
+    uint64_t assigned_idx, drain_idx;             /* log indexes of its assignment and drain */
     int64_t created_ms, drain_ms, ended_ms;
-    struct list node_link; /* ordered by ver */
-    uint64_t ver;
+    struct list node_link; /* in its node's task list, ordered by `ver` */
+    uint64_t ver;          /* log index of the last change that its node must see */
 };
 
 /* The ID of the first task of T's container, whose files T reuses; possibly T's own. */

@@ -20,9 +20,9 @@ enum {
 
 struct image_copies {
     struct sched *sched;
-    struct map rows; /* digest -> struct copy */
-    unsigned open;   /* requests */
-    int64_t looked_ms;
+    struct map rows;   /* digest -> struct copy */
+    unsigned open;     /* pending copy requests */
+    int64_t looked_ms; /* time of the last scan */
 };
 
 void image_copies_scan(struct image_copies *c);  /* call once a second */

@@ -21,9 +21,9 @@ enum {
 struct holder {
     struct list link;
     char node[IMAGE_SOURCES_NODE_MAX];
-    struct holder *from; /* its source; NULL: it has the whole image */
-    unsigned gives;      /* active uploads */
-    unsigned users;
+    struct holder *from;   /* its source; NULL: it has the whole image */
+    unsigned gives;        /* active uploads */
+    unsigned users;        /* reference count */
     int64_t not_before_ms; /* back-off after a refusal */
     unsigned failed;       /* failed uploads */
     bool by_scheduler;     /* reachable only through the scheduler */

@@ -17,7 +17,7 @@ struct certificates {
     struct timer timer;              /* polls faster than the tick while an order is in progress */
     struct certificate_order *order; /* NULL: none in progress */
     bool proposing;
-    char turn[TENANT_NAME_MAX]; /* of ingress_next_due */
+    char turn[TENANT_NAME_MAX]; /* tenant whose certificate was ordered last */
 };
 
 void certificates_tick(struct certificates *c, struct sched *s);

@@ -14,10 +14,10 @@ enum { EXPOSITION_PIECE = 64 << 10 };
 struct exposition_column {
     const char *name;
     const char *type, *help; /* NULL: continues the previous metric */
-    size_t at;               /* in a row's values */
-    bool millionths;
-    const char *label;  /* extra label, preformatted; may be NULL */
-    const char *suffix; /* "_bucket"; NULL: none */
+    size_t at;               /* index into a row's values */
+    bool millionths;         /* the value is printed divided by 1,000,000 */
+    const char *label;       /* extra label, preformatted; may be NULL */
+    const char *suffix;      /* "_bucket"; NULL: none */
 };
 
 struct exposition_row {

@@ -85,7 +85,7 @@ static int check_history(const struct state *s, const Orlop__UsageHistoryRequest
                          struct err *why) {
     bool machines = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES;
     if ((unsigned) q->by > ORLOP__USAGE_HISTORY_REQUEST__BY__NODES)
-        return err_say(why, -EINVAL, "unsupported value of `by`");
+        return err_say(why, -EINVAL, "unsupported value of `by` in the usage history request");
     if (tenant_of(q->app).set && (machines || *q->node))
         return err_say(why, -EPERM, "node metrics are not available to tenants");
     if (machines && (*q->app || *q->service || q->slot))

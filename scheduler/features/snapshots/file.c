@@ -88,7 +88,7 @@ int snap_file_open(struct arena *a, struct seal *seal, const Orlop__SnapFileHead
     if (head && !c) return err_say(why, -EPERM, "the file is encrypted; pass its keys with --keys");
     if (!c || !str_eq(c->kind, file_kind) || snaps_check(c->snap, NULL) < 0 ||
         (c->key.len && c->key.len != SNAP_FILE_KEY_BYTES))
-        return err_say(why, -EBADMSG, "the file is damaged");
+        return err_say(why, -EBADMSG, "the snapshot file is damaged");
     *ret = c;
     return 0;
 }

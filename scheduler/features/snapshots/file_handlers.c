@@ -59,7 +59,9 @@ void api__snapshot_read(struct sched *s, struct bus_stream *stream, const Protob
         relay_part(s, stream, m, m->parts[i]);
         return;
     }
-    if (m) bus_fail(stream, -ENOENT, "snapshot %s has no such part", m->name);
+    if (m)
+        bus_fail(stream, -ENOENT,
+                 "snapshot %s has no such part (volume, container files or memory)", m->name);
 }
 
 void api__snapshot_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -101,7 +101,8 @@ static void on_copy_applied(void *ctx, int status, uint64_t idx) {
     struct err why = {0};
     (void) idx;
     err_say(&why, status < 0 ? -EAGAIN : -ENOENT, "%s",
-            status < 0 ? "cannot record the copy" : "the snapshot or the node was removed");
+            status < 0 ? "cannot record the copy of the snapshot in the cluster state"
+                       : "the snapshot or the node was removed");
     end_copy(ctx, &why);
 }
 
@@ -116,7 +117,7 @@ static int note_copy(struct snap_copy *c, struct err *why) {
     if (s->ready && s->started_idx + s->restores == c->lead &&
         sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, on_copy_applied, c) == 0)
         return 0;
-    return err_say(why, -EAGAIN, "cannot record the copy");
+    return err_say(why, -EAGAIN, "cannot record the copy of the snapshot in the cluster state");
 }
 
 /* ---- to a store ---- */

@@ -98,7 +98,7 @@ static int begin_turn(struct tree_transfer *b) {
     }
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
-        return err_set(&b->failure, -errno, "cannot generate a transfer ticket");
+        return err_set(&b->failure, -errno, "cannot generate a token for the snapshot transfer");
     return order_node(b, b->source, &b->order, &sender_ops, &b->sender);
 }
 

@@ -10,7 +10,7 @@
 struct tree_transfer;
 
 struct tree_transfer_item {
-    const char *tree;  /* "": nothing */
+    const char *tree;  /* hash of the file tree; "": nothing */
     char *const *from; /* nodes that have it */
     size_t n_from;
     uint64_t bytes; /* recorded size; a larger tree is rejected */

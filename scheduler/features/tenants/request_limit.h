@@ -9,7 +9,7 @@
 
 enum {
     REQUEST_LIMIT_WRITE_COST = 10,
-    REQUEST_LIMIT_BYTES = 64 << 10 /* count for one more */,
+    REQUEST_LIMIT_BYTES = 64 << 10 /* each counts as one more request */,
     REQUEST_LIMIT_BURST_S = 10
 };
 

@@ -91,11 +91,11 @@ static int compare(const void *a, const void *b) {
 
 static int collect(struct verify *v) {
     DIR *d = fd_entries(v->dirfd);
-    if (!d) return err_set(v->err, -errno, "cannot read the directory");
+    if (!d) return err_set(v->err, -errno, "cannot read the Raft log directory");
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d));) r = collect_one(v, e->d_name);
     closedir(d);
-    if (r < 0) return err_set(v->err, r, "cannot read the directory");
+    if (r < 0) return err_set(v->err, r, "cannot read the Raft log directory");
     if (v->closed.n) qsort(v->closed.v, v->closed.n, sizeof *v->closed.v, compare);
     if (v->open.n) qsort(v->open.v, v->open.n, sizeof *v->open.v, compare);
     if (v->snapshots.n) qsort(v->snapshots.v, v->snapshots.n, sizeof *v->snapshots.v, compare);

@@ -84,5 +84,5 @@ int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) 
         r = strv_add(said, "orlop-term was damaged: using the term and vote from raft's metadata");
     else if (have_ours == 1 && (have_theirs != 1 || memcmp(&ours, &theirs, sizeof ours) != 0))
         r = strv_add(said, "metadata1 and metadata2 disagree with orlop-term: using orlop-term");
-    return r < 0 ? err_set(err, r, "cannot read term and vote") : 0;
+    return r < 0 ? err_set(err, r, "cannot read the Raft election term and vote") : 0;
 }

@@ -264,7 +264,8 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
                        (unsigned long) id->number);
     /* Not remembered for the client, so that its retry is admitted again. */
     if (e->admitted_idx && e->admitted_idx != s->applied_idx)
-        return err_say(why, -EAGAIN, "the request was admitted for another log index");
+        return err_say(why, -EAGAIN,
+                       "the cluster state changed after the request was validated; retry");
     struct buf answer;
     buf_init(&answer, ANSWER_MAX);
     int r = check_tenant(s, e, why);

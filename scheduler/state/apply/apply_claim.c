@@ -28,7 +28,8 @@ static int makes_room(const struct claimant *c, const struct task *t, const stru
         then.memory_reserved_bytes -= rule_room(o->def).memory_bytes;
     }
     if (found != e->n_victims)
-        return err_say(why, -ESTALE, "some victims on node %s cannot be preempted for task %s",
+        return err_say(why, -ESTALE,
+                       "some of the selected tasks on node %s cannot be preempted for task %s",
                        n->name, t->id);
     return rule_fits(&then, t->def, why);
 }
@@ -38,14 +39,17 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
     struct claimant c;
     if (!n || !n->up) return err_say(why, -EHOSTDOWN, "node %s is down or gone", e->node);
     if (e->n_victims > PREEMPTION_VICTIMS_MAX)
-        return err_say(why, -EINVAL, "more than %d victims", PREEMPTION_VICTIMS_MAX);
+        return err_say(why, -EINVAL, "cannot preempt more than %d tasks for one task",
+                       PREEMPTION_VICTIMS_MAX);
     if (!rule_current(t) || !rule_wants(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_belongs(n, t->service, t->def, 0, why);
     if (!r) r = preemption_claimant(t->service, &c);
     if (r) return r;
-    r = c.priority ? makes_room(&c, t, n, e, why)
-                   : err_say(why, -ECANCELED, "task %s has no priority", t->id);
+    r = c.priority
+            ? makes_room(&c, t, n, e, why)
+            : err_say(why, -ECANCELED,
+                      "task %s cannot preempt other tasks: its service sets no priority", t->id);
     preemption_claimant_fini(&c);
     return r;
 }

@@ -45,7 +45,8 @@ int apply__end_all(struct state *s, struct node *n, const char *why) {
 }
 
 int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, struct err *why) {
-    if (e->store.len != 16) return err_say(why, -EINVAL, "the store id must have 16 bytes");
+    if (e->store.len != 16)
+        return err_say(why, -EINVAL, "the ID of the node's state directory must have 16 bytes");
     struct node *n = state_node(s, e->node);
     bool fresh = !n || memcmp(n->store, e->store.data, 16) != 0;
     if (n && fresh && n->up)
@@ -170,7 +171,9 @@ int apply__node_up(struct state *s, const Orlop__EntryNodeUp *e, struct err *why
         n->leased = map_len(&s->nodes) > 1;
         return 0;
     }
-    if (!n || n->up) return err_say(why, -ECANCELED, "node %s is unknown or up", e->node);
+    if (!n || n->up)
+        return err_say(why, -ECANCELED, "cannot mark node %s as up: it is unknown or already up",
+                       e->node);
     if (!n->returning_idx || e->acked_idx < n->returning_idx)
         return err_say(why, -ESTALE, "node %s has not applied the latest changes yet", e->node);
     n->up = true;
@@ -187,7 +190,8 @@ int apply__node_up(struct state *s, const Orlop__EntryNodeUp *e, struct err *why
 int apply__node_down(struct state *s, const Orlop__EntryNodeDown *e, struct err *why) {
     struct node *n = state_node(s, e->node);
     if (!n || (!n->up && !n->returning_idx))
-        return err_say(why, -ECANCELED, "node %s is unknown or down", e->node);
+        return err_say(why, -ECANCELED,
+                       "cannot mark node %s as down: it is unknown or already down", e->node);
     if (n->up) n->down_ms = s->now_ms;
     n->up = false;
     n->returning_idx = 0;

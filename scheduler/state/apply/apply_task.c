@@ -239,7 +239,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
     size_t made = 0;
     if (s->rules < RULES_MANY_TASKS || e->n_networks > CHECK_NETWORKS_MAX ||
         e->n_nodes != e->n_slots || e->n_addresses != e->n_slots * e->n_networks)
-        return err_say(why, -EINVAL, "invalid TasksMake entry");
+        return err_say(why, -EINVAL, "invalid log entry for bulk task creation");
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
     for (size_t k = 0; k < e->n_networks; k++) {
@@ -260,7 +260,8 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
         r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, tally, NULL);
     }
     if (r == -ENOMEM) return r;
-    return made ? 0 : err_say(why, -ESTALE, "the slots of %s are not empty any more", svc->name);
+    return made ? 0
+                : err_say(why, -ESTALE, "the planned replicas of %s already have tasks", svc->name);
 }
 
 int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct err *why) {

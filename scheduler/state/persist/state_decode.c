@@ -225,7 +225,8 @@ static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struc
     bool final = rule_state_is_final(st->state), pending = st->state == ORLOP__TASK_STATE__PENDING;
     if (!final && pending != !*m->node)
         return BAD(err, "the state of task %s contradicts its node assignment", m->task);
-    if (st->gone && !final) return BAD(err, "task %s is gone but not ended", m->task);
+    if (st->gone && !final)
+        return BAD(err, "task %s is marked as cleaned up, but has not ended", m->task);
     return 0;
 }
 
@@ -233,7 +234,8 @@ static int get_preemption(struct state *s, struct task *t, const Orlop__Snapshot
                           struct err *err) {
     struct node *n = state_node(s, m->claim);
     if (!*m->claim) return *m->preempted_for ? preemption__mark(t, m->preempted_for) : 0;
-    if (!n || t->node || rule_final(t)) return BAD(err, "the claim of task %s is damaged", m->task);
+    if (!n || t->node || rule_final(t))
+        return BAD(err, "the preemption record of task %s is damaged", m->task);
     return preemption__claim(t, n);
 }
 

@@ -212,7 +212,9 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     const Orlop__Swap *w = snaps_swap(s, e->app);
     if (!w || w->id != e->id || w->phase != e->from || w->back != e->back ||
         snaps_swap_is_over(w) || (*e->failed && w->back))
-        return err_say(why, -ESTALE, "the swap has changed phase meanwhile");
+        return err_say(
+            why, -ESTALE,
+            "the rollback, clone or move entered another phase after this step was planned");
     Orlop__Swap next = *w;
     if (*e->failed) return turn_back(s, next, e->failed);
     if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return swapped(s, next);

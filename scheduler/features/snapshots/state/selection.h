@@ -15,7 +15,7 @@ struct choice {
     Orlop__Snap snap;    /* without its name and its parts */
     struct map services; /* those of `snap` */
     struct map nodes;    /* name -> Orlop__CaptureRequest */
-    size_t n_places;     /* total in those requests */
+    size_t n_places;     /* volumes, root file systems and memory images to capture */
     struct map volumes;  /* full names */
     struct map tasks;    /* IDs of the tasks to freeze */
     bool unfrozen;       /* capture without freezing */

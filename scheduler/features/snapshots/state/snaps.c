@@ -311,7 +311,8 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
 
 static int check_named(const struct state *s, const char *digest, bool needed, struct err *why) {
     if (snaps_manifest(s, digest) || (!needed && !*digest)) return 0;
-    return err_say(why, -EINVAL, "a manifest is missing");
+    return err_say(why, -EINVAL,
+                   "the app definition of a snapshot, rollback, clone or move is missing");
 }
 
 int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
