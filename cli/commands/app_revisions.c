@@ -148,7 +148,7 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
         if (!revisions_service(newest->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
     return cli_fail(EXIT_NOT_FOUND,
-                    "no retained revision of %s differs in %s; see 'orlop app history'", app,
+                    "%s has no earlier revision that changes %s; see 'orlop app history'", app,
                     names->n ? names->operands[0] : "anything");
 }
 

@@ -23,7 +23,7 @@ const struct cli_command cli_commands[] = {
 
     {"ps", "list containers", cmd_ps},
     {"status", "list the current problems of the whole cluster", cmd_status},
-    {"why", "explain why something does not run", cmd_why},
+    {"why", "explain why a service is not running", cmd_why},
     {"logs", "show container logs", cmd_logs},
     {"events", "stream events", cmd_events},
     {"dashboard", "print a login link for the web dashboard", cmd_dashboard},

@@ -103,7 +103,9 @@ static int five_fields(const char *text, struct schedule *s, struct err *err) {
         if (r < 0) return r;
     }
     s->either_day = *words[2] != '*' && *words[4] != '*';
-    return has_a_day(s) ? 0 : err_say(err, -EINVAL, "none of these months has such a day");
+    return has_a_day(s)
+               ? 0
+               : err_say(err, -EINVAL, "the schedule never runs: none of its months has that day");
 }
 
 /* "1h30m" */

@@ -157,9 +157,10 @@ static bool names_command(const struct err *why) {
 static char *cannot_place(struct describe *d, const struct err *why) {
     return or_no_blocker(describe_printf(
         d, "%s%s", why->text,
-        names_command(why) ? ""
-                           : ". Free capacity with `orlop scale`, add a node with `orlop join`, or "
-                             "change the service's requirements"));
+        names_command(why)
+            ? ""
+            : ". Change the service's requirements, or provide a node that meets them (`orlop node "
+              "label`, `orlop join`, or `orlop scale` to free capacity)"));
 }
 
 static bool is_releasing_capacity(const struct service *svc) {

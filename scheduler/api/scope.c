@@ -64,7 +64,8 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
     return err_say(
         why, -EPERM,
         *own ? "this operation is for the cluster's administrators; you are a user of tenant %s"
-             : "this operation applies to the whole cluster, not to tenant %s; omit --tenant",
+             : "this operation applies to the whole cluster, not to tenant %s; omit --tenant and "
+               "ORLOP_TENANT",
         ret->tenant);
 }
 

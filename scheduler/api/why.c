@@ -276,8 +276,8 @@ static void explain_own(struct why *w, const struct service *svc) {
     if (!st->settled || *st->update_text) w->healthy = false;
     char older[64] = "";
     if (st->older_ready)
-        snprintf(older, sizeof older, "; %u of an older revision serve%s until then",
-                 st->older_ready, st->older_ready == 1 ? "s" : "");
+        snprintf(older, sizeof older, "; %u old replica%s still serving", st->older_ready,
+                 st->older_ready == 1 ? "" : "s");
     if (st->ended)
         why_printf(w, "%s: exited with code 0, %u of %u running", svc->name, st->ready,
                    st->replicas);

@@ -54,7 +54,7 @@ expect_code 125 vm "$dir/image" /bin/busybox true
 expect "a kernel without an init" \
     "vm: the guest kernel panicked: Kernel panic - not syncing: VFS: Unable to mount root fs on unknown-block(0,0)" "$out"
 mib=100 expect_code 125 vm "$dir/boot/$initrd" /bin/busybox true
-expect "too little memory" "vm: a micro-VM with 100 MiB of memory: it needs 128 to boot" "$out"
+expect "too little memory" "vm: cannot start a micro-VM with 100 MiB of memory: it needs 128 to boot" "$out"
 
 read -r _ _ liar < <(boot liar "$build/tests/lib/vm_liar")
 expect_code 125 vm "$dir/liar/$liar" registers

@@ -140,8 +140,8 @@ static void show_service(struct progress *p, const struct deploy *d,
     }
     if (s->failed) detail = without_word(detail);
     if (s->older_ready)
-        snprintf(older, sizeof older, ", %u of an older revision serve%s", s->older_ready,
-                 s->older_ready == 1 ? "s" : "");
+        snprintf(older, sizeof older, ", %u old replica%s still serving", s->older_ready,
+                 s->older_ready == 1 ? "" : "s");
     auto_free char *state = need(mem_printf("%s, %u of %u %s", word_of(s), s->ready, s->replicas,
                                             s->settled && s->ended ? "run" : "ready"));
     auto_free char *message =

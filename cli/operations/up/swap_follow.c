@@ -130,7 +130,7 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
                      m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
                                                          : "keeps its previous files",
                      m->text);
-    if (failed && undoes) fprintf(stderr, "%s: keeps its previous files: %s\n", app, m->text);
+    if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
         tell_memories(&w, &a);

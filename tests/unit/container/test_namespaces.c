@@ -255,7 +255,7 @@ static void test_spawn_links_that_clash_fail_as_a_whole(void **state) {
     s.spec.n_links = 2;
     rig_run(&rig, &s, &res);
     rig_spec_fini(&s);
-    assert_fails(-EEXIST, "network", "eth1: make the link");
+    assert_fails(-EEXIST, "network", "eth1: cannot make the link");
     assert_string_equal(res.out, "");
 }
 

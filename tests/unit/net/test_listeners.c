@@ -93,7 +93,7 @@ static void test_look_refuses_what_is_no_namespace(void **state) {
     struct err err = {0};
     auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     assert_int_equal(listeners_list(null, see, &seen, &err), -EINVAL);
-    assert_string_equal(err.text, "enter a network namespace");
+    assert_string_equal(err.text, "cannot enter a network namespace");
 }
 
 static int ignore(const struct nlmsghdr *h, void *arg) {

@@ -91,7 +91,8 @@ static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct er
 
 static void free_ports(struct renaming *c, Orlop__Service *d) {
     if (d->n_ports)
-        note_change(c, "%s is published on other ports: `orlop ps` shows them", d->name);
+        note_change(c, "%s is published on other ports: `orlop -p %s ps` shows them", d->name,
+                    c->app->name);
     for (size_t i = 0; i < d->n_ports; i++) {
         Orlop__Port *p = d->ports[i];
         p->published = 0;

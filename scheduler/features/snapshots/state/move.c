@@ -122,8 +122,8 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
         return err_say(why, -EBUSY, "volume %s cannot move: app %s also uses it", tenant_bare(name),
                        tenant_bare(other->name));
     if (!from->up)
-        return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s", from->name,
-                       tenant_bare(name));
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s; start the node first",
+                       from->name, tenant_bare(name));
     if (m->to->mode != ORLOP__NODE_MODE__NODE_ACTIVE) /* also where no container goes along */
         return err_say(why, -ENOSPC,
                        "node %s is cordoned or draining; run `orlop node activate %s`", m->to->name,
@@ -159,8 +159,8 @@ static int move_files(struct moving *m, const struct task *t, const struct spec_
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     uint64_t root_bytes = def->def->resources ? def->def->resources->root_bytes : 0;
     if (!t->node->up)
-        return err_say(why, -EHOSTDOWN, "node %s is down, and has %s", t->node->name,
-                       state_task_name(t, name));
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has %s; start the node first",
+                       t->node->name, state_task_name(t, name));
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;

@@ -50,7 +50,8 @@ static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace wh
 }
 
 static int refuse_down(const struct node *n, const char *what, const char *name, struct err *why) {
-    return err_say(why, -EHOSTDOWN, "node %s is down, and has %s %s", n->name, what, name);
+    return err_say(why, -EHOSTDOWN, "node %s is down, and has %s %s; start the node first", n->name,
+                   what, name);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
