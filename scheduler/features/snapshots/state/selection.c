@@ -143,6 +143,12 @@ static int add_service(struct choice *c, const struct service *svc, const struct
                        struct err *why) {
     uint32_t replicas = rule_replicas(svc);
     int r = 0;
+    if (svc->update.good && is_chosen(c, svc->name, c->snap.slot ? c->snap.slot : 1))
+        selection_note(c,
+                       "the last good revision of %s (%llu): a restore deploys revision %llu, "
+                       "whose update has not succeeded",
+                       svc->name, (unsigned long long) svc->update.good->revision,
+                       (unsigned long long) c->spec->revision);
     for (uint32_t slot = 1; !r && (slot <= replicas || slot == 1); slot++) {
         const struct task *t = slot <= replicas ? swaps_placed(svc, slot) : NULL;
         if ((!t && slot > 1 && spec_is_global(def)) || !is_chosen(c, svc->name, slot)) continue;
