@@ -453,7 +453,8 @@ void call_stream(struct call *c, const char *type) {
 }
 
 void call_write_json(struct call *c, json_t *value, const char *newline) {
-    auto_free char *text = need(json_dumps(need(value), JSON_COMPACT));
+    value = need(value);
+    auto_free char *text = need(json_dumps(value, JSON_COMPACT));
     http_write(c->http, text, strlen(text));
     http_write(c->http, newline, strlen(newline));
     json_decref(value);
