@@ -490,7 +490,8 @@ static void test_files_are_copied_both_ways(void **state) {
     send_copy(&h, 4, "/no/such", false);
     AWAIT(&h, ENDED);
     assert_int_equal(h.wait_status, 1 << 8);
-    assert_string_equal(buf_str(&h.err), "orlop: open /no/such: No such file or directory\n");
+    assert_string_equal(buf_str(&h.err),
+                        "orlop: cannot open /no/such: No such file or directory\n");
     kill_and_halt(&h);
 }
 

@@ -362,7 +362,7 @@ static void test_hard_links(void **state) {
     assert_int_equal(take(&b, -1, "in", &err), -ELOOP);
     member(&b, '1', "lost", "nothing", "");
     assert_int_equal(take(&b, -1, "in", &err), -ENOENT);
-    assert_string_equal(err.text, "link lost to nothing: No such file or directory");
+    assert_string_equal(err.text, "cannot link lost to nothing: No such file or directory");
     buf_fini(&b);
 }
 
