@@ -118,7 +118,7 @@ grep -q ': 1 left out' "$test_dir/err" || fail "a pipe is left out in silence: $
 expect_code 1 orlop cp db:/tmp/d/pipe .
 orlop cp db:/tmp/d db:/tmp/again || fail "cp within a container"
 expect_code 1 orlop cp db:/no/such db:/tmp/again
-expect "why cp between containers fails" "orlop: open /no/such: No such file or directory" "$out"
+expect "why cp between containers fails" "orlop: cannot open /no/such: No such file or directory" "$out"
 orlop cp note db:/tmp/up/ || fail "cp through a symlink"
 [ ! -e /note ] || fail "cp has left the container"
 expect "its own root" here "$(orlop exec -T db cat /note)"
