@@ -81,7 +81,8 @@ static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     feature_each (f, service_progress) {
         if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
     }
-    if (s && s->settled && endpoints_pending(&l->d, svc)) s->settled = false;
+    if (s) s->publishing = s->settled && endpoints_pending(&l->d, svc);
+    if (s && s->publishing) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
@@ -116,6 +117,7 @@ static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
         uint64_t parts[] = {mark,
                             str_hash(s->service, strlen(s->service)),
                             s->settled ? 1 : 0,
+                            s->publishing ? 1 : 0,
                             s->failed ? 1 : 0,
                             s->silent ? 1 : 0,
                             s->oneshot_done ? 1 : 0,

@@ -161,7 +161,7 @@ static bool is_shaky(const Orlop__ServiceStatus *s) {
 }
 
 struct tally {
-    unsigned all, settled, failed, silent, shaky;
+    unsigned all, settled, publishing, failed, silent, shaky;
 };
 
 static struct tally show(struct progress *p, const struct deploy *d,
@@ -171,13 +171,17 @@ static struct tally show(struct progress *p, const struct deploy *d,
         if (!concerns(d, a->services[i]->service)) continue;
         t.all++;
         t.settled += a->services[i]->settled ? 1 : 0;
+        t.publishing += a->services[i]->publishing ? 1 : 0;
         t.failed += has_failed(d, a->services[i]) ? 1 : 0;
         t.silent += a->services[i]->silent ? 1 : 0;
         t.shaky += is_shaky(a->services[i]) ? 1 : 0;
     }
     progress_title(p, "%s: %u of %u services ready", d->app, t.settled, t.all);
-    for (size_t i = 0; i < a->n_services; i++)
-        if (concerns(d, a->services[i]->service)) show_service(p, d, a->services[i]);
+    for (size_t i = 0; i < a->n_services; i++) {
+        Orlop__ServiceStatus shown = *a->services[i];
+        shown.settled |= shown.publishing; /* too brief for a line of its own */
+        if (concerns(d, shown.service)) show_service(p, d, &shown);
+    }
     progress_show(p);
     return t;
 }
@@ -219,6 +223,7 @@ static int say_failed(struct client *c, const struct deploy *d, const Orlop__App
 static const char *late_reason(const Orlop__ServiceStatus *s) {
     if (!str_empty(s->blocker)) return s->blocker;
     if (!str_empty(s->detail)) return s->detail;
+    if (s->publishing) return "its nodes have not applied its published ports yet";
     return is_awaited(s) ? "still running; other services wait for it to complete"
                          : "unknown reason";
 }
@@ -288,9 +293,9 @@ static int look(struct client *c, const struct deploy *d, struct progress *p,
     return ret_tally->failed ? say_failed(c, d, a) : 0;
 }
 
-/* Until all is ready. 0 or an exit code. */
+/* Waits until all services have settled. *SINCE_MS, 0 at first, is when all containers became ready. 0 or an exit code. */
 static int wait_until_ready(struct client *c, const struct deploy *d, struct progress *p,
-                            struct deploy_seen *seen, struct wait *w) {
+                            struct deploy_seen *seen, struct wait *w, int64_t *since_ms) {
     for (;;) {
         struct arena arena;
         struct tally t;
@@ -298,6 +303,10 @@ static int wait_until_ready(struct client *c, const struct deploy *d, struct pro
         arena_init(&arena, CLIENT_ARENA_MAX);
         int r = look(c, d, p, seen, wait_hold_ms(w, clock_mono_ms()), &arena, &a, &t);
         bool ready = !r && t.settled == t.all;
+        if (r || t.settled + t.publishing < t.all)
+            *since_ms = 0;
+        else if (!*since_ms)
+            *since_ms = clock_mono_ms();
         if (!r && !ready) r = deploy_check_wait(w, d, a);
         arena_fini(&arena);
         if (r || ready) return r;
@@ -307,8 +316,8 @@ static int wait_until_ready(struct client *c, const struct deploy *d, struct pro
 /* All was ready: does it stay so, without a break? Longer while a port that somebody is about to ask does
  * not answer, and for what has just failed. -1: it does not, look again. */
 static int linger(struct client *c, const struct deploy *d, struct progress *p,
-                  struct deploy_seen *seen) {
-    int64_t begin = clock_mono_ms(), end = begin + LINGER_MS;
+                  struct deploy_seen *seen, int64_t begin) {
+    int64_t end = begin + LINGER_MS;
     for (;;) {
         struct arena arena;
         struct tally t;
@@ -333,8 +342,9 @@ int deploy_follow(struct client *c, const struct deploy *d) {
     progress_begin(&p);
     client_catch_interrupt(c);
     while (r < 0) {
-        r = wait_until_ready(c, d, &p, &seen, &w);
-        if (!r) r = linger(c, d, &p, &seen);
+        int64_t since_ms = 0;
+        r = wait_until_ready(c, d, &p, &seen, &w, &since_ms);
+        if (!r) r = linger(c, d, &p, &seen, since_ms);
     }
     progress_end(&p);
     if (r == EXIT_INTERRUPTED)
