@@ -325,9 +325,11 @@ static int linger(struct client *c, const struct deploy *d, struct progress *p,
         arena_init(&arena, CLIENT_ARENA_MAX);
         int64_t left_ms = end - clock_mono_ms();
         int r = look(c, d, p, seen, left_ms > 0 ? (uint32_t) left_ms : 0, &arena, &a, &t);
-        bool ready = !r && t.settled == t.all;
-        if (ready) end = begin + (t.silent ? LISTEN_MS : t.shaky ? SHAKY_MS : LINGER_MS);
+        bool ready = !r && t.settled + t.publishing == t.all;
+        if (ready)
+            end = begin + (t.silent || t.publishing ? LISTEN_MS : t.shaky ? SHAKY_MS : LINGER_MS);
         bool over = !ready || clock_mono_ms() >= end;
+        if (ready && t.publishing) ready = false;
         if (ready && over) say_notes(d, a);
         arena_fini(&arena);
         if (over) return r || ready ? r : -1; /* what ends again and again was ready at times */
