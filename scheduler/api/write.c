@@ -185,6 +185,7 @@ static void on_drained(void *ctx, uint64_t next_idx) {
     if (!list_empty(&s->admission)) store_when_drained(s->store, on_drained, s);
 }
 
+/* A write that needs no admission may overtake a queued one. A queued write is dropped if its client disconnects. */
 static void enqueue(struct write_call *w, const Orlop__Entry *e) {
     struct sched *s = w->sched;
     w->entry = pb_pack(&e->base, &w->entry_len);
