@@ -51,7 +51,7 @@ tokens = [admin("token-make", {"role": "viewer", "ttl_ms": 600_000}) for _ in ra
 pages = []
 for token in tokens:
     pages.append(Api(url, token["token"]).send("overview?follow=true"))
-    while not pages[-1].readline().endswith(b'"more":false}\n'):
+    while b'"more":false' not in pages[-1].readline():
         pass
     streams.register(pages[-1].connection.sock, selectors.EVENT_READ)
 load, waits = churn(10 * seconds)
