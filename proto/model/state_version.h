@@ -17,6 +17,7 @@ enum {
     RULES_CLOCK_HEALS = 8,   /* the cluster's time follows a corrected clock */
     RULES_PROBLEMS = 8,      /* problems and events survive a change of leader */
     RULES_LEADER_ADMITS = 8, /* Entry.admitted_idx replaces the policy checks in apply */
+    RULES_EGRESS = 8,        /* egress policies and untrusted tenants */
     RULES_NEWEST = 8,
 };
 
