@@ -152,6 +152,8 @@ must_use int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m);
 void bus_end(struct bus_stream *s); /* half-closes; idempotent */
 /* ERROR to the peer; closed() follows with CODE (an errno, either sign). */
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) printf_like(3, 4);
+/* True from the moment that S has failed until it is freed. */
+bool bus_has_failed(const struct bus_stream *s);
 /* ERROR ECANCELED to the peer; closed() follows with -ECANCELED. */
 void bus_cancel(struct bus_stream *s);
 

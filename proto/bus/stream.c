@@ -259,6 +259,10 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     stream__fail(s, code, text);
 }
 
+bool bus_has_failed(const struct bus_stream *s) {
+    return s->err.code != 0;
+}
+
 void bus_cancel(struct bus_stream *s) {
     stream__fail(s, -ECANCELED, "cancelled");
 }

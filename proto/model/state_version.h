@@ -10,15 +10,17 @@
 
 enum {
     RULES_FIRST = 1,
-    RULES_LAST_GOOD = 8,     /* replacements use the last revision that passed its gates */
-    RULES_INDEPENDENT = 8,   /* a stuck replica, job run or volume blocks nothing else */
-    RULES_ONLY_COPY = 8,     /* giving up the only copy of data needs --force */
-    RULES_DEAD_NODES = 8,    /* stateless replicas are removed without their dead node */
-    RULES_CLOCK_HEALS = 8,   /* the cluster's time follows a corrected clock */
-    RULES_PROBLEMS = 8,      /* problems and events survive a change of leader */
-    RULES_LEADER_ADMITS = 8, /* Entry.admitted_idx replaces the policy checks in apply */
-    RULES_EGRESS = 8,        /* egress policies and untrusted tenants */
+    RULES_LAST_GOOD = 8,       /* replacements use the last revision that passed its gates */
+    RULES_INDEPENDENT = 8,     /* a stuck replica, job run or volume blocks nothing else */
+    RULES_ONLY_COPY = 8,       /* giving up the only copy of data needs --force */
+    RULES_DEAD_NODES = 8,      /* stateless replicas are removed without their dead node */
+    RULES_CLOCK_HEALS = 8,     /* the cluster's time follows a corrected clock */
+    RULES_PROBLEMS = 8,        /* problems and events survive a change of leader */
+    RULES_LEADER_ADMITS = 8,   /* Entry.admitted_idx replaces the policy checks in apply */
+    RULES_EGRESS = 8,          /* egress policies and untrusted tenants */
     RULES_PARTIAL_RESTORE = 8, /* bind mounts and single paths in swaps; test restores */
+    RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
+    RULES_AUDIT = 8,           /* Entry.audit */
     RULES_NEWEST = 8,
 };
 

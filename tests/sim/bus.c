@@ -57,7 +57,7 @@ struct bus_stream {
     uint32_t method;
     const struct bus_stream_ops *ops;
     void *ctx;
-    bool mine, ended_here, ended_there, over;
+    bool mine, ended_here, ended_there, over, failed;
     struct sim_event *writable; /* pending */
 };
 
@@ -330,9 +330,14 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     va_start(ap, fmt);
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    s->failed = true;
     sim_trace("stream of method %u fails: %s", s->method, text);
     if (usable(s)) post(s, ERROR, code, text, NULL, 0);
     over(s, code, text);
+}
+
+bool bus_has_failed(const struct bus_stream *s) {
+    return s->failed;
 }
 
 void bus_cancel(struct bus_stream *s) {
