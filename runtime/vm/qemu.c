@@ -67,16 +67,17 @@ static int add_ends(struct strv *to, const struct vmm_ends *e) {
 /* quiet: only what is wrong gets to the console. panic=-1: a reset at once, which ends QEMU. */
 #define KERNEL_OPTIONS "quiet panic=-1 console=ttyS0 cryptomgr.notests"
 
-/* A machine that is a copy, or leaves one, has its memory in a file. */
+/* rtc: without one, Linux polls for it for over a second at each boot. A VM that uses or creates a template has its
+ * memory in a file, aligned so that KVM can map huge pages. */
 static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
     const char *machine = o->emulated
                               ? "q35,sata=off,smbus=off,usb=off,vmport=off,hpet=off,i8042=off"
-                              : "microvm,isa-serial=on";
+                              : "microvm,isa-serial=on,rtc=on";
     if (memory < 0) return add(to, "-M", mem_strdup(machine));
-    int r =
-        add(to, "-object",
-            mem_printf("memory-backend-file,id=memory,size=%juM,mem-path=/proc/self/fd/%d,share=on",
-                       (uintmax_t) (o->memory_bytes >> 20), memory));
+    int r = add(to, "-object",
+                mem_printf("memory-backend-file,id=memory,size=%juM,align=2M,"
+                           "mem-path=/proc/self/fd/%d,share=on",
+                           (uintmax_t) (o->memory_bytes >> 20), memory));
     return r < 0 ? r : add(to, "-M", mem_printf("%s,memory-backend=memory", machine));
 }
 
@@ -99,10 +100,13 @@ static int add_kernel(struct strv *to, const Orlop__VmOrder *o) {
             : mem_strdup(KERNEL_OPTIONS));
 }
 
+/* Nested virtualization and the virtual PMU are large parts of the host's kernel, outside QEMU's sandbox. */
+#define KVM_CPU "host,vmx=off,svm=off,pmu=off"
+
 static int add_processor(struct strv *to, const Orlop__VmOrder *o) {
     int r = add(to, "-smp", mem_printf("%u", o->cpus));
     if (r == 0) r = add(to, "-m", mem_printf("%ju", (uintmax_t) (o->memory_bytes >> 20)));
-    if (r == 0) r = add(to, "-cpu", mem_strdup(o->emulated ? "max" : "host"));
+    if (r == 0) r = add(to, "-cpu", mem_strdup(o->emulated ? "max" : KVM_CPU));
     if (r < 0) return r;
     return add(to, "-accel",
                o->emulated ? mem_printf("tcg,tb-size=%d", VM_TRANSLATED_MIB) : mem_strdup("kvm"));
@@ -141,6 +145,7 @@ static int arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struc
     if (r == 0) r = add_ends(ret, ends); /* devices name them */
     for (size_t i = 1; r == 0 && i < array_len(fixed); i++) r = strv_add(ret, fixed[i]);
     if (r == 0) r = add_port(ret, o);
+    if (r == 0) r = add_virtio(ret, o, "balloon", ",free-page-reporting=on");
     if (r == 0) r = add_machine(ret, o, ends->memory);
     if (r == 0 && is_loaded(o)) r = add(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);

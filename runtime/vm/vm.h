@@ -14,6 +14,7 @@
 
 #define VM_PROGRAM "/orlop-vm"
 #define VM_RUN "/run"
+#define VM_MEMORY_DIR "/memory" /* optional: a tmpfs with huge pages, for the guest's memory */
 #define VM_SAVE_SOCKET VM_RUN "/save.sock"
 #define VM_QEMU "/usr/bin/qemu-system-x86_64"
 #define VM_PORT_NAME "orlop.control" /* as the guest finds it */
@@ -34,7 +35,8 @@ enum {
     VM_TEMPLATE_MIB = 160,  /* more for the jail that leaves a template (template_cache.h) */
     VM_MEMORY_MIN_MIB = 128,
     VM_CPUS_MAX = 64,
-    VM_DEVICES_MAX = 22, /* disks and networks; QEMU's microvm has 24 places */
+    VM_DEVICES_MAX =
+        22, /* disks and networks; of QEMU's 24 slots, the control port and balloon use two */
 };
 
 /* Memory snapshots over VM_SAVE_SOCKET. The agent connects and gets a response once the workload is frozen. It sends

@@ -13,11 +13,12 @@ static const struct driver {
     const char *name;
     bool optional;
 } drivers[] = {
-    {"crc32c_generic", true}, /* erofs and ext4 ask for it by a name that no modprobe resolves there */
-    {"overlay", false},        {"ext4", false},       {"erofs", false},
-    {"net_failover", true},                          /* virtio_net's */
-    {"virtio_mmio", false},    {"virtio_pci", true}, /* of emulated machines */
-    {"virtio_console", false}, {"virtio_blk", false}, {"virtio_net", false},
+    /* erofs and ext4 request it by an alias, and the guest has no modprobe. */
+    {"crc32c_generic", true},  {"overlay", false},     {"ext4", false},
+    {"erofs", false},          {"net_failover", true}, /* for virtio_net */
+    {"virtio_mmio", false},    {"virtio_pci", true},   /* for emulation */
+    {"virtio_balloon", true},                          /* returns free memory to the node */
+    {"virtio_console", false}, {"virtio_blk", false},  {"virtio_net", false},
 };
 
 void module_name(const char *path, char ret[static MODULE_NAME_MAX]) {

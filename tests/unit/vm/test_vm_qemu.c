@@ -54,10 +54,18 @@ static void test_with_kvm_a_machine_has_next_to_nothing(void **state) {
     assert_null(strstr(text, "tsc"));
 }
 
+static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **state) {
+    (void) state;
+    auto_free char *text = words(false);
+    assert_non_null(strstr(text, ",rtc=on"));
+    assert_non_null(strstr(text, " -cpu host,vmx=off,svm=off,pmu=off "));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_emulated_machine_has_a_timer_to_measure_by),
         cmocka_unit_test(test_with_kvm_a_machine_has_next_to_nothing),
+        cmocka_unit_test(test_kvm_guest_has_an_rtc_and_no_nested_virtualization),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
