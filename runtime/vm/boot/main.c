@@ -4,7 +4,7 @@
  *   FOLDER   gets kernel-DIGEST and initrd-DIGEST, by the digest of what they were made of; others of
  *            these names are removed
  *   INIT     the guest's first program (orlop-guest)
- *   KERNEL   a bzImage or vmlinux; default: what deploy/kernel/build has made, else the newest of /boot
+ *   KERNEL   a bzImage or vmlinux; default: that of deploy/kernel/build, of the orlop-kernel package, or of /boot
  *
  * Prints "VERSION KERNEL-FILE INITRD-FILE", and a line "reads-disks" if that kernel does so while it boots; or ends
  * with 1 and a sentence on stderr. A program of its own, so that the agent need not link what unpacks kernels. */
@@ -57,10 +57,12 @@ static bool find_newest(const char *folder, char ret[static PATH_SIZE]) {
 }
 
 static int find_kernel(char ret[static PATH_SIZE], struct err *err) {
-    if (find_newest("/usr/local/lib/orlop/kernel/boot", ret) || find_newest("/boot", ret)) return 0;
+    static const char *const dirs[] = {"/usr/local/lib/orlop/kernel/boot",
+                                       "/usr/lib/orlop/kernel/boot", "/boot"};
+    for (size_t i = 0; i < array_len(dirs); i++)
+        if (find_newest(dirs[i], ret)) return 0;
     return err_say(err, -ENOENT,
-                   "there is no kernel in /boot for micro-VMs: install linux-image-cloud-amd64, or "
-                   "name one by ORLOP_MICROVM_KERNEL in the environment of Orlop");
+                   "there is no kernel for micro-VMs: install the orlop-kernel package");
 }
 
 static int name_by_digest(const char *kind, const void *data, size_t n, char ret[static NAME_SIZE],
