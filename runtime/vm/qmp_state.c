@@ -158,6 +158,7 @@ int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err)
     auto_fd int other = -1;
     int r = ask(m, capabilities, -1, err);
     if (r == 0) r = ask(m, at_full_speed, -1, err);
+    if (r == 0) m->stop_requested = true;
     if (r == 0) r = ask(m, stop, -1, err);
     if (r == 0) r = flow_open(&f, how->out, true, &other, err);
     f.max_bytes = how->max_bytes;

@@ -13,6 +13,7 @@
 #include "proto/base/fd.h"
 #include "proto/platform/sys.h"
 #include "template_cache.h"
+#include "vm.h"
 
 enum { PAGE = 4096 };
 
@@ -60,7 +61,8 @@ int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {
     off_t size = (off_t) o->memory_bytes;
     *ret = -1;
     if (!o->template_ && !(o->saved && lseek(o->saved->fd_memory, 0, SEEK_END) > 0)) return 0;
-    auto_fd int fd = memfd_create("guest", MFD_CLOEXEC);
+    auto_fd int fd = open(VM_MEMORY_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0 && errno == ENOENT) fd = memfd_create("guest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot set up memory for the guest");
     if (ftruncate(fd, size) < 0) return err_set(err, -errno, "cannot set up memory for the guest");
     *ret = steal_fd(&fd);

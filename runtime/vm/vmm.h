@@ -32,6 +32,8 @@ struct vmm_monitor {
     bool greeted;     /* it takes commands */
     char version[24]; /* determines whether saved state is compatible */
     enum vmm_end end;
+    bool stop_requested; /* until the VM resumes; any other stop is a failure */
+    bool disk_full;      /* a write to a disk failed with ENOSPC */
     /* Of the last command: 0 until there is an answer, 1, or a negative errno with the reason in TEXT.
      * TEXT is also the state that was asked for. */
     int answer;
