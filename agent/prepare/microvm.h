@@ -57,6 +57,8 @@ uint64_t microvm_anonymous_roots(const Orlop__Service *s);
 /* Adds the image DIGEST, merged at ROOT, for mount M. */
 must_use int microvm_add_image(struct microvm *vm, const char *digest, int root,
                                const Orlop__Mount *m, struct err *err);
+/* Adds a disk for the read-only bind mount M. orlop-mount creates it later, because the source can hang. */
+must_use int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err);
 /* F's content is copied. */
 must_use int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *err);
 bool microvm_has_target(const struct microvm *vm, const char *target);

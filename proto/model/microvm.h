@@ -17,6 +17,15 @@ bool microvm_wanted(const Orlop__Service *s);
 /* Node memory that placement reserves for one micro-VM of S. */
 uint64_t microvm_bytes(const Orlop__Service *s);
 
+/* The node's and KVM's page tables for a full guest without huge pages: 8 bytes each for 4 KiB. */
+static inline uint64_t microvm_page_table_bytes(uint64_t guest_bytes) {
+    return guest_bytes / 256;
+}
+
+/* Sets Service.reserves_page_tables in APP (may be NULL) for the state version RULES. The leader calls this before it
+ * logs an app, so that older log entries keep the reservations with which they were placed. */
+void microvm_set_reservations(const Orlop__App *app, uint32_t rules);
+
 struct microvm_refusal {
     const char *key; /* of the Compose file */
     const char *why; /* the reason, as part of an error message */

@@ -19,7 +19,7 @@
     ROW(INT,      oom_score_adj, oom_score_adj,  oom_score_adj, -1000, 1000, true,                 \
         s->oom_score_adj < 0, "an oom_score_adj below 0")                                          \
     ROW(FLAG,     privileged,    privileged,     privileged,    0,     0,    false,                \
-        s->privileged, "privileged")                                                               \
+        s->privileged && !microvm_wanted(s), "privileged")                                         \
     ROW(FLAG,     read_only,     read_only,      read_only,     0,     0,    false, false, "")     \
     ROW(SIZE,     shm_size,      shm_size_bytes, shm_bytes,     0,     0,    false, false, "")     \
     ROW(FLAG,     stdin_open,    stdin_open,     stdin_open,    0,     0,    true,  false, "")     \

@@ -5,10 +5,13 @@
 #include "runtime/mount/mount.h"
 
 int mount_pack(const struct mount_how *how, struct mount_request *ret, struct err *err) {
-    const char *const words[MOUNT_WORDS] = {
-        [MOUNT_TYPE] = how->type,       [MOUNT_SOURCE] = how->source,
-        [MOUNT_OPTIONS] = how->options, [MOUNT_SUBPATH] = how->subpath,
-        [MOUNT_TARGET] = how->target,   [MOUNT_PROPAGATION] = how->propagation};
+    const char *const words[MOUNT_WORDS] = {[MOUNT_TYPE] = how->type,
+                                            [MOUNT_SOURCE] = how->source,
+                                            [MOUNT_OPTIONS] = how->options,
+                                            [MOUNT_SUBPATH] = how->subpath,
+                                            [MOUNT_TARGET] = how->target,
+                                            [MOUNT_PROPAGATION] = how->propagation,
+                                            [MOUNT_DISK_DIR] = how->disk_dir ? how->disk_dir : ""};
     memset(ret, 0, sizeof *ret);
     for (size_t i = 0; i < MOUNT_WORDS; i++) {
         size_t n = strlen(words[i]);
@@ -34,6 +37,7 @@ void mount_unpack(struct mount_request *q, struct mount_how *ret) {
                               .subpath = q->words[MOUNT_SUBPATH],
                               .propagation = q->words[MOUNT_PROPAGATION],
                               .target = q->words[MOUNT_TARGET],
+                              .disk_dir = q->words[MOUNT_DISK_DIR],
                               .volume = q->volume,
                               .fills = q->fills,
                               .creates = q->creates,

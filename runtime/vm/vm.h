@@ -30,7 +30,7 @@ enum {
     VM_QEMU_MAJOR_MIN = 7, /* supports the options used */
 
     VM_TRANSLATED_MIB = 64, /* emulated: room for translated code, which fills */
-    VM_MONITOR_MIB = 48,    /* QEMU's own, orlop-vm, page tables */
+    VM_MONITOR_MIB = 48,    /* QEMU's own, orlop-vm */
     VM_CPU_MIB = 4,         /* stacks and buffers of each processor */
     VM_TEMPLATE_MIB = 160,  /* more for the jail that leaves a template (template_cache.h) */
     VM_MEMORY_MIN_MIB = 128,
@@ -50,7 +50,7 @@ struct vm_save_response {
     char why[ERR_TEXT_MAX];
 };
 
-/* Memory overhead beyond the guest's, for the cgroup limit and for placement. */
+/* Memory overhead beyond the guest's memory and its page tables, for the cgroup limit. */
 static inline uint64_t vm_overhead_bytes(uint32_t cpus, bool emulated) {
     uint64_t mib = VM_MONITOR_MIB + (uint64_t) VM_CPU_MIB * cpus;
     return (mib + (emulated ? VM_TRANSLATED_MIB : 0)) << 20;
