@@ -3,6 +3,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/check_bounds.h"
 #include "proto/model/defaults.h"
 #include "proto/model/docker_socket.h"
 #include "proto/model/limits.h"
@@ -36,6 +37,17 @@ static bool borrows_volumes(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (*s->mounts[i]->of_service) return true;
     return false;
+}
+
+const char *microvm_suspend_error(const Orlop__Service *s) {
+    if (!s->suspend_after_ms) return NULL;
+    if (s->suspend_after_ms < 1000 || s->suspend_after_ms > CHECK_TIME_MAX_MS)
+        return "`suspend_after` must be between 1s and 24h";
+    if (!microvm_wanted(s)) return "`suspend_after` requires `isolation: microvm`";
+    if (s->schedule || s->mode == ORLOP__SERVICE__MODE__REPLICATED_JOB ||
+        s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB)
+        return "`suspend_after` is not possible for a job: a suspended job would never finish";
+    return NULL;
 }
 
 bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret) {

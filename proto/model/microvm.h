@@ -34,4 +34,7 @@ struct microvm_refusal {
 /* Iterates over the unsupported settings of S. Start with *AT = 0. Returns false at the end. */
 bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret);
 
+/* Why the `suspend_after` of S is invalid, or NULL. */
+const char *microvm_suspend_error(const Orlop__Service *s);
+
 #endif
