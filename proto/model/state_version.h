@@ -21,6 +21,7 @@ enum {
     RULES_PARTIAL_RESTORE = 8, /* bind mounts and single paths in swaps; test restores */
     RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
     RULES_AUDIT = 8,           /* Entry.audit */
+    RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
     RULES_NEWEST = 8,
 };
 
