@@ -229,6 +229,17 @@ static void on_frozen(struct rec *r, struct task *t, const struct rec_event *ev)
     rec__act(r, REC_STATUS, t, 0);
 }
 
+/* Any other reason is more important than a failure to suspend. */
+static void on_suspended(struct rec *r, struct task *t, const struct rec_event *ev) {
+    static const char prefix[] = "cannot be suspended: ";
+    if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
+    bool new_reason = *ev->text ? !*t->reason : str_starts(t->reason, prefix);
+    if (!new_reason && t->run.suspended == (ev->idx != 0)) return;
+    if (new_reason) rec__set_reason(t, "%s%s", *ev->text ? prefix : "", ev->text);
+    t->run.suspended = ev->idx != 0;
+    rec__act(r, REC_STATUS, t, 0);
+}
+
 static void on_hook_failed(struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
     t->run.hook_failed = true;
@@ -322,6 +333,9 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         return;
     case REC_EV_FROZEN:
         on_frozen(r, t, ev);
+        return;
+    case REC_EV_SUSPENDED:
+        on_suspended(r, t, ev);
         return;
     case REC_EV_COMMITTED:
         if (t->state == TASK_GONE && ev->gone && ev->state == t->end) t->committed = true;

@@ -65,6 +65,7 @@ enum rec_event_kind {
     REC_EV_LOG_TROUBLE, /* text: log forwarding error; "" on recovery */
     REC_EV_HOOK_FAILED, /* text: post_start error; ends the attempt */
     REC_EV_FROZEN,      /* text: the error, or "" if frozen */
+    REC_EV_SUSPENDED,   /* idx: 1 if the micro-VM is suspended; text: why it cannot be, or "" */
     REC_EV_COMMITTED,
     REC_EV_DELETED,
     REC_EV_DELETE_FAILED,

@@ -95,6 +95,7 @@ struct attempt {
     struct task_ports ports;     /* zeros: all are listened on, or it is not known */
     uint64_t oom_kills;          /* processes of it that the kernel killed */
     bool freezing, paused;       /* freeze requested; freeze complete */
+    bool suspended;              /* an idle micro-VM, saved to disk */
     int64_t freeze_since_ms;     /* time of the first request; 0: none */
     int64_t freeze_check_ms;     /* time of the next poll */
     size_t mates[SHARED_NS_MAX]; /* cached indexes of the tasks whose namespaces it shares */
@@ -134,7 +135,10 @@ struct task_parts {
     struct log_forward *forward;  /* logs/forward.c: while lines may need forwarding */
     struct docker_socket *docker; /* docker_sockets.c: from its start until it is cleaned */
     bool stilled;                 /* snapshot/quiesce.c: it is frozen for a snapshot */
-    struct list untold;           /* session/: queue of unreported status changes */
+    struct vm_suspension
+        *suspension;    /* vm_suspension.c: while a micro-VM with suspend_after runs */
+    bool asleep;        /* vm_suspension.c: it is suspended, or being saved */
+    struct list untold; /* session/: queue of unreported status changes */
 };
 
 struct task {

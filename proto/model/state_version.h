@@ -22,6 +22,7 @@ enum {
     RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
     RULES_AUDIT = 8,           /* Entry.audit */
     RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
+    RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
     RULES_NEWEST = 8,
 };
 

@@ -36,7 +36,7 @@ struct task_status {
     int32_t exit_code, pid;
     uint8_t n_silent_ports; /* length of task_more.silent_ports */
     /* gone: its sandbox and mounts are deleted. anonymous: it has anonymous volumes. */
-    bool exit_known : 1, oom : 1, gone : 1, paused : 1, anonymous : 1;
+    bool exit_known : 1, oom : 1, gone : 1, paused : 1, suspended : 1, anonymous : 1;
 };
 
 struct task_more {
