@@ -36,6 +36,7 @@ struct agent {
     struct schedulers *schedulers;
     struct alease *lease;
     struct asnapshots *snapshots;
+    struct list backup_jobs; /* backup/jobs.h */
     struct docker_sockets docker;
 
     bool swept, sweeping;     /* the orphan cleanup is done, is running */

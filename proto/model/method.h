@@ -5,6 +5,7 @@
 
 #include "api.pb-c.h"
 #include "build.pb-c.h"
+#include "backup.pb-c.h"
 #include "bus.pb-c.h"
 #include "flow.h"
 #include "http.pb-c.h"

@@ -47,6 +47,7 @@ struct feature {
                             Orlop__ServiceStatus *out);
     int (*app_problems)(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts);
+    void (*cluster_problems)(struct sched *s, const struct problem_sink *to); /* on the leader */
     /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
     char *(*app_blocker)(struct describe *d, const char *app);
     /* Appends to TEXT a way to move T, which its data ties to a draining node. */

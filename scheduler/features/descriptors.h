@@ -6,6 +6,7 @@
 
 #include "scheduler/core/feature.h"
 
+extern const struct feature backups_feature;
 extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 
 enum {
@@ -143,6 +144,8 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
         derive_nodes(s, &to);
     else
         add_last_known(p);
+    feature_each (f, cluster_problems)
+        if (s->ready) f->cluster_problems(s, &to);
     problem_table_end_pass(t, "", clock_mono_ms());
 }
 

@@ -353,6 +353,7 @@ struct state {
     struct identities identities;
     struct placing placing;
     struct routing *routing; /* ingress_config.h; NULL: never configured */
+    struct backups *backups; /* backups.h; NULL: not configured */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

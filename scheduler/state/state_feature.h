@@ -59,6 +59,8 @@ struct state_feature {
     void (*service_stopped)(struct state *s, struct service *svc, bool stopped);
     /* Whether the one-off SVC must not start yet. WHY may be NULL. */
     bool (*oneoff_waits)(const struct service *svc, struct err *why);
+    /* -ENODATA if T must not be assigned to a node yet, because its data is missing. */
+    int (*check_task_data)(const struct task *t, struct err *why);
     /* Whether tenants must not publish PORT. */
     bool (*reserves_port)(const struct state *s, const Orlop__Port *port);
     /* Iterates, like map_next(), over app definitions that the feature keeps for later use. */
