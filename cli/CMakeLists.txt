@@ -54,8 +54,8 @@ install(CODE "
     list(GET file 1 path)
     cmake_path(GET path PARENT_PATH dir)
     file(MAKE_DIRECTORY \${share}/\${dir})
-    execute_process(COMMAND \"$<TARGET_FILE:orlop>\" completion \${shell} OUTPUT_FILE \${share}/\${path}
+    execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} \"$<TARGET_FILE:orlop>\" completion \${shell} OUTPUT_FILE \${share}/\${path}
       COMMAND_ERROR_IS_FATAL ANY)
   endforeach()
   file(MAKE_DIRECTORY \${share}/man)
-  execute_process(COMMAND \"$<TARGET_FILE:orlop>\" completion man \${share}/man/man1 COMMAND_ERROR_IS_FATAL ANY)")
+  execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} \"$<TARGET_FILE:orlop>\" completion man \${share}/man/man1 COMMAND_ERROR_IS_FATAL ANY)")

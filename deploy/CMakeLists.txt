@@ -13,6 +13,9 @@ install(CODE "
   endforeach()")
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/orlop.service ${CMAKE_CURRENT_BINARY_DIR}/orlop-drain.service
   DESTINATION lib/systemd/system)
+install(FILES network/NetworkManager.conf DESTINATION lib/NetworkManager/conf.d RENAME 50-orlop.conf)
+install(FILES network/networkd.conf DESTINATION lib/systemd/networkd.conf.d RENAME 50-orlop.conf)
+install(FILES network/networkd.network DESTINATION lib/systemd/network RENAME 05-orlop.network)
 
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE ${PROJECT_SOURCE_DIR}/README.md
   ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
