@@ -53,3 +53,9 @@ if(ORLOP_SANITIZE STREQUAL "")
 else()
   add_subdirectory(sim EXCLUDE_FROM_ALL) # by its name, for who looks into a seed
 endif()
+
+# Programs that open the network look for orlop-nft beside themselves.
+foreach(directory bench unit/agent unit/net)
+  file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${directory})
+  file(CREATE_LINK ${PROJECT_BINARY_DIR}/runtime/nft/orlop-nft ${CMAKE_CURRENT_BINARY_DIR}/${directory}/orlop-nft SYMBOLIC)
+endforeach()

@@ -14,6 +14,7 @@ static const char *build_directory(const char *name) {
     if (str_eq(name, "orlop-fetch")) return "../runtime/fetch";
     if (str_eq(name, "orlop-import")) return "../runtime/image/archive";
     if (str_eq(name, "orlop-mount")) return "../runtime/mount";
+    if (str_eq(name, "orlop-nft")) return "../runtime/nft";
     if (str_eq(name, "orlop-http")) return "../cli/gateway";
     return ".";
 }

@@ -12,4 +12,5 @@ add_library(orlop_net STATIC reinject.c conntrack.c devices.c ct_quota.c fastpat
   overlay_netlink.c iproute.c rules.c rules_chains.c state.c state_change.c state_peers.c state_view.c uplink.c watch.c
   wireguard.c)
 target_link_libraries(orlop_net PUBLIC orlop_options orlop_base orlop_proto PkgConfig::libmnl
-  PRIVATE PkgConfig::libbpf PkgConfig::libnftables)
+  PRIVATE PkgConfig::libbpf)
+add_dependencies(orlop_net orlop-nft)

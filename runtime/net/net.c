@@ -8,6 +8,7 @@
 #include "net.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,13 +38,15 @@ enum {
     RETRY_MS = 2000, /* a repair that failed */
     REPORT_MAX = 4096,
     LINKS_MS = 20,   /* as long for links as for all else */
-    REST_MS = 30000, /* without a change: the next one pays some ms for new memory */
+    REST_MS = 30000, /* idle time after which orlop-nft is stopped */
+    HOLD_TRIES = 200,
+    HOLD_RETRY_MS = 10,
 };
 
 struct net {
     struct net_config cfg;
     char *record, *key_path;
-    struct nft_ctx *nft;
+    struct nft *nft;
     struct devices devices;
     struct wireguard wireguard;
     struct watch watch;
@@ -60,7 +63,7 @@ struct net {
     char overlay_error[ERR_TEXT_MAX]; /* told already; "" = there was none */
     int64_t repair_after_mono_ms;
     int64_t links_after_mono_ms;
-    int64_t rest_mono_ms; /* when nftables gives its memory back; 0 = it has */
+    int64_t rest_mono_ms; /* when orlop-nft is stopped; 0 = it is not running */
     struct buf text;
 };
 
@@ -70,16 +73,11 @@ static void report(struct net *n, const char *text) {
 }
 
 /* Run what is in n->text. */
-static int commit(struct net *n, struct err *err) {
+static int commit(struct net *n, enum nft_mode mode, struct err *err) {
     int r = buf_error(&n->text);
     if (r < 0) return err_set(err, r, "cannot write nftables commands");
     if (n->text.len == 0) return 0;
-    /* The library learns all tables anew for each command, into ten hash tables of 128 KiB. They are kept
-     * for the next one while commands follow each other; not from the first, since what the agent takes
-     * for good as it starts would lie in them, and be written to as a whole. */
-    mem_keep_large(n->rest_mono_ms != 0);
-    r = nft_run(n->nft, buf_str(&n->text), err);
-    mem_keep_large(false);
+    r = nft_run(n->nft, mode, buf_str(&n->text), err);
     if (r == 0) watch_own_commit(&n->watch);
     n->rest_mono_ms = clock_mono_ms() + REST_MS;
     /* Read at once what our own commit said, lest it fill the socket. */
@@ -92,7 +90,7 @@ size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
     size_t found = 0;
     struct err err = {0};
     if (!n->loaded || !n->loaded->n_shares) return 0;
-    if (nft_run(n->nft, "list set inet orlop crowded", &err) < 0) {
+    if (nft_run(n->nft, NFT_UPDATE, "list set inet orlop crowded", &err) < 0) {
         log_warn("net.crowded", "err=\"%s\"", err.text);
         return 0;
     }
@@ -127,7 +125,13 @@ static int take_hold(struct net *n, struct err *err) {
     buf_reset(&n->text);
     net__rules_hold(&n->text, &n->cfg, net_link_exists(OVERLAY_DEVICE) ? NULL : &alone);
     struct err said = {0};
-    int r = commit(n, &said);
+    int r = commit(n, NFT_REPLACE, &said);
+    /* The orlop-nft of an agent that was just killed may still be exiting. */
+    for (int i = 0; r == -EPERM && i < HOLD_TRIES; i++) {
+        (void) poll(NULL, 0, HOLD_RETRY_MS);
+        said = (struct err){0};
+        r = commit(n, NFT_REPLACE, &said);
+    }
     if (r == -EPERM)
         return err_say(err, -EBUSY,
                        "another Orlop runs in this network namespace: it owns the nftables table "
@@ -222,28 +226,30 @@ void net_free(struct net *n) {
 
 /* --- apply --- */
 
-static void load_admit(struct net *n) {
-    struct err err = {0};
+static int load_admit(struct net *n, struct err *err) {
+    struct err cause = {0};
     buf_reset(&n->text);
     net__rules_admit(&n->text);
-    int r = commit(n, &err);
+    int r = commit(n, NFT_REPLACE, &cause);
+    if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
     if (r < 0 && !n->not_admitted)
         report(n, "this kernel lacks nft_dup_ipv4: connections to published ports appear to come "
                   "from the host");
     n->not_admitted = r < 0;
+    return 0;
 }
 
 static int replace_tables(struct net *n, struct net__state *s, struct err *err) {
     buf_reset(&n->text);
     net__rules_whole(&n->text, &n->cfg, s);
-    return commit(n, err);
+    return commit(n, NFT_REPLACE, err);
 }
 
 static int load_whole(struct net *n, struct net__state *s, struct err *err) {
     n->whole = true;
     struct err said = {0};
     int r = replace_tables(n, s, &said);
-    if (r < 0 && !n->cfg.no_timeouts) {
+    if (r == -EIO && !n->cfg.no_timeouts) {
         n->cfg.no_timeouts = true;
         r = replace_tables(n, s, err);
         n->cfg.no_timeouts = r == 0;
@@ -254,12 +260,12 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
     } else if (r < 0 && err) {
         *err = said;
     }
+    if (r == 0) r = load_admit(n, err);
     if (r < 0) return err_wrap(err, r, "cannot load the network rules");
     net__state_trimmed(s, INT64_MAX);
     n->whole = false;
     static const struct net__state nothing;
     ct_flush_unserved(&n->conntrack, &nothing, s);
-    load_admit(n);
     return 0;
 }
 
@@ -269,7 +275,7 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
     struct err said = {0};
-    int r = commit(n, &said);
+    int r = commit(n, NFT_UPDATE, &said);
     if (r == 0) {
         ct_flush_unserved(&n->conntrack, n->loaded, wanted);
         return 0;
@@ -425,7 +431,7 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     struct err said = {0};
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
-    int refused = commit(n, &said);
+    int refused = commit(n, NFT_UPDATE, &said);
     if (refused == 0) ct_flush_unserved(&n->conntrack, part.old, part.new);
     fastpath_services(&n->fastpath, part.old, part.new);
     ct_flush_note(&n->forget, part.old, part.new);
@@ -476,7 +482,7 @@ static void trim(struct net *n) {
     struct err err = {0};
     buf_reset(&n->text);
     net__rules_trim(&n->text, n->loaded, now);
-    int r = commit(n, &err);
+    int r = commit(n, NFT_UPDATE, &err);
     net__state_trimmed(n->loaded, now);
     if (r < 0) { /* not what we thought is in there */
         n->whole = true;
@@ -578,7 +584,7 @@ void net_dispatch(struct net *n) {
     int64_t sweep = fastpath_due(&n->fastpath), now = clock_mono_ms();
     if (sweep >= 0 && sweep <= now) fastpath_sweep(&n->fastpath, fastpath_tick());
     if (n->rest_mono_ms && n->rest_mono_ms <= now) {
-        nft_trim(n->nft);
+        nft_stop_helper(n->nft);
         n->rest_mono_ms = 0;
     }
     if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg);
@@ -638,7 +644,7 @@ int net_forget(struct net *n, struct net_connections *v, size_t n_v, struct err 
 int net_teardown(struct net *n, struct err *err) {
     buf_reset(&n->text);
     net__rules_remove(&n->text);
-    int r = commit(n, err);
+    int r = commit(n, NFT_REPLACE, err);
     if (r < 0) return err_wrap(err, r, "cannot remove the network rules");
     r = overlay_remove(&n->devices.rt, err);
     if (r == 0) r = devices_remove(&n->devices, err);

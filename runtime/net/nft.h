@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One long-lived libnftables context. Its netlink socket owns `orlop_hold`: the
- * table is changed by this context only and goes when it is freed.
+/* Runs nftables commands in the helper orlop-nft, which is started on demand. The netlink socket that owns
+ * `orlop_hold` belongs to this object, so that table exists until nft_close, with or without a helper.
  *
  * Thread: [loop]
  */
@@ -8,24 +8,25 @@
 #define ORLOP_NET_NFT_H
 
 #include "proto/base/err.h"
+#include "runtime/nft/protocol.h"
 
-struct nft_ctx;
+struct nft;
 
-must_use int nft_open(struct nft_ctx **ret, struct err *err);
-void nft_close(struct nft_ctx *ctx);
+must_use int nft_open(struct nft **ret, struct err *err);
+void nft_close(struct nft *nft);
 
-/* Run TEXT as one transaction. -EPERM: the owned table is another's; -EIO with nft's own words
- * else. */
-must_use int nft_run(struct nft_ctx *ctx, const char *text, struct err *err);
+/* Runs TEXT as one transaction and waits for it. Returns -EPERM if another process owns the table, and -EIO if
+ * nftables rejects the commands. After any other error, it is unknown whether they were applied. */
+must_use int nft_run(struct nft *nft, enum nft_mode mode, const char *text, struct err *err);
 
-/* Returns the last command's output, valid until the next command. */
-const char *nft_last_output(struct nft_ctx *ctx);
+/* Returns the last successful command's output, valid until the next call. */
+const char *nft_last_output(const struct nft *nft);
 
-/* Frees 3 MiB of command memory. Call when idle. */
-void nft_trim(struct nft_ctx *ctx);
+/* Stops the helper to free its memory. Call when idle. */
+void nft_stop_helper(struct nft *nft);
 
-/* The kernel's nf_tables modules (kernel/modprobe loads nothing for netlink when the program is
- * missing). Does nothing without /sbin/modprobe; what fails shows itself at the first rule. */
+/* Loads the nf_tables modules, if /sbin/modprobe exists. A missing module is reported by the first rule that
+ * needs it. */
 void nft_load_modules(void);
 
 #endif

@@ -28,10 +28,23 @@ static void ck(int r, const char *what) {
     exit(1);
 }
 
-static double cpu_us(void) {
+static double clock_us(clockid_t id) {
     struct timespec t;
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
+    ck(clock_gettime(id, &t), "clock");
     return (double) t.tv_sec * 1e6 + (double) t.tv_nsec / 1e3;
+}
+
+/* Of this process and its only child, orlop-nft. */
+static double cpu_us(void) {
+    static clockid_t helper;
+    if (!helper) {
+        char pid[32] = "";
+        FILE *children = fopen("/proc/thread-self/children", "re");
+        if (!children || !fgets(pid, sizeof pid, children)) abort();
+        (void) fclose(children);
+        ck(-clock_getcpuclockid((pid_t) strtol(pid, NULL, 10), &helper), "clock of orlop-nft");
+    }
+    return clock_us(CLOCK_PROCESS_CPUTIME_ID) + clock_us(helper);
 }
 
 static Orlop__ViewService *make_service(size_t i) {

@@ -30,6 +30,7 @@ check "$1/runtime/image/archive/orlop-import" dynamic
 check "$1/runtime/fetch/orlop-fetch" dynamic
 check "$1/cli/gateway/orlop-http" dynamic
 check "$1/cli/gateway/orlop-socket" dynamic
+check "$1/runtime/nft/orlop-nft" dynamic
 check "$1/runtime/mount/orlop-mount" dynamic
 check "$1/runtime/criu/orlop-criu" dynamic
 check "$1/runtime/keeper/orlop-keeper" static

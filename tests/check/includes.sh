@@ -13,6 +13,7 @@ forbid() {
 # Each top-level directory includes only those before it, so they have no cycle. client.sh checks the portable client.
 forbid proto '(runtime|scheduler|agent|cli)/'
 forbid runtime '(scheduler|agent|cli)/'
+forbid runtime/nft "[a-z]+/" # it has another licence
 forbid scheduler '(agent|cli)/|runtime/(?!linux/)'
 forbid agent '(scheduler|cli)/'
 forbid cli '(scheduler|agent)/|runtime/(?!(confine|fs|linux)/)' libexec/

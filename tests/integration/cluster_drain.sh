@@ -49,7 +49,7 @@ done
 # An upgrade is new files and a restart.
 servers() { for m in 1 2 3; do as $m node_processes; done | while read -r p; do grep -q loadserver "/proc/$p/comm" && echo "$p"; done | sort; }
 mkdir -p new/cli new/runtime/keeper
-cp "$ORLOP_BUILD/cli/orlop"{,-daemon} new/cli && cp "$ORLOP_BUILD/runtime/keeper/orlop-keeper" new/runtime/keeper || exit 1
+cp "$ORLOP_BUILD/cli/orlop"{,-daemon} "$ORLOP_BUILD/runtime/nft/orlop-nft" new/cli && cp "$ORLOP_BUILD/runtime/keeper/orlop-keeper" new/runtime/keeper || exit 1
 settled() { before=$(servers) && [ "$(wc -l <<<"$before")" = 5 ]; } # what was moved last is still leaving
 wait_until 60 settled || fail "not five containers: $(on 1 orlop ps)"
 for m in 1 2 3; do
