@@ -345,6 +345,7 @@ struct state {
     struct map images;                        /* images.h */
     struct map tenants;                       /* tenants.h */
     struct snaps *snaps;                      /* snaps.h; NULL: there has never been one */
+    ProtobufCBinaryData snapshot_keys;        /* as in Snapshot */
     struct map swaps;                         /* app -> Orlop__Swap: swap_locks.h */
     struct map locked_volumes;                /* a tenant's volume -> its entry of `swaps` */
     struct member members[STATE_MEMBERS_MAX]; /* members.h; empty on a standalone node */
