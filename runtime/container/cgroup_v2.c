@@ -187,14 +187,45 @@ static int v2_usage(const struct cgroup_id *id, struct cgroup_usage *ret) {
 
 /* --- freeze, kill, remove --- */
 
-int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
+/* By the flags in its stat file: any process can take a kernel thread's name. */
+static bool is_kernel_thread(const char *pid) {
+    enum { FLAGS_FIELD = 7, KTHREAD_FLAG = 0x00200000 }; /* counted from the end of the name */
+    char path[40];
+    auto_free char *text = NULL;
+    snprintf(path, sizeof path, "/proc/%.16s/stat", pid);
+    const char *at =
+        fd_read_file(AT_FDCWD, path, 4096, &text, NULL) < 0 ? NULL : strrchr(text, ')');
+    for (int i = 0; at && i < FLAGS_FIELD; i++) at = strchr(at + 1, ' ');
+    return at && strtoul(at, NULL, 10) & KTHREAD_FLAG;
+}
+
+/* Before Linux 6.12, KVM puts a kernel thread into QEMU's cgroup, which then never reports that it is frozen. Moves such
+ * threads to the root, and returns true if there were any. Skips cgroups with more processes than a micro-VM can have. */
+static bool evict_kernel_threads(const struct cgroup_id *id, int dir) {
+    auto_free char *pids = NULL;
+    auto_fd int top = cgroup__open(id->forest, &id->forest->v2, NULL, NULL);
+    bool moved = false;
+    if (top < 0 || fd_read_file(dir, "cgroup.procs", 2048, &pids, NULL) < 0) return false;
+    for (char *rest = pids, *pid; (pid = strsep(&rest, "\n")) && *pid;)
+        moved |= is_kernel_thread(pid) && fd_write_file(top, "cgroup.procs", pid) == 0;
+    return moved;
+}
+
+static int set_frozen(int dir, bool frozen, struct err *err) {
     uint64_t is = 0;
-    auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
-    if (dir < 0) return err_set(err, dir, "cannot open the cgroup directory");
     int r = cgroup__write(dir, "cgroup.freeze", err, "%d", frozen);
     if (r == 0 && (r = cgroup__read_key(dir, "cgroup.events", "frozen", &is)) < 0)
         err_set(err, r, "cannot read cgroup.events");
     return r < 0 ? r : (is != 0) == frozen;
+}
+
+int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct err *err) {
+    auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
+    if (dir < 0) return err_set(err, dir, "cannot open the cgroup directory");
+    int r = set_frozen(dir, frozen, err);
+    if (r != 0 || !frozen || !evict_kernel_threads(id, dir)) return r;
+    r = set_frozen(dir, false, err); /* the kernel counts again only for a new request */
+    return r < 0 ? r : set_frozen(dir, true, err);
 }
 
 static int wait_empty(int dir, struct err *err) {
