@@ -42,7 +42,7 @@ bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
         return runs(t) && !t->paused;
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
-        return runs(t) && t->paused;
+        return runs(t) && (t->paused || t->pausing);
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return has_ended(t) || (t->leftover && t->stopped);
     case ORLOP__LIFE_VERB__LIFE_UNSET:

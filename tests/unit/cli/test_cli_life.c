@@ -57,6 +57,16 @@ static void test_life_is_for_those_that_docker_means(void **state) {
     }
 }
 
+static void test_unpause_cancels_a_pending_pause(void **state) {
+    (void) state;
+    Orlop__TaskStatus s = ORLOP__TASK_STATUS__INIT;
+    Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
+    s.state = STATE(RUNNING);
+    t.status = &s;
+    t.pausing = true;
+    assert_true(lifecycle_applies(VERB(UNPAUSE), &t));
+}
+
 static void test_life_is_followed_until_it_is_done(void **state) {
     (void) state;
     enum { NEVER, EVER }; /* whether it has run */
@@ -175,6 +185,7 @@ static void test_life_is_blocked_by_other_replicas_only_while_queued(void **stat
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_unpause_cancels_a_pending_pause),
         cmocka_unit_test(test_life_is_for_those_that_docker_means),
         cmocka_unit_test(test_life_is_followed_until_it_is_done),
         cmocka_unit_test(test_life_that_others_have_stopped_is_no_restart),
