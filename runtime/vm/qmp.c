@@ -25,12 +25,20 @@ static int greet(struct vmm_monitor *m, const json_t *qmp, struct err *err) {
 }
 
 /* {"event": "SHUTDOWN", "data": {"guest": true, "reason": "guest-reset"}, ...} */
-static void take_event(struct vmm_monitor *m, const json_t *line) {
+static int take_event(struct vmm_monitor *m, const json_t *line, struct err *err) {
     const char *event = json_string_value(json_object_get(line, "event"));
-    if (!event || !str_eq(event, "SHUTDOWN")) return;
-    const char *reason =
-        json_string_value(json_object_get(json_object_get(line, "data"), "reason"));
-    m->end = reason && str_eq(reason, "guest-reset") ? VMM_END_RESET : VMM_END_OFF;
+    const json_t *data = json_object_get(line, "data");
+    const char *reason = json_string_value(json_object_get(data, "reason"));
+    if (!event) return 0;
+    if (str_eq(event, "SHUTDOWN"))
+        m->end = reason && str_eq(reason, "guest-reset") ? VMM_END_RESET : VMM_END_OFF;
+    if (str_eq(event, "RESUME")) m->stop_requested = false;
+    if (str_eq(event, "BLOCK_IO_ERROR"))
+        m->disk_full = json_is_true(json_object_get(data, "nospace"));
+    if (!str_eq(event, "STOP") || m->stop_requested || m->end != VMM_END_UNSET) return 0;
+    /* QEMU would keep running with a guest that never continues. */
+    return err_say(err, -EPROTO, "QEMU stopped the guest: %s",
+                   m->disk_full ? "the node's disk is full" : "KVM or a virtual device failed");
 }
 
 /* {"return": {}}, {"return": {"status": "completed", ...}}, {"error": {"desc": "...", ...}} */
@@ -53,9 +61,8 @@ int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err 
     if (r < 0) return r == -ENOMEM ? r : -EPROTO;
     json_t *qmp = json_object_get(j, "QMP");
     if (qmp) return greet(m, qmp, err);
-    take_event(m, j);
     take_answer(m, j);
-    return 0;
+    return take_event(m, j, err);
 }
 
 int qmp_receive(struct vmm_monitor *m, struct err *err) {

@@ -6,8 +6,10 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 
 #include "proto/base/mem.h"
+#include "runtime/vm/qmp.h"
 #include "runtime/vm/vmm.h"
 
 /* All words of the command line, each followed by a space. */
@@ -61,11 +63,32 @@ static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **state)
     assert_non_null(strstr(text, " -cpu host,vmx=off,svm=off,pmu=off "));
 }
 
+static int event(struct vmm_monitor *m, const char *name, struct err *err) {
+    auto_free char *line = mem_printf("{\"event\": \"%s\", \"data\": {\"nospace\": true}}", name);
+    return qmp_take_line(m, line, strlen(line), err);
+}
+
+static void test_an_unrequested_stop_is_a_failure(void **state) {
+    (void) state;
+    struct vmm_monitor m = {.stop_requested = true};
+    struct err err = {0};
+    assert_int_equal(event(&m, "STOP", &err), 0);
+    assert_int_equal(event(&m, "RESUME", &err), 0);
+    assert_int_equal(event(&m, "STOP", &err), -EPROTO);
+    assert_string_equal(err.text, "QEMU stopped the guest: KVM or a virtual device failed");
+    assert_int_equal(event(&m, "BLOCK_IO_ERROR", &err), 0);
+    assert_int_equal(event(&m, "STOP", &err), -EPROTO);
+    assert_string_equal(err.text, "QEMU stopped the guest: the node's disk is full");
+    assert_int_equal(event(&m, "SHUTDOWN", &err), 0);
+    assert_int_equal(event(&m, "STOP", &err), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_emulated_machine_has_a_timer_to_measure_by),
         cmocka_unit_test(test_with_kvm_a_machine_has_next_to_nothing),
         cmocka_unit_test(test_kvm_guest_has_an_rtc_and_no_nested_virtualization),
+        cmocka_unit_test(test_an_unrequested_stop_is_a_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
