@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/mount.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "agent/prepare/microvm.h"
 #include "proto/base/fd.h"
@@ -24,15 +25,13 @@ static Orlop__SandboxMount *add(struct microvm *vm, Orlop__SandboxSpec *s, const
     return m;
 }
 
-static int add_file(struct microvm *vm, Orlop__SandboxSpec *s, const char *source,
-                    const char *target, struct err *err) {
-    const struct prepare_bind how = {
-        .source = source, .read_only = true, .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV};
-    bool file;
-    if (s->n_mounts == LIMIT_MOUNTS || vm->out->n_fds == LIMIT_MOUNTS)
+/* Takes ownership of FD, a detached mount. */
+static int add_detached(struct microvm *vm, Orlop__SandboxSpec *s, int fd, bool file,
+                        const char *target, struct err *err) {
+    if (s->n_mounts == LIMIT_MOUNTS || vm->out->n_fds == LIMIT_MOUNTS) {
+        fd_close(&fd);
         return err_say(err, -E2BIG, "QEMU needs more than %zu files", s->n_mounts);
-    int fd = prepare_bind_as(&how, &file, err);
-    if (fd < 0) return fd;
+    }
     int at = (int) vm->out->n_fds;
     vm->out->fds[vm->out->n_fds++] = fd;
     Orlop__SandboxMount *m = add(vm, s, target);
@@ -41,6 +40,26 @@ static int add_file(struct microvm *vm, Orlop__SandboxSpec *s, const char *sourc
     m->fd = at;
     m->file = file;
     return 0;
+}
+
+static int add_file(struct microvm *vm, Orlop__SandboxSpec *s, const char *source,
+                    const char *target, struct err *err) {
+    const struct prepare_bind how = {
+        .source = source, .read_only = true, .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV};
+    bool file;
+    int fd = prepare_bind_as(&how, &file, err);
+    return fd < 0 ? fd : add_detached(vm, s, fd, file, target, err);
+}
+
+/* A guest's memory is a file if it uses a template, and Linux gives a memfd no huge pages by default. The cgroup limits
+ * this tmpfs, and QEMU's sandbox cannot create files in it. */
+static int add_memory_dir(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+    char options[80];
+    if (vm->order.emulated || access("/sys/kernel/mm/transparent_hugepage", F_OK) < 0) return 0;
+    snprintf(options, sizeof options, "huge=advise,size=0,nr_inodes=8,noexec,mode=700,uid=%u",
+             vm->user);
+    int fd = prepare_filesystem("tmpfs", "", options, false, err);
+    return fd < 0 ? fd : add_detached(vm, s, fd, false, VM_MEMORY_DIR, err);
 }
 
 static int add_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct strv *files,
@@ -140,6 +159,7 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     int r = set_identity(vm, &s, err);
     if (r == 0) r = set_links(vm, &s, err);
     if (r == 0) r = add_files(vm, &s, files, err);
+    if (r == 0) r = add_memory_dir(vm, &s, err);
     if (r == 0) r = add_kvm(vm, &s, err);
     if (r == 0) r = set_filter(vm, &s, err);
     if (r == 0) r = set_root(vm, &s, err);
