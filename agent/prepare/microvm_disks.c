@@ -22,6 +22,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/program.h"
+#include "runtime/mount/disk.h"
 #include "runtime/vm/vm.h"
 #include "runtime/vm/vmm.h"
 
@@ -274,6 +275,37 @@ int microvm_add_image(struct microvm *vm, const char *digest, int root, const Or
     Orlop__GuestDisk d;
     describe(&d, m);
     return add_image(vm, digest, root, &d, err);
+}
+
+int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err) {
+    static char erofs[] = "erofs", entry[] = MOUNT_DISK_ENTRY;
+    struct prepared *out = vm->out;
+    if (!m->read_only || *m->source != '/')
+        return err_say(err, -EINVAL, "a micro-VM's bind mounts must be read-only and absolute");
+    Orlop__SandboxMount *slot = arena_alloc(&out->arena, sizeof *slot);
+    const char *dir = arena_strdup(&out->arena, vm->task_dir),
+               *source = arena_strdup(&out->arena, m->source);
+    if (!slot || !dir || !source) return err_set(err, -ENOMEM, "cannot mount %s", m->target);
+    orlop__sandbox_mount__init(slot);
+    slot->fd = (int32_t) out->n_fds; /* add_disk() reserves it */
+    int index = add_disk(vm, -1, true, err);
+    if (index < 0) return index;
+    const struct mount_how how = {.type = "",
+                                  .source = source,
+                                  .options = "",
+                                  .subpath = "",
+                                  .propagation = "",
+                                  .target = "",
+                                  .disk_dir = dir,
+                                  .creates = m->create_host_path,
+                                  .recursive = !str_eq(m->recursive, "disabled")};
+    out->places[out->n_places++] =
+        (struct prepared_mount){.name = source, .how = how, .mount = slot};
+    Orlop__GuestDisk d;
+    describe(&d, m);
+    d.file_system = erofs;
+    d.sub_path = entry;
+    return use(vm, index, &d, err);
 }
 
 /* A tenant's anonymous ones are as large as its root: so its quota counts them. Those that the image declares no quota

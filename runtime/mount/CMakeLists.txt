@@ -1,5 +1,5 @@
-add_library(orlop_mount STATIC make.c request.c)
-target_link_libraries(orlop_mount PUBLIC orlop_base PRIVATE orlop_prepare)
+add_library(orlop_mount STATIC disk.c make.c request.c)
+target_link_libraries(orlop_mount PUBLIC orlop_base PRIVATE orlop_erofs orlop_prepare)
 add_executable(orlop-mount main.c)
 target_link_libraries(orlop-mount PRIVATE orlop_mount)
 install(TARGETS orlop-mount RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

@@ -10,6 +10,7 @@
 #include "proto/platform/mountinfo.h"
 #include "runtime/container/prepare.h"
 #include "runtime/fs/copy_tree.h"
+#include "runtime/mount/disk.h"
 #include "runtime/mount/mount.h"
 
 struct propagation_query {
@@ -63,6 +64,7 @@ int mount_make(const struct mount_how *how, int root, bool *ret_file, struct err
                                 .read_only = how->read_only};
     int r = how->volume ? copy_into_empty(how->fills ? root : -1, how->target, how->source, err)
                         : find_folder(how, err);
+    if (r == 0 && !str_empty(how->disk_dir)) return mount_make_disk(how, err);
     if (r == 0) r = propagation_of(how, &bind.propagation, err);
     return r < 0 ? r : prepare_bind_as(&bind, ret_file, err);
 }

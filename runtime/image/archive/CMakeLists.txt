@@ -1,7 +1,11 @@
+# Without the store and its libraries, for small helpers.
+add_library(orlop_erofs STATIC erofs.c ../limits.c)
+target_link_libraries(orlop_erofs PUBLIC orlop_base)
+
 # Who links this reads archives itself: its functions of reader.h are found before worker.c's.
-add_library(orlop_image_archive STATIC bundle.c docker.c erofs.c layer.c nested.c oci.c path.c read.c rootfs.c stream.c
+add_library(orlop_image_archive STATIC bundle.c docker.c layer.c make_disk.c nested.c oci.c path.c read.c rootfs.c stream.c
   tar.c unpack.c unpack_node.c)
-target_link_libraries(orlop_image_archive PUBLIC orlop_image
+target_link_libraries(orlop_image_archive PUBLIC orlop_image orlop_erofs
   PRIVATE PkgConfig::jansson PkgConfig::libarchive)
 if(TARGET PkgConfig::libisal)
   target_sources(orlop_image_archive PRIVATE gunzip.c)

@@ -14,7 +14,6 @@
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "runtime/image/reader.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are written as they are");
 
@@ -101,8 +100,9 @@ static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) 
     uint64_t size = inode(w, number)->size, at = take_blocks(w, size, &inode(w, number)->at);
     for (uint64_t done = 0; done < size;) {
         ssize_t n = fd_read_full(fd, w->chunk, CHUNK);
-        if (n <= 0 || done + (uint64_t) n > size)
-            return err_set(err, n < 0 ? (int) n : -EIO, "cannot read a file of the image");
+        if (n < 0) return err_set(err, (int) n, "cannot read a file");
+        if (n == 0) return err_say(err, -EIO, "a file shrank while it was copied");
+        if ((uint64_t) n > size - done) n = (ssize_t) (size - done); /* it has grown */
         int r = put(w, at + done, w->chunk, (size_t) n, err);
         if (r < 0) return r;
         done += (uint64_t) n;
@@ -334,6 +334,32 @@ static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint
     return r;
 }
 
+/* A root directory whose only entry is the file or directory FD. */
+static int add_root_for(struct writer *w, int fd, const char *name, uint64_t *ret,
+                        struct err *err) {
+    struct stat st;
+    uint64_t entry = 0;
+    if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat the source");
+    int r = add_inode(w, &(struct stat){.st_mode = S_IFDIR | 0755}, -1, ret, err);
+    if (r < 0) return r;
+    if (S_ISDIR(st.st_mode)) {
+        inode(w, *ret)->links++;
+        r = add_folder(w, fd, *ret, 1, &entry, err);
+    } else {
+        r = add_inode(w, &st, fd, &entry, err);
+        if (r == 0) r = put_file(w, entry, fd, err);
+    }
+    const char *const names[] = {".", "..", name};
+    struct entries e = {.inodes = (uint64_t[]){*ret, *ret, entry},
+                        .types =
+                            (uint8_t[]){type_of(S_IFDIR), type_of(S_IFDIR), type_of(st.st_mode)}};
+    for (size_t i = 0; r == 0 && i < array_len(names); i++)
+        if (strv_add(&e.names, names[i]) < 0) r = err_set(err, -ENOMEM, "cannot make a disk");
+    if (r == 0) r = put_entries(w, *ret, &e, err);
+    strv_fini(&e.names);
+    return r;
+}
+
 /* --- all of it --- */
 
 static int finish(struct writer *w, uint64_t root, struct err *err) {
@@ -352,7 +378,8 @@ static int finish(struct writer *w, uint64_t root, struct err *err) {
     return r;
 }
 
-int image__write_erofs(int root, int out, struct image_budget *budget, struct err *err) {
+static int write_disk(int source, const char *name, int out, struct image_budget *budget,
+                      struct err *err) {
     static const char no_inode[sizeof(struct inode)]; /* 0 would be no number for readdir(3) */
     struct writer w = {.out = out, .budget = budget, .blocks = 1};
     uint64_t number = 0;
@@ -360,7 +387,9 @@ int image__write_erofs(int root, int out, struct image_budget *budget, struct er
     w.chunk = mem_alloc(CHUNK);
     int r = w.chunk ? buf_add(&w.inodes, no_inode, sizeof no_inode) : -ENOMEM;
     if (r < 0) err_set(err, r, "cannot make a disk from the image");
-    if (r == 0) r = add_folder(&w, root, 0, 0, &number, err);
+    if (r == 0)
+        r = name ? add_root_for(&w, source, name, &number, err)
+                 : add_folder(&w, source, 0, 0, &number, err);
     if (r == 0) r = finish(&w, number, err);
     buf_fini(&w.inodes);
     map_fini(&w.links);
@@ -368,10 +397,12 @@ int image__write_erofs(int root, int out, struct image_budget *budget, struct er
     return r;
 }
 
-int image__make_disk(struct image_stage *g, int root, struct err *err) {
-    struct image_budget budget;
-    auto_fd int out = image__stage_file(g, IMAGE_DISK_STAGED, err);
-    if (out < 0) return out;
-    image__stage_budget(g, &budget);
-    return image__write_erofs(root, out, &budget, err);
+int image__write_erofs(int root, int out, struct image_budget *budget, struct err *err) {
+    return write_disk(root, NULL, out, budget, err);
+}
+
+int image__write_erofs_entry(int source, const char *name, int out, struct image_budget *budget,
+                             struct err *err) {
+    ensure(strcmp(name, "..") > 0);
+    return write_disk(source, name, out, budget, err);
 }
