@@ -15,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/defaults.h"
+#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
@@ -131,14 +132,13 @@ int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err) 
     static const struct cgroup_device kvm = {'c', MICROVM_KVM_MAJOR, MICROVM_KVM_MINOR, "rw"};
     int r = vm->memory < 0 ? add_template(vm, err) : add_saved(vm, err);
     if (r < 0) return r;
-    l->memory_bytes =
-        vm->order.memory_bytes + vm_overhead_bytes(vm->order.cpus, vm->order.emulated);
+    l->memory_bytes = vm->order.memory_bytes + microvm_page_table_bytes(vm->order.memory_bytes) +
+                      vm_overhead_bytes(vm->order.cpus, vm->order.emulated);
     if (vm->order.template_ && vm->order.template_->make)
         l->memory_bytes += (uint64_t) VM_TEMPLATE_MIB << 20;
     l->pids = JAIL_PIDS;
-    if (vm->order.emulated) return 0;
-    l->devices = &kvm;
-    l->n_devices = 1;
+    l->devices = &kvm; /* never the workload's rules: `privileged` applies only in the guest */
+    l->n_devices = vm->order.emulated ? 0 : 1;
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/limits.h"
 #include "proto/model/shared_ns.h"
+#include "proto/model/state_version.h"
 
 #define NODE "the guest cannot use the node's namespaces"
 #define JOINS "a guest cannot share namespaces with other containers"
@@ -18,19 +19,41 @@ bool microvm_wanted(const Orlop__Service *s) {
     return *s->isolation && str_eq(s->isolation, MICROVM_CLASS);
 }
 
-/* The monitor's own: runtime/vm/vm.h says what a jail may take at most. */
-enum { MONITOR_MIB = 64 };
+enum {
+    MONITOR_MIB = 64,    /* runtime/vm/vm.h has the jail's limit */
+    SMALL_GUEST_GIB = 3, /* up to this size, MONITOR_MIB also covers the page tables */
+};
 
-uint64_t microvm_bytes(const Orlop__Service *s) {
+static uint64_t guest_bytes(const Orlop__Service *s) {
     uint64_t limit = s->resources ? s->resources->memory_limit_bytes : 0;
-    return (limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20) + ((uint64_t) MONITOR_MIB << 20);
+    return limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20;
 }
 
-static bool mounts_host(const Orlop__Service *s) {
-    for (size_t i = 0; i < s->n_mounts; i++)
-        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && !docker_socket_is(s, s->mounts[i]))
-            return true;
-    return false;
+uint64_t microvm_bytes(const Orlop__Service *s) {
+    uint64_t guest = guest_bytes(s);
+    return guest + ((uint64_t) MONITOR_MIB << 20) +
+           (s->reserves_page_tables ? microvm_page_table_bytes(guest) : 0);
+}
+
+void microvm_set_reservations(const Orlop__App *app, uint32_t rules) {
+    for (size_t i = 0; app && i < app->n_services; i++) {
+        Orlop__Service *s = app->services[i];
+        s->reserves_page_tables = rules >= RULES_PAGE_TABLES && microvm_wanted(s) &&
+                                  guest_bytes(s) > (uint64_t) SMALL_GUEST_GIB << 30;
+    }
+}
+
+/* The reason why one of S's bind mounts cannot be a copy, or NULL. */
+static const char *bind_refusal(const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        const Orlop__Mount *m = s->mounts[i];
+        if (m->kind != ORLOP__MOUNT__KIND__BIND || docker_socket_is(s, m)) continue;
+        if (m->is_socket) return "the node's sockets cannot be mounted in a guest";
+        if (!m->read_only || str_eq(m->recursive, "writable"))
+            return "a guest cannot write to a bind mount: add `:ro`, or use a named volume";
+        if (*m->propagation) return "mounts do not propagate to a guest";
+    }
+    return NULL;
 }
 
 static bool borrows_volumes(const Orlop__Service *s) {
@@ -53,11 +76,11 @@ const char *microvm_suspend_error(const Orlop__Service *s) {
 bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret) {
     static const Orlop__Resources no_limits = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = s->resources ? s->resources : &no_limits;
+    const char *bind = bind_refusal(s);
     const struct {
         bool has;
         struct microvm_refusal it;
     } all[] = {
-        {s->privileged, {"privileged", "the guest's devices belong to its init"}},
         {s->n_devices, {"devices", DEVICES}},
         {s->n_device_rules, {"device_cgroup_rules", DEVICES}},
         {s->n_device_requests, {"gpus", DEVICES}},
@@ -69,9 +92,7 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
         {*s->network_of || shared_ns_container(s->network_mode), {"network_mode", JOINS}},
         {*s->pid_of, {"pid", JOINS}},
         {*s->ipc_of, {"ipc", JOINS}},
-        {mounts_host(s),
-         {"volumes",
-          "host directories are not shared with a guest: use configs, secrets or a named volume"}},
+        {bind != NULL, {"volumes", bind}},
         {docker_socket_wanted(s), {"volumes", "docker.sock cannot be mounted in a guest"}},
         {borrows_volumes(s), {"volumes_from", "a disk is attached to one micro-VM at a time"}},
         {*s->apparmor, {"security_opt", "the guest's kernel has no AppArmor profile"}},

@@ -44,7 +44,7 @@ static void close_fds(struct request *q) {
 static int check(const Orlop__SandboxSpec *s, struct err *err) {
     bool host = s->host_network || s->host_pid || s->host_ipc || s->host_uts || s->host_cgroup,
          joins = *s->join_network || *s->join_pid || *s->join_ipc;
-    if (host || joins || s->privileged || s->n_hooks || s->n_devices || s->user_namespace)
+    if (host || joins || s->n_hooks || s->n_devices || s->user_namespace)
         return err_say(err, -EOPNOTSUPP, "a micro-VM cannot use the host's namespaces or devices");
     return 0;
 }
@@ -162,15 +162,16 @@ static int find_links(struct request *q, struct err *err) {
 }
 
 /* For its list of devices, and the count of what the kernel kills for memory; the host's has the limits. */
-static int make_cgroup(uint64_t pids, struct err *err) {
-    const struct cgroup_limits limits = {.pids = pids};
+static int make_cgroup(uint64_t pids, bool privileged, struct err *err) {
+    static const struct cgroup_device any = {'a', -1, -1, "rwm"};
+    const struct cgroup_limits limits = {.pids = pids, .devices = &any, .n_devices = privileged};
     return cgroup_make(parent, group, &limits, err);
 }
 
 static int network; /* for the workload */
 
 int start_prewarm(struct err *err) {
-    int r = make_cgroup(0, err);
+    int r = make_cgroup(0, false, err);
     return r < 0 ? r : container_prewarm(&network, err);
 }
 
@@ -178,7 +179,7 @@ int start_prewarm(struct err *err) {
 static int choose_cgroup(struct request *q, const Orlop__GuestStart *s, struct err *err) {
     q->spec->cgroup = arena_strdup(q->arena, group);
     if (!q->spec->cgroup) return err_set(err, -ENOMEM, "cgroup");
-    return s->pids ? make_cgroup(s->pids, err) : 0;
+    return s->pids || q->spec->privileged ? make_cgroup(s->pids, q->spec->privileged, err) : 0;
 }
 
 static int make_ready(struct request *q, const Orlop__GuestStart *s, const char **phase,

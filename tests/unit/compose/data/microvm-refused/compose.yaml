@@ -9,7 +9,7 @@ services:
     ipc: host
     uts: host
     cgroup: host
-    volumes: ["/etc:/etc/node:ro"]
+    volumes: ["/etc:/etc/node"]
     security_opt: ["apparmor=web"]
     mem_swappiness: 5
     deploy: {resources: {limits: {memory: 64m}}}
