@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -117,6 +118,20 @@ int child__join_tasks(struct child *c, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot join cgroup %s", c->cgroup) : 0;
 }
 
+/* Capabilities count only in the namespaces that the user namespace owns, which the agent has created. The mount, PID
+ * and cgroup namespaces remain the host's, so no capability lets the container undo their setup. */
+static int enter_owned(const struct child *c, int flags, struct err *err) {
+    const Orlop__SandboxNamespaces *ns = c->spec->namespaces;
+    const struct {
+        int flag, index;
+    } owned[] = {
+        {CLONE_NEWNET, ns->fd_network}, {CLONE_NEWIPC, ns->fd_ipc}, {CLONE_NEWUTS, ns->fd_uts}};
+    for (size_t i = 0; i < array_len(owned); i++)
+        if (flags & owned[i].flag && setns(c->fds[owned[i].index], owned[i].flag) < 0)
+            return err_set(err, -errno, "cannot enter the container's namespaces");
+    return 0;
+}
+
 /* Here and not by the clone: the keeper's one thread has other work than to copy mount tables.
  * After the cgroups are joined: the root of that namespace is where the process is at this
  * moment. */
@@ -127,6 +142,11 @@ static int leave_namespaces(const struct child *c, struct err *err) {
     int flags = CLONE_NEWNS | (s->host_cgroup ? 0 : CLONE_NEWCGROUP) |
                 (network ? 0 : CLONE_NEWNET) | (ipc ? 0 : CLONE_NEWIPC) |
                 (s->host_uts ? 0 : CLONE_NEWUTS);
+    if (s->user_namespace) {
+        int r = enter_owned(c, flags, err);
+        if (r < 0) return r;
+        flags &= CLONE_NEWNS | CLONE_NEWCGROUP;
+    }
     return unshare(flags) < 0 ? err_set(err, -errno, "cannot make the namespaces") : 0;
 }
 
@@ -172,6 +192,29 @@ int child__make_namespaces(struct child *c, struct err *err) {
     return r;
 }
 
+/* The kernel reads a range of groups as the writer's IDs. Leaves an empty or malformed range as it is. */
+static const char *host_groups(uint32_t first_id, const char *value, char ret[static 24]) {
+    char *second, *end;
+    unsigned long low = strtoul(value, &second, 10), high = strtoul(second, &end, 10);
+    if (end == second || low > high || low >= USERNS_IDS) return value;
+    snprintf(ret, 24, "%u %u", first_id + (uint32_t) low,
+             first_id + (high < USERNS_IDS ? (uint32_t) high : USERNS_IDS - 1));
+    return ret;
+}
+
+static int write_sysctl(uint32_t first_id, const char *path, const char *value) {
+    char groups[24];
+    if (first_id && str_ends(path, "/ping_group_range"))
+        value = host_groups(first_id, value, groups);
+    int r = fd_write_file(AT_FDCWD, path, value);
+    if (r != -EACCES || !first_id) return r;
+    /* Since Linux 6.9, IPC sysctls are writable only by the root of the owning user namespace. */
+    userns_act_as(first_id);
+    r = fd_write_file(AT_FDCWD, path, value);
+    userns_act_as(0);
+    return r;
+}
+
 /* Only what belongs to the new namespaces: the host's /proc leads there, and a name that is not
  * theirs is the node's. */
 int child__set_sysctls(struct child *c, struct err *err) {
@@ -187,7 +230,7 @@ int child__set_sysctls(struct child *c, struct err *err) {
         if (n < 0 || (size_t) n >= sizeof path) return err_set(err, -ENAMETOOLONG, "sysctl");
         for (char *p = path + sizeof prefix - 1; *p; p++)
             if (*p == '.') *p = '/';
-        int r = fd_write_file(AT_FDCWD, path, s->value);
+        int r = write_sysctl(c->process.first_id, path, s->value);
         if (r == -EINVAL)
             return err_say(err, r, "sysctl %s: the kernel rejected the value %.100s", s->name,
                            s->value);
@@ -247,6 +290,13 @@ int child__set_oom_score(struct child *c, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot set oom_score_adj %s", text) : 0;
 }
 
+/* Mount points, /dev and the working directory are to belong to the container's root. */
+static int own_new_files(struct child *c, struct err *err) {
+    (void) err;
+    if (c->process.first_id) userns_create_files_as(c->process.first_id);
+    return 0;
+}
+
 int child__look_up_user(struct child *c, struct err *err) {
     int r = identity__lookup(&c->process, c->root, err);
     if (r == 0) process__complete_env(&c->process);
@@ -266,6 +316,7 @@ static int lead_session(struct child *c, struct err *err) {
 /* Some folders only root may enter, some only the user: what works before or after will do. */
 int child__become(struct child *c, struct err *err) {
     struct process *p = &c->process;
+    if (p->first_id) userns_create_files_as(0); /* the keyring counts against root's quota */
     int r = confine__keyring(err);
     if (r < 0) return r;
     struct err ignored;
@@ -289,6 +340,7 @@ const struct child_phase child__start_phases[] = {
     {"ipc", join__ipc},               /* another sandbox's /dev/shm: before we have a new root */
     {"sysctls", child__set_sysctls},
     {"mounts", rootfs__private},
+    {"mounts", own_new_files},
     {"root", rootfs__attach},
     {"proc", rootfs__proc},
     {"sys", rootfs__sys},

@@ -52,6 +52,7 @@ struct child {
 
     /* Used only by an exec. */
     const struct container_exec *where;
+    bool user_namespace;                /* the sandbox has one */
     struct rlimit limits[RLIM_NLIMITS]; /* of the sandbox's pid 1 */
     struct handover *handover;          /* receives the workload's pid */
 };

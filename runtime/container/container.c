@@ -43,11 +43,17 @@ static int check_hooks(const Orlop__SandboxSpec *s, struct err *err) {
     return 0;
 }
 
+static bool has_namespaces(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds) {
+    const Orlop__SandboxNamespaces *ns = s->namespaces;
+    return ns && s->id_map_first && is_fd(ns->fd_user, n_fds, fds) &&
+           is_fd(ns->fd_network, n_fds, fds) && is_fd(ns->fd_ipc, n_fds, fds) &&
+           is_fd(ns->fd_uts, n_fds, fds);
+}
+
 static int check_spec(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds, struct err *err) {
-    if (s->user_namespace)
-        return err_say(err, -EOPNOTSUPP,
-                       "user namespaces are not supported: the layers of the root "
-                       "would have to be id-mapped");
+    if (s->user_namespace && !has_namespaces(s, fds, n_fds))
+        return err_say(err, -EINVAL,
+                       "invalid container request: no file descriptors for the user namespace");
     if (n_fds > LIMIT_PACKET_FDS)
         return err_say(err, -E2BIG, "invalid container request: more than %d descriptors",
                        LIMIT_PACKET_FDS);
@@ -85,6 +91,10 @@ static int fill_process(struct process *p, const Orlop__SandboxSpec *s, const in
     p->no_new_privs = s->no_new_privs;
     p->tty = s->tty;
     p->apparmor = s->apparmor;
+    if (s->user_namespace) {
+        p->first_id = (uint32_t) s->id_map_first;
+        p->userns = fds[s->namespaces->fd_user];
+    }
     r = process__keep(p, s->keep_fds, s->n_keep_fds, fds, n_fds, err);
     if (r < 0) return r;
     return s->fd_seccomp < 0 ? 0 : confine__read_filter(p, fds[s->fd_seccomp], err);
@@ -101,8 +111,8 @@ void child__set_cgroup(struct child *c, const char *parent, const char *name) {
  * mount. */
 static int make_terminal(struct child *c, struct terminal *t, struct err *err) {
     if (!c->process.tty) return 0;
-    int r = terminal__make_instance(t, c->spec->relayed, err);
-    if (r == 0) r = terminal__open_master(t, t->devpts, 0, 0, err);
+    t->devpts = terminal__make_instance(c->spec->relayed, c->process.first_id, err);
+    int r = t->devpts < 0 ? t->devpts : terminal__open_master(t, t->devpts, 0, 0, err);
     if (r < 0) return r;
     if ((t->slave = terminal__open_slave(t->master, err)) < 0) return t->slave;
     c->devpts = t->devpts;

@@ -18,11 +18,12 @@
 static const char node_name[] = ".orlop-device";
 
 /* A mount of a new node. */
-static int make_node(int dev, const Orlop__SandboxDevice *d, struct err *err) {
+static int make_node(int dev, const Orlop__SandboxDevice *d, uint32_t first_id, struct err *err) {
     mode_t mode = (d->block ? S_IFBLK : S_IFCHR) | (mode_t) (d->mode & 0777);
     if (mknodat(dev, node_name, mode, makedev(d->major, d->minor)) < 0)
         return err_set(err, -errno, "cannot make device %s", d->target);
-    if (fchownat(dev, node_name, d->uid, d->gid, AT_SYMLINK_NOFOLLOW) < 0)
+    if (fchownat(dev, node_name, userns_to_host(first_id, d->uid), userns_to_host(first_id, d->gid),
+                 AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(err, -errno, "cannot set the owner of device %s", d->target);
     int m = sys_open_tree(dev, node_name, OPEN_TREE_CLONE | AT_SYMLINK_NOFOLLOW);
     return m < 0 ? err_set(err, m, "cannot clone device %s", d->target) : m;
@@ -33,7 +34,7 @@ static int put_device(struct child *c, int dev, const Orlop__SandboxDevice *d, s
     if (target < 0) return target;
     int r = mounts__check_target(c, target, d->target, err);
     if (r < 0) return r;
-    auto_fd int node = make_node(dev, d, err);
+    auto_fd int node = make_node(dev, d, c->process.first_id, err);
     if (node < 0) return node;
     r = mounts__move(node, target, err);
     if (r < 0) return err_wrap(err, r, "device %s", d->target);

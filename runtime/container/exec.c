@@ -93,6 +93,17 @@ int container_open_devpts(int pidfd, bool hostile, struct err *err) {
 
 /* --- the child's phases --- */
 
+/* The next phase verifies that the PID was still the container's. */
+static int find_userns(struct child *c, struct err *err) {
+    char path[32];
+    if (!c->user_namespace) return 0;
+    snprintf(path, sizeof path, "/proc/%d", c->where->target_pid);
+    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int r = c->process.userns = proc < 0 ? -errno : userns_open(proc, &c->process.first_id);
+    if (r == -ENOENT || r == -ESRCH) return err_say(err, -ESRCH, "the container has exited");
+    return r < 0 ? err_set(err, r, "cannot open the container's user namespace") : 0;
+}
+
 static int enter(struct child *c, struct err *err) {
     /* Here, where no keeper waits with us: see open_namespace_root. */
     auto_fd int target_root = open_root(c->where->target_pidfd, c->where->target_pid, err);
@@ -176,6 +187,7 @@ static const struct child_phase exec_phases[] = {
     {"apparmor", child__apparmor},
     {"cgroup", child__join_tasks},
     {"oom", child__set_oom_score},
+    {"namespaces", find_userns},
     {"namespaces", enter},
     {"user", child__look_up_user},
     {"stdio", open_terminal},
@@ -293,6 +305,7 @@ int container_exec(const Orlop__KeeperExec *exec, const int *fds, size_t n_fds,
         .root = -1,
         .null = -1,
         .where = where,
+        .user_namespace = exec->user_namespace,
     };
     if (n_fds) memcpy(c.fds, fds, n_fds * sizeof *fds);
     child__set_cgroup(&c, where->cgroup_parent, where->cgroup);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <linux/capability.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -18,6 +19,15 @@ static int add_group(struct process *p, gid_t group, struct err *err) {
     return 0;
 }
 
+static int check_mapped(const struct user_identity *who, struct err *err) {
+    uint32_t highest = who->uid > who->gid ? who->uid : who->gid;
+    for (size_t i = 0; i < who->n_groups; i++)
+        if (who->groups[i] > highest) highest = who->groups[i];
+    if (highest < USERNS_IDS) return 0;
+    return err_say(err, -EINVAL, "user or group ID %u: a user namespace has only IDs 0 to %d",
+                   highest, USERNS_IDS - 1);
+}
+
 int identity__lookup(struct process *p, int root, struct err *err) {
     int r = user_lookup(root, p->user ? p->user : "", &p->who, err);
     for (size_t i = 0; r == 0 && i < p->n_extra_groups; i++)
@@ -30,7 +40,7 @@ int identity__lookup(struct process *p, int root, struct err *err) {
                                   : err_say(err, -EINVAL, "the name of a group is too long");
         if (r == 0) r = add_group(p, member.gid, err);
     }
-    return r;
+    return r == 0 && p->first_id ? check_mapped(&p->who, err) : r;
 }
 
 static int drop_bounding(uint64_t keep, struct err *err) {
@@ -73,11 +83,18 @@ int identity__filter(struct process *p, struct err *err) {
     return r < 0 ? r : set_capabilities(p->capabilities, 0, err);
 }
 
+/* Entering refills the bounding set and resets the dumpable flag. */
+static int enter_userns(const struct process *p, struct err *err) {
+    if (setns(p->userns, CLONE_NEWUSER) == 0 && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0) return 0;
+    return err_set(err, -errno, "cannot enter the user namespace");
+}
+
 int identity__switch(struct process *p, struct err *err) {
     if (!confine__lets_user(p, p->who.uid))
         return err_say(err, -EINVAL, "user %u: IDs %d to %d are reserved for micro-VMs", p->who.uid,
                        USER_JAILS_FIRST, USER_JAILS_FIRST + USER_JAILS - 1);
-    int r = drop_bounding(p->capabilities, err);
+    int r = p->first_id ? enter_userns(p, err) : 0;
+    if (r == 0) r = drop_bounding(p->capabilities, err);
     if (r < 0) return r;
     /* Not by libc, which would change the ids of all threads that it knows: the keeper's. */
     if (syscall(SYS_setgroups, p->who.n_groups, p->who.groups) < 0)

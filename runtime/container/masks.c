@@ -116,18 +116,19 @@ static int guard_proc(const struct child *c, int *empty, struct err *err) {
             if (r < 0) return r;
         }
     }
-    int r = n < 0 ? err_set(err, -errno, "cannot read /proc") : 0;
-    for (size_t i = 0; r == 0 && i < array_len(masked_for_tenants); i++)
-        r = mask(c, empty, open_plain(root, masked_for_tenants[i]), masked_for_tenants[i], err);
-    return r;
+    return n < 0 ? err_set(err, -errno, "cannot read /proc") : 0;
 }
 
 int masks__apply(struct child *c, struct err *err) {
     auto_fd int empty = -1;
-    int r = c->spec->guard_proc ? guard_proc(c, &empty, err) : 0;
+    /* In a user namespace, root owns none of these files, so their permissions suffice. */
+    bool each_entry = c->spec->guard_proc && !c->process.first_id;
+    int r = each_entry ? guard_proc(c, &empty, err) : 0;
     bool usual = !c->spec->privileged;
-    for (size_t i = 0; usual && !c->spec->guard_proc && r == 0 && i < array_len(read_only); i++)
+    for (size_t i = 0; usual && !each_entry && r == 0 && i < array_len(read_only); i++)
         r = make_read_only(c->root, read_only[i], err);
+    for (size_t i = 0; c->spec->guard_proc && r == 0 && i < array_len(masked_for_tenants); i++)
+        r = mask(c, &empty, open_plain(c->root, masked_for_tenants[i]), masked_for_tenants[i], err);
     for (size_t i = 0; usual && r == 0 && i < array_len(masked); i++)
         r = mask(c, &empty, open_plain(c->root, masked[i]), masked[i], err);
     if (usual && r == 0) r = mask_throttles(c, &empty, err);

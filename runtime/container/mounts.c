@@ -213,12 +213,12 @@ int mounts__check_target(const struct child *c, int target, const char *name, st
     return 0;
 }
 
-static int make_tmpfs(const Orlop__SandboxMount *m, struct err *err) {
+static int make_tmpfs(const Orlop__SandboxMount *m, uint32_t first_id, struct err *err) {
     char size[24], mode[12], uid[12], gid[12];
     snprintf(size, sizeof size, "%llu", (unsigned long long) m->size_bytes);
     snprintf(mode, sizeof mode, "%o", m->mode ? m->mode & 07777 : 01777);
-    snprintf(uid, sizeof uid, "%u", m->uid);
-    snprintf(gid, sizeof gid, "%u", m->gid);
+    snprintf(uid, sizeof uid, "%u", userns_to_host(first_id, m->uid));
+    snprintf(gid, sizeof gid, "%u", userns_to_host(first_id, m->gid));
     struct mount_option o[5] = {{"mode", mode}, {"uid", uid}, {"gid", gid}};
     if (m->size_bytes) o[3] = (struct mount_option){"size", size};
     unsigned attr = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV;
@@ -244,12 +244,15 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     int r = mounts__check_target(c, target, m->target, err);
     if (r < 0) return r;
     auto_fd int tmpfs = -1;
-    int source = m->kind == ORLOP__SANDBOX_MOUNT__KIND__DETACHED ? c->fds[m->fd]
-                                                                 : (tmpfs = make_tmpfs(m, err));
+    int source = m->kind == ORLOP__SANDBOX_MOUNT__KIND__DETACHED
+                     ? c->fds[m->fd]
+                     : (tmpfs = make_tmpfs(m, c->process.first_id, err));
     if (source < 0) return err_wrap(err, source, "mount %s", m->target);
     r = check_kind(m, source, target, err);
     if (r < 0) return r;
     r = mounts__set_nodev(c, source, err);
+    if (r == 0 && m->map_ids && c->process.first_id)
+        r = userns_map_mount(source, c->process.userns, err);
     if (r == 0) r = mounts__move(source, target, err);
     return r < 0 ? err_wrap(err, r, "mount %s", m->target) : 0;
 }

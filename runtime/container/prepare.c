@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/mount.h>
 #include <sched.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
+#include "runtime/linux/userns.h"
 
 enum {
     UMOUNT_DETACH = 2,
@@ -29,6 +31,9 @@ struct overlay {
     int *fds; /* layers */
     size_t n;
     int upper, work, place;
+    int mapped_task, mapped_layers; /* -1 without a user namespace */
+    char target[PATH_MAX];          /* where the overlay is attached */
+    bool attached;                  /* something is mounted on the scratch directory */
 };
 
 static void overlay_close(struct overlay *o) {
@@ -37,21 +42,56 @@ static void overlay_close(struct overlay *o) {
     fd_close(&o->upper);
     fd_close(&o->work);
     fd_close(&o->place);
+    fd_close(&o->mapped_task);
+    fd_close(&o->mapped_layers);
 }
 
-static int open_dir(const char *path, int *ret, struct err *err) {
-    *ret = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+static const char *last_part(const char *path) {
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+/* PARENT is an id-mapped mount of the directory that contains PATH, or -1. */
+static int open_dir(int parent, const char *path, int *ret, struct err *err) {
+    const int flags = O_PATH | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW;
+    *ret = parent < 0 ? open(path, flags) : openat(parent, last_part(path), flags);
     return *ret < 0 ? err_set(err, -errno, "cannot open %s", path) : 0;
 }
 
-static int overlay_open(struct overlay *o, const char *const *layers, size_t n, struct err *err) {
-    o->fds = mem_array(n, sizeof *o->fds);
+static int overlay_open(struct overlay *o, const struct prepare_layers *how, struct err *err) {
+    o->fds = mem_array(how->n_layers, sizeof *o->fds);
     if (!o->fds) return err_set(err, -ENOMEM, "layers");
-    for (; o->n < n; o->n++) {
-        int r = open_dir(layers[o->n], &o->fds[o->n], err);
-        if (r < 0) return r;
-    }
-    return 0;
+    int r = 0;
+    for (; r == 0 && o->n < how->n_layers; o->n++)
+        r = open_dir(o->mapped_layers, how->layers[o->n], &o->fds[o->n], err);
+    if (r == 0 && how->upper) r = open_dir(o->mapped_task, how->upper, &o->upper, err);
+    if (r == 0 && how->upper) r = open_dir(o->mapped_task, how->work, &o->work, err);
+    return r;
+}
+
+/* Attaches an id-mapped mount of PATH's parent directory at TARGET, and returns it. */
+static int attach_mapped(const char *path, bool read_only, int userns, const char *target,
+                         struct err *err) {
+    char parent[PATH_MAX];
+    bool file;
+    snprintf(parent, sizeof parent, "%.*s", (int) (last_part(path) - path), path);
+    auto_fd int m = prepare_bind(parent, false, read_only, &file, err);
+    if (m < 0) return m;
+    int r = userns_map_mount(m, userns, err);
+    if (r < 0) return err_wrap(err, r, "%s", parent);
+    r = sys_move_mount(m, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH);
+    return r < 0 ? err_set(err, r, "cannot mount on %s", target) : steal_fd(&m);
+}
+
+/* Before Linux 6.15, layers must be attached. All mounts nest below SCRATCH, so that one unmount, which waits for RCU,
+ * removes them. The image store is read-only there: the task's directory will be deleted recursively. */
+static int overlay_map(struct overlay *o, const struct prepare_layers *how, struct err *err) {
+    o->mapped_task = attach_mapped(how->scratch, false, how->userns, how->scratch, err);
+    if (o->mapped_task < 0) return o->mapped_task;
+    o->attached = true;
+    snprintf(o->target, sizeof o->target, "%s/%s", how->scratch, last_part(how->scratch));
+    o->mapped_layers = attach_mapped(how->layers[0], true, how->userns, o->target, err);
+    return o->mapped_layers < 0 ? o->mapped_layers : 0;
 }
 
 /* lowerdir comes first: if the kernel did cut the text, it would miss workdir and refuse. Without
@@ -79,7 +119,7 @@ static int own_cwd(struct err *err) {
 
 static int overlay_mount(const struct overlay *o, const char *options, struct err *err) {
     char place[16];
-    snprintf(place, sizeof place, "%d", o->place);
+    snprintf(place, sizeof place, "%d", o->mapped_layers >= 0 ? o->mapped_layers : o->place);
     int r = own_cwd(err);
     if (r < 0) return r;
     auto_fd int before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -89,49 +129,52 @@ static int overlay_mount(const struct overlay *o, const char *options, struct er
     return r < 0 ? err_set(err, r, "cannot mount %zu layers (dmesg may say more)", o->n) : 0;
 }
 
-/* A part of it is cloned while it is attached: before 6.15 the kernel clones nothing of a detached
- * mount. */
-static int overlay_detach(const char *scratch, const char *subpath, bool *ret_file,
-                          struct err *err) {
-    const struct prepare_bind part = {.source = scratch, .subpath = subpath};
-    auto_fd int m = prepare_bind_as(&part, ret_file, err);
-    int r = sys_umount2(scratch, UMOUNT_DETACH);
-    if (m < 0) return m;
-    return r < 0 ? err_set(err, r, "cannot unmount %s", scratch) : steal_fd(&m);
-}
-
-/* O has its upper and work directories, if any. Closes O. */
-static int overlay_make(struct overlay *o, const char *const *layers, size_t n, const char *scratch,
-                        const char *subpath, bool *ret_file, struct err *err) {
+static int overlay_attach(struct overlay *o, const struct prepare_layers *how, struct err *err) {
     struct buf options;
     buf_init(&options, OPTIONS_MAX);
-    int r = n == 0 || n > LAYERS_MAX
-                ? err_say(err, -EINVAL, "an image has 1 to %d layers, not %zu", LAYERS_MAX, n)
-                : overlay_open(o, layers, n, err);
-    if (r == 0) r = open_dir(scratch, &o->place, err);
+    snprintf(o->target, sizeof o->target, "%s", how->scratch);
+    int r = open_dir(-1, how->scratch, &o->place, err);
+    if (r == 0 && how->first_id) r = overlay_map(o, how, err);
+    if (r == 0) r = overlay_open(o, how, err);
     if (r == 0) r = overlay_options(o, &options, err);
+    /* overlayfs keeps these credentials for its own files in the upper directory. */
+    if (how->first_id) userns_create_files_as(how->first_id);
     if (r == 0) r = overlay_mount(o, buf_str(&options), err);
-    if (r == 0) r = overlay_detach(scratch, subpath, ret_file, err);
+    if (how->first_id) userns_create_files_as(0);
     buf_fini(&options);
-    overlay_close(o);
+    o->attached |= r == 0;
     return r;
+}
+
+/* The result is cloned while it is attached: before 6.15 the kernel cannot clone a detached mount. */
+int prepare_layers(const struct prepare_layers *how, bool *ret_file, struct err *err) {
+    struct overlay o = {
+        .upper = -1, .work = -1, .place = -1, .mapped_task = -1, .mapped_layers = -1};
+    const struct prepare_bind part = {.source = o.target, .subpath = how->subpath};
+    if (how->n_layers == 0 || how->n_layers > LAYERS_MAX)
+        return err_say(err, -EINVAL, "an image has 1 to %d layers, not %zu", LAYERS_MAX,
+                       how->n_layers);
+    int r = overlay_attach(&o, how, err);
+    auto_fd int m = r < 0 ? r : prepare_bind_as(&part, ret_file, err);
+    r = o.attached ? sys_umount2(how->scratch, UMOUNT_DETACH) : 0;
+    overlay_close(&o);
+    if (m < 0) return m;
+    return r < 0 ? err_set(err, r, "cannot unmount %s", how->scratch) : steal_fd(&m);
 }
 
 int prepare_overlay(const char *const *layers, size_t n_layers, const char *upper, const char *work,
                     const char *scratch, struct err *err) {
-    struct overlay o = {.upper = -1, .work = -1, .place = -1};
+    const struct prepare_layers how = {
+        .layers = layers, .n_layers = n_layers, .upper = upper, .work = work, .scratch = scratch};
     bool file;
-    int r = open_dir(upper, &o.upper, err);
-    if (r == 0) r = open_dir(work, &o.work, err);
-    if (r == 0) return overlay_make(&o, layers, n_layers, scratch, NULL, &file, err);
-    overlay_close(&o);
-    return r;
+    return prepare_layers(&how, &file, err);
 }
 
 int prepare_image(const char *const *layers, size_t n_layers, const char *scratch,
                   const char *subpath, bool *ret_file, struct err *err) {
-    struct overlay o = {.upper = -1, .work = -1, .place = -1};
-    return overlay_make(&o, layers, n_layers, scratch, subpath, ret_file, err);
+    const struct prepare_layers how = {
+        .layers = layers, .n_layers = n_layers, .scratch = scratch, .subpath = subpath};
+    return prepare_layers(&how, ret_file, err);
 }
 
 /* --- bind --- */

@@ -22,6 +22,19 @@ must_use int prepare_overlay(const char *const *layers, size_t n_layers, const c
 must_use int prepare_image(const char *const *layers, size_t n_layers, const char *scratch,
                            const char *subpath, bool *ret_file, struct err *err);
 
+/* The general form of both. With a user namespace (runtime/linux/userns.h) the layers are id-mapped. They must then
+ * have one parent directory, and so must UPPER, WORK and SCRATCH. */
+struct prepare_layers {
+    const char *const *layers;
+    size_t n_layers;
+    const char *upper, *work; /* NULL: read-only */
+    const char *scratch;
+    const char *subpath; /* optional */
+    uint32_t first_id;   /* 0: no user namespace */
+    int userns;
+};
+must_use int prepare_layers(const struct prepare_layers *how, bool *ret_file, struct err *err);
+
 /* A detached clone of SOURCE (fd-walked, symlinks in the last component are followed) for a bind
  * mount. *ret_file: it is no directory. */
 struct prepare_bind {

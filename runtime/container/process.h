@@ -12,6 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/model/limits.h"
 #include "runtime/linux/user.h"
+#include "runtime/linux/userns.h"
 
 enum {
     PROCESS_STRINGS_MAX = 65536, /* argv and env each: the kernel's own limit is on bytes */
@@ -36,6 +37,8 @@ struct process {
     uint64_t capabilities;
     bool no_new_privs;
     bool tty;
+    uint32_t first_id;          /* of its user namespace (runtime/linux/userns.h); 0: none */
+    int userns;                 /* valid with first_id */
     struct sock_filter *filter; /* seccomp; n_filter 0: none, or loaded */
     size_t n_filter;
     int stdio[3];             /* -1 = not yet known */
@@ -74,7 +77,7 @@ const char *process__env(const struct process *p, const char *name);
 void process__complete_env(struct process *p);
 
 must_use int identity__lookup(struct process *p, int root, struct err *err);
-/* Bounding set, groups, uid, capabilities, no_new_privs. Loads the filter when no_new_privs is off;
+/* User namespace, bounding set, groups, uid, capabilities, no_new_privs. Loads the filter when no_new_privs is off;
  * else CAP_SYS_ADMIN may stay permitted until identity__filter(). */
 must_use int identity__switch(struct process *p, struct err *err);
 /* Loads the filter if there is one, once. Then it has no more capabilities than the workload. */

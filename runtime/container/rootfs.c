@@ -207,11 +207,9 @@ static int open_null(int dev, struct err *err) {
 }
 
 static int make_pts(struct child *c, int dev, struct err *err) {
-    if (c->devpts < 0) {
-        auto_fd int m = mounts__put_new(dev, "pts", "devpts", terminal__options(c->spec->relayed),
-                                        MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC, err);
-        return guard(c, m);
-    }
+    if (c->devpts < 0)
+        c->devpts = terminal__make_instance(c->spec->relayed, c->process.first_id, err);
+    if (c->devpts < 0) return c->devpts;
     auto_fd int target = mounts__plain_dir(dev, "pts", err);
     int r = target < 0 ? target : mounts__move(c->devpts, target, err);
     return r < 0 ? r : guard(c, c->devpts);

@@ -61,8 +61,9 @@ static int give(const struct process *p, int fd, struct err *err) {
     struct stat st;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat a standard stream");
     if (!S_ISFIFO(st.st_mode) && !(p->tty && isatty(fd))) return 0;
-    if (st.st_uid == p->who.uid) return 0;
-    if (fchown(fd, p->who.uid, p->tty ? (gid_t) -1 : p->who.gid) < 0)
+    uid_t uid = userns_to_host(p->first_id, p->who.uid);
+    if (st.st_uid == uid) return 0;
+    if (fchown(fd, uid, p->tty ? (gid_t) -1 : userns_to_host(p->first_id, p->who.gid)) < 0)
         return err_set(err, -errno, "cannot give a standard stream to user %u", p->who.uid);
     return 0;
 }
@@ -93,6 +94,7 @@ int stdio__install_kept(struct process *p, int *last_word_fd, struct err *err) {
     for (size_t i = 0; r == 0 && i < p->n_keep; i++) r = move_away(&p->keep[i], end, err);
     if (r == 0) r = move_away(&p->status_fd, end, err);
     if (r == 0) r = move_away(&p->go_fd, end, err);
+    if (r == 0 && p->first_id) r = move_away(&p->userns, end, err);
     if (r == 0) r = move_away(last_word_fd, end, err);
     for (int i = 3; r == 0 && i < end; i++) {
         if (dup2(p->keep[i - 3], i) < 0) return err_set(err, -errno, "descriptor %d", i);

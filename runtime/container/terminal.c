@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
+#include <stdio.h>
 #include <sys/ioctl.h>
 #include <termios.h>
 
@@ -11,17 +12,16 @@
 #include "proto/base/fd.h"
 
 /* The kernel counts the terminals of all containers together. And it keeps up to 60 KiB for each that no cgroup counts. */
-const struct mount_option *terminal__options(bool tenant) {
-    static const struct mount_option options[2][5] = {
-        {{"mode", "620"}, {"ptmxmode", "0666"}, {"gid", "5"}, {"max", "1024"}, {NULL, NULL}},
-        {{"mode", "620"}, {"ptmxmode", "0666"}, {"gid", "5"}, {"max", "64"}, {NULL, NULL}}};
-    return options[tenant];
-}
-
-int terminal__make_instance(struct terminal *t, bool tenant, struct err *err) {
-    t->devpts = mounts__new_fs("devpts", terminal__options(tenant),
-                               MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC, err);
-    return t->devpts < 0 ? t->devpts : 0;
+int terminal__make_instance(bool tenant, uint32_t first_id, struct err *err) {
+    enum { TTY_GROUP = 5 };
+    char gid[12];
+    snprintf(gid, sizeof gid, "%u", first_id + TTY_GROUP);
+    const struct mount_option options[] = {{"mode", "620"},
+                                           {"ptmxmode", "0666"},
+                                           {"gid", gid},
+                                           {"max", tenant ? "64" : "1024"},
+                                           {NULL, NULL}};
+    return mounts__new_fs("devpts", options, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC, err);
 }
 
 int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,

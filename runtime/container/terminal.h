@@ -13,10 +13,8 @@ struct terminal {
 };
 #define TERMINAL_NONE ((struct terminal){-1, -1, -1})
 
-struct mount_option;
-const struct mount_option *terminal__options(bool tenant); /* devpts mount options */
-/* A new devpts, mounted nowhere yet. */
-must_use int terminal__make_instance(struct terminal *t, bool tenant, struct err *err);
+/* Returns a detached mount of a new devpts. FIRST_ID: as in struct process. */
+must_use int terminal__make_instance(bool tenant, uint32_t first_id, struct err *err);
 /* Opens a master in DEVPTS with its slave locked. A size of 0 by 0 keeps the default. */
 must_use int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
                                    struct err *err);

@@ -29,7 +29,8 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
     const struct tree_pack how = {.top = top,
                                   .name = c->name ? c->name : tree_name_of(c->path, name),
                                   .one_mount = c->one_mount,
-                                  .out = tar};
+                                  .out = tar,
+                                  .ids = c->ids};
     return tree_pack(&how, ret_left_out, err);
 }
 
@@ -41,6 +42,7 @@ int tree_copy(const struct tree_copy *c, int root, int tar, size_t *ret_left_out
                                     .into = c->into,
                                     .changes = c->changes,
                                     .disks_only = c->disks_only,
-                                    .owners = c->owners};
+                                    .owners = c->owners,
+                                    .ids = c->ids};
     return tree_unpack(&how, ret_left_out, err);
 }

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "copy_tree.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/capability.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
@@ -17,6 +21,7 @@
 #include "proto/base/str.h"
 #include "proto/platform/os.h"
 #include "proto/platform/sys.h"
+#include "runtime/linux/userns.h"
 #include "walk.h"
 
 enum { NAMES_BYTES = 16384, VALUE_BYTES = 65536, CHUNK_BYTES = 1 << 30, KEY_MAX = 40 };
@@ -27,6 +32,7 @@ struct copier {
     int top;          /* of the destination */
     struct map links; /* source device and inode -> path of its first copy, relative to top */
     size_t links_bytes;
+    uint32_t first_id; /* of an id-mapped source; the destination is never id-mapped */
     char path[(WALK_DEPTH_MAX + 1) * (NAME_MAX + 1)]; /* of the current entry */
     char names[NAMES_BYTES], value[VALUE_BYTES];
 };
@@ -40,6 +46,27 @@ struct level {
 
 /* ---- attributes ---- */
 
+static uint32_t disk_id(const struct copier *c, uint32_t id) {
+    return userns_from_host(c->first_id, id);
+}
+
+static void translate_id_at(struct copier *c, size_t offset) {
+    uint32_t id;
+    memcpy(&id, c->value + offset, sizeof id);
+    if (id != (uint32_t) ACL_UNDEFINED_ID) id = htole32(disk_id(c, le32toh(id)));
+    memcpy(c->value + offset, &id, sizeof id);
+}
+
+/* File capabilities and ACLs contain IDs, too. */
+static void translate_xattr(struct copier *c, const char *name, size_t len) {
+    const size_t entry = sizeof(struct posix_acl_xattr_entry);
+    if (str_eq(name, "security.capability") && len == XATTR_CAPS_SZ_3)
+        translate_id_at(c, offsetof(struct vfs_ns_cap_data, rootid));
+    if (!str_starts(name, "system.posix_acl_")) return;
+    for (size_t at = sizeof(struct posix_acl_xattr_header); at + entry <= len; at += entry)
+        translate_id_at(c, at + offsetof(struct posix_acl_xattr_entry, e_id));
+}
+
 /* FROM and TO may be handles, which flistxattr and the like reject. */
 static int copy_xattrs(struct copier *c, int from, int to) {
     char source[32], target[32];
@@ -51,6 +78,7 @@ static int copy_xattrs(struct copier *c, int from, int to) {
         if (str_starts(p, "trusted.")) continue; /* reserved for overlayfs and the host */
         ssize_t len = getxattr(source, p, c->value, sizeof c->value);
         if (len < 0) return -errno;
+        translate_xattr(c, p, (size_t) len);
         if (setxattr(target, p, c->value, (size_t) len, 0) < 0 && errno != ENOTSUP) return -errno;
     }
     return 0;
@@ -59,7 +87,8 @@ static int copy_xattrs(struct copier *c, int from, int to) {
 /* Owner before mode: chown clears the set-id bits. */
 static int copy_attributes(struct copier *c, int from, int to, const struct stat *st) {
     const struct timespec times[2] = {st->st_atim, st->st_mtim};
-    if (fchown(to, st->st_uid, st->st_gid) < 0 || fchmod(to, st->st_mode & 07777) < 0)
+    if (fchown(to, disk_id(c, st->st_uid), disk_id(c, st->st_gid)) < 0 ||
+        fchmod(to, st->st_mode & 07777) < 0)
         return -errno;
     int r = copy_xattrs(c, from, to);
     return r == 0 && futimens(to, times) < 0 ? -errno : r;
@@ -108,8 +137,10 @@ static int copy_symlink(const struct level *l, const struct walk_entry *e) {
     if (n < 0) return -errno;
     target[n] = 0;
     if (symlinkat(target, l->dir, e->name) < 0) return -errno;
-    return fchownat(l->dir, e->name, e->st.st_uid, e->st.st_gid, AT_SYMLINK_NOFOLLOW) < 0 ? -errno
-                                                                                          : 0;
+    return fchownat(l->dir, e->name, disk_id(l->copier, e->st.st_uid),
+                    disk_id(l->copier, e->st.st_gid), AT_SYMLINK_NOFOLLOW) < 0
+               ? -errno
+               : 0;
 }
 
 /* Uses only handles, because a container can make the opening of a FIFO block (keeper/fifo_watchdog.h). */
@@ -123,8 +154,8 @@ static int copy_fifo(const struct level *l, const struct walk_entry *e) {
     if (to < 0 || fstat(to, &created) < 0) return -errno;
     if (!S_ISFIFO(created.st_mode)) return -EEXIST; /* replaced concurrently */
     snprintf(path, sizeof path, OS_FD_PATH, to);
-    if (chown(path, e->st.st_uid, e->st.st_gid) < 0 || chmod(path, e->st.st_mode & 07777) < 0 ||
-        utimensat(AT_FDCWD, path, times, 0) < 0)
+    if (chown(path, disk_id(l->copier, e->st.st_uid), disk_id(l->copier, e->st.st_gid)) < 0 ||
+        chmod(path, e->st.st_mode & 07777) < 0 || utimensat(AT_FDCWD, path, times, 0) < 0)
         return -errno;
     return copy_xattrs(l->copier, e->handle, to);
 }
@@ -199,6 +230,7 @@ int copy_folder(int root, const char *path, int to, struct err *err) {
     struct stat st;
     if (fstat(from, &st) < 0) return err_set(err, -errno, "cannot stat %s of the image", path);
     auto_free struct copier *c = mem_alloc(sizeof *c);
+    if (c) c->first_id = userns_of_root(root);
     int r = c ? copy_entries(c, from, to) : -ENOMEM;
     if (r < 0) return err_set(err, r, "cannot copy the image's content into a volume");
     r = copy_attributes(c, from, to, &st);

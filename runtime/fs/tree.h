@@ -7,14 +7,22 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "proto/base/err.h"
+
+/* For a container in a user namespace: owners 0 to COUNT - 1 of the archive are FIRST and up in the tree.
+ * A COUNT of 0 translates nothing. */
+struct tree_ids {
+    uint32_t first, count;
+};
 
 struct tree_pack {
     int top;          /* borrowed O_PATH descriptor of a file, directory or symlink */
     const char *name; /* name in the archive; ".": only the contents */
     bool one_mount;   /* archive submounts as empty directories */
     int out;          /* borrowed */
+    struct tree_ids ids;
 };
 
 /* -EPIPE: the reader has closed. *RET_LEFT_OUT counts skipped devices, pipes and sockets. */
@@ -31,6 +39,7 @@ struct tree_unpack {
     bool changes;     /* apply whiteouts: DIR/.wh.NAME removes NAME recursively */
     bool owners;      /* preserve owners and setuid bits */
     bool disks_only;  /* reject tmpfs, whose pages would be charged to the caller's cgroup */
+    struct tree_ids ids;
 };
 
 /* -ENODATA: the archive is truncated or empty. */
@@ -51,6 +60,7 @@ struct tree_copy {
     bool write;       /* extract into the container */
     bool follow, one_mount;
     bool into, owners, changes, disks_only;
+    struct tree_ids ids;
 };
 
 /* ROOT is the container's; TAR is read or written. Both are borrowed. */

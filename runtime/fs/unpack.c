@@ -190,6 +190,13 @@ static int take_content(struct unpacker *u, int out) {
     return padding ? read_all(u, u->chunk, padding) : 0;
 }
 
+/* An owner that the user namespace lacks becomes its `nobody`. */
+static uint32_t tree_id(const struct unpacker *u, uint32_t id) {
+    enum { NOBODY = 65534 };
+    const struct tree_ids ids = u->how->ids;
+    return ids.first + (!ids.count || id < ids.count ? id : NOBODY);
+}
+
 static uint32_t mode_of(const struct unpacker *u) {
     return u->m.mode & (u->how->owners ? 07777 : 0777);
 }
@@ -197,7 +204,7 @@ static uint32_t mode_of(const struct unpacker *u) {
 static int finish(struct unpacker *u, int fd) {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
                                       {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+    if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
         return say(u, -errno, "set the owner of");
     if (fchmod(fd, mode_of(u)) < 0) return say(u, -errno, "set the mode of");
     if (u->m.mtime) (void) futimens(fd, times); /* it is as good without */
@@ -224,7 +231,7 @@ static int make_folder(struct unpacker *u, int folder, const char *name) {
     auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && u->how->root >= 0 && !made) return 0; /* a symlink to one: looked at when used */
     if (fd < 0) return say(u, -errno, "open directory");
-    if (u->how->owners && fchown(fd, u->m.uid, u->m.gid) < 0)
+    if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
         return say(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
     return ours && fchmod(fd, mode_of(u) | 0700) < 0 ? say(u, -errno, "set the mode of") : 0;
@@ -233,7 +240,8 @@ static int make_folder(struct unpacker *u, int folder, const char *name) {
 static int make_symlink(struct unpacker *u, int folder, const char *name) {
     (void) unlinkat(folder, name, 0);
     if (symlinkat(u->m.link, folder, name) < 0) return say(u, -errno, "create symlink");
-    if (u->how->owners && fchownat(folder, name, u->m.uid, u->m.gid, AT_SYMLINK_NOFOLLOW) < 0)
+    if (u->how->owners &&
+        fchownat(folder, name, tree_id(u, u->m.uid), tree_id(u, u->m.gid), AT_SYMLINK_NOFOLLOW) < 0)
         return say(u, -errno, "set the owner of");
     return 0;
 }

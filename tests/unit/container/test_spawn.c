@@ -433,7 +433,7 @@ static void test_spawn_specs_that_make_no_sense_are_refused(void **state) {
         struct container_process p;
         struct err e = {.code = 0};
         int r = rig_spawn(&rig, &s, &p, &e);
-        assert_int_equal(r, i == 0 ? -EOPNOTSUPP : -EINVAL);
+        assert_int_equal(r, -EINVAL);
         assert_true(e.text[0]);
         s.spec.n_argv = n_argv;
         rig_spec_fini(&s);

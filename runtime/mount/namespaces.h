@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Creates a container's user namespace, and the namespaces that it must own. Only a single-threaded process can do
+ * that, and it cannot return, so `orlop-mount namespaces` does. Thread-safe; blocks. */
+#ifndef ORLOP_RUNTIME_MOUNT_NAMESPACES_H
+#define ORLOP_RUNTIME_MOUNT_NAMESPACES_H
+
+#include <stdint.h>
+
+#include "proto/base/err.h"
+
+enum { NAMESPACE_USER, NAMESPACE_NETWORK, NAMESPACE_IPC, NAMESPACE_UTS, NAMESPACES };
+
+/* FIRST: see runtime/linux/userns.h. SHARED is a user namespace of that range to use (borrowed), or negative for a new
+ * one. On success the caller owns the descriptors in RET. */
+must_use int namespaces_create(uint32_t first, int shared, int ret[static NAMESPACES],
+                               struct err *err);
+/* Whether the kernel permits a user namespace, and id-mapped overlay layers in DIRECTORY. */
+must_use int namespaces_probe(const char *directory, struct err *err);
+
+/* The helper's main function. */
+int namespaces_serve(int control);
+
+#endif
