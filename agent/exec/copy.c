@@ -14,6 +14,7 @@
 #include "proto/base/str.h"
 #include "proto/platform/sys.h"
 #include "runtime/fs/tree.h"
+#include "runtime/linux/userns.h"
 
 enum { COPIES_MAX = 16, COPIES_TENANT_MAX = 4, COPY_BUDGET = 64 << 10 };
 
@@ -39,6 +40,7 @@ static int copy_files(struct copy *c) {
     const char *within = r->path + strlen(c->files.target);
     if (r->write && c->files.read_only)
         return err_say(&c->err, -EROFS, "%s is mounted read-only", c->files.target);
+    uint32_t first_id = c->files.pid ? userns_of_root(c->files.root) : 0;
     const struct tree_copy how = {.path = *within ? within : "/",
                                   .name = tree_name_of(r->path, name),
                                   .write = r->write,
@@ -47,9 +49,12 @@ static int copy_files(struct copy *c) {
                                   .into = r->into,
                                   .owners = r->owners,
                                   .changes = r->changes,
-                                  .disks_only = c->place.owner.set};
+                                  .disks_only = c->place.owner.set,
+                                  .ids = {first_id, first_id ? USERNS_IDS : 0}};
     sys_obey_quotas(true); /* volumes have limits for who sends files, too */
+    if (first_id) userns_create_files_as(first_id);
     int done = tree_copy(&how, c->files.root, c->tar, &c->left_out, &c->err);
+    if (first_id) userns_create_files_as(0);
     sys_obey_quotas(false);
     return done;
 }

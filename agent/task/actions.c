@@ -144,8 +144,15 @@ static int fill_joins(struct agent *a, struct prepare_job *j, const struct task 
     if (r == 0) r = fill_container(a, j, t, s->network_mode, j->in.join_network);
     if (r == 0) r = fill_container(a, j, t, s->pid_mode, j->in.join_pid);
     if (r == 0) r = fill_container(a, j, t, s->ipc_mode, j->in.join_ipc);
-    if (r < 0 || !*j->in.join_network) return r;
-    Orlop__TaskSpec bare = *rec_task(&a->core.rec, j->in.join_network)->st->spec;
+    const char *id = *j->in.join_network ? j->in.join_network
+                     : *j->in.join_pid   ? j->in.join_pid
+                                         : j->in.join_ipc;
+    if (r < 0 || !*id) return r;
+    const struct task *joined = rec_task(&a->core.rec, id);
+    j->in.joined_pid = joined->run.pid;
+    j->in.joined_start_ticks = joined->run.start_ticks;
+    if (!*j->in.join_network) return 0;
+    Orlop__TaskSpec bare = *joined->st->spec;
     bare.n_contents = 0; /* its secrets are its own */
     j->in.network_of = core_must(arena_copy(&j->arena, &bare.base));
     j->in.n_networks = aview_task_networks(a->view, j->in.network_of, j->in.networks);

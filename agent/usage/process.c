@@ -13,6 +13,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "runtime/linux/userns.h"
 
 enum { STAT_MAX = 4096, STATUS_MAX = 64 << 10, NET_MAX = 1 << 20 };
 
@@ -164,7 +165,8 @@ Orlop__Process *process_describe(struct arena *a, int pid, const char *sandbox, 
     p->parent = stat.parent;
     p->cpu_msec = stat.cpu_ticks * 1000 / (uint64_t) second;
     p->started_unix_ms = boot_unix_ms + (int64_t) (stat.start_ticks * 1000 / (uint64_t) second);
-    process_user(passwd, process_parse_uid(status), user, sizeof user);
+    long uid = process_parse_uid(status);
+    process_user(passwd, uid - userns_range_of((uint32_t) uid), user, sizeof user);
     p->user = arena_strdup(a, user);
     p->terminal = terminal_name(a, stat.terminal);
     p->command = read_command(a, dir);

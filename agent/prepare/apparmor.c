@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/apparmor.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/microvm.h"
+#include "proto/model/tenant.h"
+#include "proto/platform/program.h"
+
+#define PROFILE "orlop-default"
+
+enum { LIST_MAX = 4 << 20, PARSER_TIMEOUT_MS = 60000 };
+
+/* Capabilities, seccomp and namespaces already govern mounts, signals and tracing, and a service that was granted them
+ * must keep working. The profile is a second barrier in front of the kernel interfaces that masks.c covers. */
+static const char profile_text[] =
+    "profile " PROFILE " flags=(attach_disconnected,mediate_deleted) {\n"
+    "  file,\n"
+    "  capability,\n"
+    "  network,\n"
+    "  unix,\n"
+    "  dbus,\n"
+    "  signal,\n"
+    "  ptrace,\n"
+    "  mount,\n"
+    "  umount,\n"
+    "  pivot_root,\n"
+    "  deny /proc/{kcore,sysrq-trigger} rwklx,\n"
+    "  deny /proc/sys/kernel/{core_pattern,hotplug,modprobe,poweroff_cmd} w,\n"
+    "  deny /sys/kernel/uevent_helper w,\n"
+    "  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** rwklx,\n"
+    "}\n";
+
+enum profile_state { NO_APPARMOR, MISSING, LOADED };
+
+/* Not cached: aa-remove-unknown and aa-teardown unload the profile. */
+static enum profile_state profile_state(void) {
+    auto_free char *list = NULL;
+    if (fd_read_file(AT_FDCWD, "/sys/kernel/security/apparmor/profiles", LIST_MAX, &list, NULL) < 0)
+        return NO_APPARMOR;
+    return str_starts(list, PROFILE " (") || strstr(list, "\n" PROFILE " (") ? LOADED : MISSING;
+}
+
+static bool run_parser(void) {
+    static char replace[] = "--replace", no_cache[] = "--skip-cache";
+    char path[PROGRAM_PATH_MAX], output[256] = "";
+    char *const argv[] = {path, replace, no_cache, NULL};
+    int r = program_in_path("apparmor_parser", path);
+    if (r == 0) r = program_run(path, argv, profile_text, PARSER_TIMEOUT_MS, output, sizeof output);
+    if (r == 0) return true;
+    output[strcspn(output, "\n")] = 0;
+    log_warn("apparmor.load",
+             "err=\"apparmor_parser: %s\" next=\"containers get no default profile\"",
+             r < 0 ? err_text(r) : output);
+    return false;
+}
+
+void apparmor_load_default(void) {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static bool failed;
+    pthread_mutex_lock(&lock);
+    if (!failed && profile_state() == MISSING) failed = !run_parser();
+    pthread_mutex_unlock(&lock);
+}
+
+char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
+    static char name[] = PROFILE;
+    /* The profiles of host processes accept signals and tracing only from unconfined peers. */
+    bool exempt = s->privileged || str_eq(s->pid_mode, "host") || microvm_wanted(s) ||
+                  (s->apparmor_unconfined && !tenant_of(app).set);
+    return *s->apparmor || exempt || profile_state() != LOADED ? s->apparmor : name;
+}

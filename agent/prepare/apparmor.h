@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The default AppArmor profile. Without one, the host's profiles would attach by path to a container's programs.
+ * Thread-safe. */
+#ifndef ORLOP_AGENT_PREPARE_APPARMOR_H
+#define ORLOP_AGENT_PREPARE_APPARMOR_H
+
+#include "manifest.pb-c.h"
+
+/* Loads the profile if AppArmor is on and lacks it; blocks. After a failure, which is logged, containers start
+ * without it. */
+void apparmor_load_default(void);
+/* The profile for the processes of APP's service S; "": none. Borrowed from S, or static. */
+char *apparmor_profile_of(const char *app, const Orlop__Service *s);
+
+#endif

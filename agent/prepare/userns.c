@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/userns.h"
+
+#include <errno.h>
+
+#include "agent/core/process.h"
+#include "proto/base/fd.h"
+#include "proto/base/log.h"
+#include "proto/model/userns_mode.h"
+#include "runtime/linux/userns.h"
+#include "runtime/mount/namespaces.h"
+
+bool userns_is_supported(const struct paths *p) {
+    struct err err = {0};
+    if (namespaces_probe(p->state, &err) == 0) return true;
+    log_info("userns.unsupported", "why=\"%s\"", err.text);
+    return false;
+}
+
+/* A container needs the same user namespace to use its capabilities in a shared namespace. -ENODATA: there is none. */
+static int open_shared(const struct prepare_input *in, uint32_t *ret_first) {
+    if (!in->joined_pid) return -ENODATA;
+    auto_fd int proc = process_open_first(in->joined_pid, in->joined_start_ticks);
+    return proc < 0 ? proc : userns_open(proc, ret_first);
+}
+
+int userns_prepare(const struct prepare_input *in, struct prepared *out, struct err *err) {
+    if (!userns_wanted(in->task->spec)) return 0;
+    if (in->task->id_range >= USERNS_RANGES - 1)
+        return err_say(err, -ERANGE, "the tenant's range of user IDs is invalid");
+    uint32_t first = USERNS_BASE + (in->owner.set ? 1 + in->task->id_range : 0) * USERNS_IDS;
+    auto_fd int shared = open_shared(in, &first);
+    if (shared == -ESRCH)
+        return err_say(err, -EAGAIN, "the container that owns the shared namespace has exited");
+    if (shared < 0 && shared != -ENODATA)
+        return err_set(err, shared, "cannot open another container's user namespace");
+    Orlop__SandboxNamespaces *ns = arena_alloc(&out->arena, sizeof *ns);
+    if (!ns) return err_set(err, -ENOMEM, "cannot create a user namespace");
+    int r = namespaces_create(first, shared, out->fds + out->n_fds, err);
+    if (r < 0) return r;
+    const int32_t at = (int32_t) out->n_fds;
+    out->n_fds += NAMESPACES;
+    orlop__sandbox_namespaces__init(ns);
+    ns->fd_user = at + NAMESPACE_USER;
+    ns->fd_network = at + NAMESPACE_NETWORK;
+    ns->fd_ipc = at + NAMESPACE_IPC;
+    ns->fd_uts = at + NAMESPACE_UTS;
+    out->spec.namespaces = ns;
+    out->spec.user_namespace = true;
+    out->spec.id_map_first = first;
+    return 0;
+}
+
+int userns_mount_layers(const struct prepared *out, struct prepare_layers how, bool *ret_file,
+                        struct err *err) {
+    if (out->spec.user_namespace) {
+        how.first_id = (uint32_t) out->spec.id_map_first;
+        how.userns = out->fds[out->spec.namespaces->fd_user];
+    }
+    return prepare_layers(&how, ret_file, err);
+}
