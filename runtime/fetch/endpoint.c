@@ -86,6 +86,16 @@ size_t fetch_endpoints(const struct fetch_settings *s, const char *registry,
     return n;
 }
 
+void fetch_withhold_credentials(const struct fetch_settings *s, struct fetch_endpoint *e,
+                                size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        e[i].withheld = true;
+        for (size_t k = 0; k < s->shared.n; k++)
+            if (strcasecmp(s->shared.v[k], e[i].host) == 0) e[i].withheld = false;
+        if (e[i].withheld) e[i].login = NULL;
+    }
+}
+
 static bool may_connect4(uint32_t addr, bool loopback) {
     if (addr >> 16 == LINK_LOCAL_NET) return false;
     return loopback || (addr >> 24 != LOOPBACK_NET && addr != 0);

@@ -26,6 +26,7 @@ struct fetch_settings {
     struct strv mirrors;  /* "https://mirror.example" */
     struct strv mirrored; /* the registry of each mirror */
     struct strv insecure; /* "host:port", "host", "10.0.0.0/8" */
+    struct strv shared;   /* hosts whose credentials on this node also serve tenants */
     struct fetch_mirror_login *logins;
     size_t n_logins;
 };
@@ -37,12 +38,16 @@ struct fetch_endpoint {
     const struct fetch_login *login; /* mirror credentials from the settings, or NULL */
     bool mirror;                     /* on a miss, try the next endpoint */
     bool insecure;
-    bool named; /* configured by the node's administrator */
+    bool withheld; /* use neither the node's login nor its client certificate */
+    bool named;    /* configured by the node's administrator */
 };
 
 /* Lists the endpoints of REGISTRY ("docker.io" or "host:port") and returns their count. */
 size_t fetch_endpoints(const struct fetch_settings *s, const char *registry,
                        struct fetch_endpoint ret[static FETCH_ENDPOINTS_MAX]);
+
+/* For a tenant's request: removes the node's credentials from the N endpoints, unless they are shared. */
+void fetch_withhold_credentials(const struct fetch_settings *s, struct fetch_endpoint *e, size_t n);
 
 /* HOST with or without a port: "localhost", 127.0.0.0/8, [::1]. */
 bool fetch_is_loopback(const char *host);

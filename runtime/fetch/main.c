@@ -75,6 +75,7 @@ static int prepare(struct registry *r, const struct fetch_image *image, struct e
     uint32_t pause_ms;
     if (test && str_to_u32(test, UINT16_MAX, &pause_ms) == 0) r->patience.pause_ms = pause_ms;
     r->n = fetch_endpoints(&settings, image->registry, r->endpoints);
+    if (image->foreign) fetch_withhold_credentials(&settings, r->endpoints, r->n);
     registry_init(r, image);
     return confine(r->endpoints, r->n, &r->trust, err);
 }

@@ -20,6 +20,7 @@ void fetch_settings_fini(struct fetch_settings *s) {
     strv_fini(&s->mirrors);
     strv_fini(&s->mirrored);
     strv_fini(&s->insecure);
+    strv_fini(&s->shared);
     if (s->logins) explicit_bzero(s->logins, s->n_logins * sizeof *s->logins);
     mem_free(s->logins);
     *s = (struct fetch_settings){0};
@@ -147,12 +148,22 @@ static int read_logins(struct fetch_settings *s, const json_t *doc, struct err *
     return 0;
 }
 
+static int read_shared(struct fetch_settings *s, const json_t *doc, struct err *err) {
+    int r = image__json_strv(doc, "share-with-tenants", &s->shared, err);
+    for (size_t i = 0; r == 0 && i < s->shared.n; i++)
+        if (!is_host(s->shared.v[i]))
+            r = err_set(err, -EINVAL,
+                        "share-with-tenants: \"%.80s\" is invalid: use \"host\" or \"host:5000\"",
+                        s->shared.v[i]);
+    return r;
+}
+
 /* --- the file -------------------------------------------------------------------------------- */
 
 /* An unknown key may be a typo that leaves a registry without its mirror. */
 static int check_keys(json_t *doc, struct err *err) {
     static const char *const known[] = {"registry-mirrors", "insecure-registries", "mirrors",
-                                        "auths"};
+                                        "auths", "share-with-tenants"};
     const char *key;
     json_t *value;
     if (!json_is_object(doc)) return err_set(err, -EINVAL, "must be an object");
@@ -162,7 +173,7 @@ static int check_keys(json_t *doc, struct err *err) {
         if (!is)
             return err_set(err, -EINVAL,
                            "unknown key \"%.60s\": use registry-mirrors, insecure-registries, "
-                           "mirrors or auths",
+                           "mirrors, auths or share-with-tenants",
                            key);
     }
     return 0;
@@ -172,6 +183,7 @@ static int read_all(struct fetch_settings *s, json_t *doc, struct err *err) {
     int r = check_keys(doc, err);
     if (r == 0) r = read_mirrors(s, doc, err);
     if (r == 0) r = read_insecure(s, doc, err);
+    if (r == 0) r = read_shared(s, doc, err);
     return r < 0 ? r : read_logins(s, doc, err);
 }
 
