@@ -49,7 +49,36 @@ static int read_staged(struct image_stage *g, const char *hex, char **ret, size_
 }
 
 /* Under ingest. -ENOENT: a removal has taken what the store had when its reader looked. */
-static int check_all_there(struct image_stage *g, const char *hex, struct err *err) {
+static int check_all_there(struct image_stage *g, const struct image_manifest *m,
+                           const struct strv *diff_ids) {
+    auto_fd int config = image__stage_blob(g, m->config.hex);
+    if (config < 0) return config;
+    for (size_t i = 0; i < m->n_layers; i++) {
+        auto_fd int blob = image__stage_blob(g, m->layers[i].hex);
+        if (blob < 0) return blob;
+    }
+    for (size_t i = 0; i < diff_ids->n; i++)
+        if (!image__stage_has_layer(g, diff_ids->v[i] + sizeof "sha256:" - 1)) return -ENOENT;
+    return 0;
+}
+
+/* The reader counts only what it writes. The quota also counts layers that the store already has, and a minimum for
+ * each file. */
+static int check_fits(struct image_stage *g, const struct image_manifest *m,
+                      const struct strv *diff_ids) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < m->n_layers && i < diff_ids->n && bytes <= g->room; i++) {
+        if (strv_has(&(struct strv){.v = diff_ids->v, .n = i}, diff_ids->v[i])) continue;
+        int layer = image__stage_open_layer(g, diff_ids->v[i] + sizeof "sha256:" - 1);
+        if (layer < 0) return layer;
+        bytes += m->layers[i].size + image__tree_bytes(layer, IMAGE_ENTRY_BYTES);
+    }
+    return bytes > g->room ? -EDQUOT : 0;
+}
+
+/* Takes the ingest lock, but only after measuring, which is slow. */
+static int check_received(struct import *im, struct image_stage *g, const char *hex,
+                          struct err *err) {
     auto_free char *manifest = NULL, *config = NULL;
     struct image_manifest m = {0};
     struct image_config_doc c = {0};
@@ -58,14 +87,14 @@ static int check_all_there(struct image_stage *g, const char *hex, struct err *e
     if (r == 0) r = image__manifest_parse(manifest, n, "manifest", &m, NULL);
     if (r == 0) r = read_staged(g, m.config.hex, &config, &n);
     if (r == 0) r = image__config_parse(config, n, "image config", &c, NULL);
-    for (size_t i = 0; r == 0 && i < m.n_layers; i++) {
-        auto_fd int blob = image__stage_blob(g, m.layers[i].hex);
-        if (blob < 0) r = blob;
+    if (r == 0 && g->room) r = check_fits(g, &m, &c.diff_ids);
+    if (r == 0) {
+        begin_ingest(im);
+        r = check_all_there(g, &m, &c.diff_ids);
     }
-    for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
-        if (!image__stage_has_layer(g, c.diff_ids.v[i] + sizeof "sha256:" - 1)) r = -ENOENT;
     image__config_doc_fini(&c);
     image__manifest_fini(&m);
+    if (r == -EDQUOT && g->room) return image__quota_exceeded(&im->share, g->room, err);
     return r < 0 ? err_set(err, r, "cannot check the received image") : 0;
 }
 
@@ -119,10 +148,7 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     }
     if (r == 0 && full) r = check_names(&found, full, err);
     if (r == 0 && digest) r = check_digest(&found, digest, err);
-    if (r == 0 && im.fetched) {
-        begin_ingest(&im);
-        r = check_all_there(&g, found.v[0].hex, err);
-    }
+    if (r == 0 && im.fetched) r = check_received(&im, &g, found.v[0].hex, err);
     if (r == -ENOENT && im.fetched)
         r = err_say(err, -EAGAIN, "part of the image was removed during the import");
     if (r == 0) r = image__quota_commit(&g, &im.share, &found, ret, err);

@@ -98,10 +98,9 @@ static void test_a_tenant_gets_no_layer_by_its_id(void **state) {
     registries_end(g, array_len(g));
 }
 
-/* As from a node that was taken over. */
-static int fetch_for_acme(const struct rig *r, const struct archive_image *im) {
+static int fetch_within(const struct rig *r, const struct archive_image *im, uint64_t quota) {
     const struct strv none = {0};
-    const struct image_arrival a = {.share = {"acme@", UINT64_MAX, &none}};
+    const struct image_arrival a = {.share = {"acme@", quota, &none}};
     auto_free char *digest = mem_printf("sha256:%s", im->manifest_hex);
     struct image_info info = {0};
     struct buf tar;
@@ -113,6 +112,11 @@ static int fetch_for_acme(const struct rig *r, const struct archive_image *im) {
     image_info_fini(&info);
     buf_fini(&tar);
     return code;
+}
+
+/* As from a node that was taken over. */
+static int fetch_for_acme(const struct rig *r, const struct archive_image *im) {
+    return fetch_within(r, im, UINT64_MAX);
 }
 
 static void test_no_node_gives_a_tenant_a_layer_by_its_id(void **state) {
@@ -148,6 +152,24 @@ static int import_image(struct rig *r, const struct archive_image *im) {
     buf_fini(&tar);
     buf_fini(&q.answer);
     return code;
+}
+
+static void test_a_transfer_is_charged_for_layers_that_the_node_has(void **state) {
+    enum { FILE_BYTES = 200 << 10 };
+    static char data[FILE_BYTES + 1];
+    struct rig *r = rig_of(state);
+    struct archive_image im;
+    memset(data, 'x', FILE_BYTES);
+    archive_image_init(&im, &(struct tar_entry){'0', "file", .data = data}, 1);
+    archive_image_describe(&im, NULL);
+    assert_int_equal(import_image(r, &im), 0);
+    im.labels = ""; /* another image with the same layer */
+    buf_reset(&im.config);
+    buf_reset(&im.manifest);
+    archive_image_describe(&im, NULL);
+    assert_int_equal(fetch_within(r, &im, FILE_BYTES * 3 / 2), -EDQUOT); /* only its blob fits */
+    assert_int_equal(fetch_within(r, &im, FILE_BYTES * 5 / 2), 0);
+    archive_image_fini(&im);
 }
 
 /* A tenant may have written what an administrator pulls or imports. */
@@ -191,6 +213,7 @@ int main(void) {
         T(test_what_a_tenant_pulls_is_not_everybodys),
         T(test_a_tenant_gets_no_layer_by_its_id),
         T(test_no_node_gives_a_tenant_a_layer_by_its_id),
+        T(test_a_transfer_is_charged_for_layers_that_the_node_has),
         T(test_an_administrator_gets_no_private_layer_by_its_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
