@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "methods.h"
 
+#include "scheduler/api/audit.h"
 #include "scheduler/api/bearer.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/problem_list.h"
@@ -45,6 +46,7 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__TASK_INSPECT, .handler = api__task_inspect},
     {ORLOP__METHOD__WHY, .handler = api__why},
     {ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, .handler = api__cluster_status},
+    {ORLOP__PROBLEMS_METHOD__AUDIT_LIST, .handler = api__audit_list},
     {ORLOP__METHOD__EVENTS, .handler = api__events},
     {ORLOP__METHOD__LOGS, .handler = api__logs},
     {ORLOP__METHOD__EXEC, .handler = api__exec},

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "audit.h"
 #include "bearer.h"
 #include "caller.h"
 #include "proto/base/log.h"
@@ -136,12 +137,16 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0 && q->looks) redact_request(req);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
+    Orlop__AuditRecord *record = NULL;
+    if (r == 0 && audit_begin(s, stream, m, q, req, &arena, &record) < 0)
+        r = err_say(&why, -ENOMEM, "out of memory");
     s->for_another = !q->own;
     s->for_onlooker = is_onlooker(m, q);
     if (r == 0)
         dispatch(s, stream, m, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
+    audit_end(s, stream, record);
     s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
@@ -314,6 +319,8 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     }
     renew_record_key(s, &peer);
     name_asker(stream, &asker, q);
+    memcpy(q->caller, asker.name, sizeof q->caller);
+    q->role = asker.role;
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (is_answered_here(s, m))

@@ -10,10 +10,12 @@
 #include "scheduler/core/cpu_budget.h"
 
 struct scope {
-    char tenant[TENANT_NAME_MAX]; /* "": none */
-    bool own;                     /* the caller is the tenant's user, not an administrator */
-    bool looks;                   /* redact the response: redact.h */
-    char task[STATE_TASK_ID_MAX]; /* the calling container (socket.h), or "" */
+    char tenant[TENANT_NAME_MAX];   /* "": none */
+    bool own;                       /* the caller is the tenant's user, not an administrator */
+    bool looks;                     /* redact the response: redact.h */
+    char task[STATE_TASK_ID_MAX];   /* the calling container (socket.h), or "" */
+    char caller[CERT_NAME_MAX + 1]; /* the authenticated member or token, or "" */
+    enum role role;                 /* the caller's */
     uint32_t method;
     const uint8_t *body; /* borrowed from the request, or from the arena */
     size_t len;

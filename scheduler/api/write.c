@@ -202,11 +202,13 @@ static void enqueue(struct write_call *w, const Orlop__Entry *e) {
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static void submit(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req) {
+static void submit(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req,
+                   ProtobufCBinaryData audit) {
     struct sched *s = w->sched;
     char buf[TENANT_NAME_MAX];
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     e.what_case = what;
+    e.audit = audit;
     e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
     const char *tenant = apply_tenant_of(&e, buf);
     if (!cpu_budget_write_begin(s, tenant_full(tenant, "", w->whose)))
@@ -235,10 +237,13 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
     const Orlop__AppApplyRequest *apply = (const void *) req;
     if (amend && apply->app) (void) state_app_key(&s->state, apply->app, w->app);
     bus_stream_accept(stream, &ops, w);
+    const ProtobufCBinaryData audit = s->audit;
+    s->audit = (ProtobufCBinaryData){0};
     if (is_settled(w))
         answer(w);
     else
-        submit(w, what, req);
+        submit(w, what, req, audit);
+    mem_free(audit.data);
 }
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,

@@ -32,7 +32,7 @@ static size_t difference(const struct problem_table *t, const struct problem_tab
 
 static int pack_journal(const Orlop__Journal *m, ProtobufCBinaryData *ret) {
     *ret = (ProtobufCBinaryData){0};
-    if (!m->n_events && !m->n_opened && !m->n_resolved) return 0;
+    if (!m->n_events && !m->n_opened && !m->n_resolved && !m->n_audit) return 0;
     ret->data = pb_pack(&m->base, &ret->len);
     if (!ret->data) return -ENOMEM;
     (void) sanitize_strings(m->base.descriptor, ret->data,
@@ -79,7 +79,9 @@ static int fill_snapshot(const struct journal *j, struct arena *a, Orlop__Journa
     for (struct problem_cursor at = {0}; problem_table_next(&j->logged, &at);) n++;
     m->opened = arena_alloc(a, (n + 1) * sizeof *m->opened);
     m->events = arena_alloc(a, EVENTS_MAX * sizeof *m->events);
-    if (!m->opened || !m->events) return -ENOMEM;
+    m->audit = audit_log_list(&j->audit, a);
+    m->n_audit = j->audit.n;
+    if (!m->opened || !m->events || !m->audit) return -ENOMEM;
     m->n_opened = difference(&j->logged, &(struct problem_table){0}, m->opened, n);
     for (uint64_t at = 0; events_seek(j->events, &at, &local); at++) {
         if (local && at >= j->next_event) continue; /* a later entry will carry it */
@@ -107,6 +109,8 @@ static int apply_journal(struct journal *j, const Orlop__Journal *m, int64_t now
         if (e && e->time_unix_ms > now_ms) e->time_unix_ms = now_ms;
         events_import(j->events, m->events[i]);
     }
+    for (size_t i = 0; i < m->n_audit; i++)
+        if (audit_log_add(&j->audit, m->audit[i]) < 0) return -ENOMEM;
     for (size_t i = 0; i < m->n_resolved; i++) problem_table_remove(&j->logged, m->resolved[i]);
     for (size_t i = 0; i < m->n_opened; i++)
         if (!problem_table_put(&j->logged, m->opened[i])) return -ENOMEM;
@@ -124,6 +128,7 @@ int journal_apply(struct journal *j, ProtobufCBinaryData data, int64_t now_ms) {
 
 int journal_restore(struct journal *j, ProtobufCBinaryData data) {
     problem_table_clear(&j->logged);
+    audit_log_clear(&j->audit);
     if (!data.len) return 0;
     events_clear(j->events);
     return journal_apply(j, data, INT64_MAX);

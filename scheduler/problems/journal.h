@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Replicates open problems, and events that no log entry has caused. Packs and applies Journal messages. No I/O.
+/* Replicates open problems, audit records, and events that no log entry has caused. Packs and applies Journal messages. No I/O.
  * Loop thread only. An entry has at most JOURNAL_ENTRY_MAX events, opened problems and resolved problems each. A
  * snapshot has the newest JOURNAL_SNAPSHOT_BYTES of events. */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 #define ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 
+#include "audit_log.h"
 #include "scheduler/core/events.h"
 #include "table.h"
 
@@ -13,8 +14,9 @@ enum { JOURNAL_ENTRY_MAX = 256, JOURNAL_SNAPSHOT_BYTES = 1 << 20 };
 struct journal {
     struct events *events;
     struct problem_table logged; /* the open problems according to the log */
-    uint64_t origin;             /* as in Journal; not 0 */
-    uint64_t next_event;         /* no event below this number needs to be replicated */
+    struct audit_log audit;
+    uint64_t origin;     /* as in Journal; not 0 */
+    uint64_t next_event; /* no event below this number needs to be replicated */
 };
 
 /* All fail only with -ENOMEM. The caller frees RET->data. */

@@ -163,6 +163,7 @@ static const struct row {
     ROW(NODE_INSPECT, node_inspect_request),
     ROW(WHY, why_request),
     ROW_OF(PROBLEMS_METHOD, CLUSTER_STATUS, cluster_status_request),
+    ROW_OF(PROBLEMS_METHOD, AUDIT_LIST, audit_list_request),
     ROW(EVENTS, events_request),
     ROW(LOGS, logs_request),
     ROW(EXEC, exec_request),

@@ -248,6 +248,11 @@ static int remember(struct state *s, const char *key, const char *tenant, uint64
     return forget_clients(s, *tenant);
 }
 
+static void emit_journal(const struct state *s, ProtobufCBinaryData journal) {
+    if (s->observer)
+        s->observer(s->observer_ctx, &(struct change){.kind = CHANGE_JOURNAL, .journal = journal});
+}
+
 static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__RequestId *id,
                         struct err *why) {
     if (!id || id->client.len != 16)
@@ -273,6 +278,7 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     if (!r) r = write_of(s, e, &answer, why);
     s->admitted = false;
     if (r == -ENOMEM) goto out;
+    if (r == 0 && e->audit.len) emit_journal(s, e->audit);
     if (r == 0 && !answer.len) r = default_answer(s, &answer);
     if (r == 0) r = buf_error(&answer);
     const char *tenant = s->rules >= RULES_SHARES_HOLD ? apply_tenant_of(e, buf) : "";
@@ -354,9 +360,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case ORLOP__ENTRY__WHAT_APP_DELETE:
         return apply__app_delete(s, e->app_delete, why);
     case ORLOP__ENTRY__WHAT_JOURNAL:
-        if (s->observer)
-            s->observer(s->observer_ctx,
-                        &(struct change){.kind = CHANGE_JOURNAL, .journal = e->journal->data});
+        emit_journal(s, e->journal->data);
         return 0;
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);

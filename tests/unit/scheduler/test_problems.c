@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scenario_int.h"
+#include "scheduler/api/audit_target.h"
 #include "scheduler/api/problem_list.h"
 
 static struct scenario sc;
@@ -48,6 +49,8 @@ static int teardown(void **state) {
     problem_table_clear(&live);
     problem_table_clear(&leader.logged);
     problem_table_clear(&follower.logged);
+    audit_log_clear(&leader.audit);
+    audit_log_clear(&follower.audit);
     events_free(leader.events);
     events_free(follower.events);
     map_fini(&sc.most_tasks);
@@ -316,10 +319,56 @@ static void test_no_event_stays_in_the_future(void **state) {
     assert_true(events_get(follower.events, &(uint64_t){0}, &e) && e.time_unix_ms == 2000);
 }
 
+static void record(const char *role, const char *tenant, int64_t ms) {
+    Orlop__AuditRecord m = ORLOP__AUDIT_RECORD__INIT;
+    m.role = (char *) (uintptr_t) role;
+    m.tenant = (char *) (uintptr_t) tenant;
+    m.time_unix_ms = ms;
+    assert_int_equal(audit_log_add(&leader.audit, &m), 0);
+}
+
+static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **state) {
+    ProtobufCBinaryData snapshot = {0};
+    struct arena a;
+    (void) state;
+    record("admin", "acme", 1);
+    record("tenant", "globex", 2);
+    for (int i = 0; i < AUDIT_RECORDS_MAX; i++)
+        record(i % 2 ? "tenant" : "container", "acme", 100 + i);
+    assert_int_equal(journal_pack_snapshot(&leader, &snapshot), 0);
+    for (int i = 0; i < 2; i++) assert_int_equal(journal_restore(&follower, snapshot), 0);
+    mem_free(snapshot.data);
+    arena_init(&a, 1 << 20);
+    Orlop__AuditRecord **v = audit_log_list(&follower.audit, &a);
+    assert_int_equal(follower.audit.n, AUDIT_RECORDS_MAX);
+    assert_int_equal(v[0]->time_unix_ms, 1);
+    assert_string_equal(v[1]->tenant, "globex");
+    assert_int_equal(v[2]->time_unix_ms, 102);
+    arena_fini(&a);
+}
+
+static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    char text[AUDIT_TARGET_MAX], name[1000] = "a verb=x\n\xff", *names[] = {name, name, name, name};
+    (void) state;
+    q.app = (char[]){"acme@shop"};
+    q.verb = ORLOP__LIFE_VERB__LIFE_STOP;
+    q.names = names;
+    q.n_names = 1;
+    audit_target(&sc.s, "acme", &q.base, text);
+    assert_string_equal(text, "app=shop names=a?verb=x?? verb=stop");
+    memset(name, 'x', sizeof name - 1);
+    q.n_names = array_len(names);
+    audit_target(&sc.s, "acme", &q.base, text);
+    assert_true(strlen(text) == AUDIT_TARGET_MAX - 1 && str_ends(text, "..."));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        TEST(test_a_tenant_cannot_evict_the_audit_records_of_others),
+        TEST(test_an_audit_target_is_bounded_and_cannot_be_forged),
         TEST(test_nodes),
         TEST(test_availability),
         TEST(test_no_capacity),

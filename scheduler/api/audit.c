@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "audit.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "api.h"
+#include "audit_target.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/problems/problems.h"
+
+enum { USER_MAX = 160 }; /* with AUDIT_TARGET_MAX, a full log fits one response */
+
+/* NULL for an internal method. */
+static const char *action_of(uint32_t method) {
+    static const struct {
+        uint32_t method;
+        const char *name;
+    } names[] = {
+#define PUBLIC(number, name, ...) {number, name},
+#define INTERNAL(...)
+#include "proto/model/methods.def"
+    };
+    for (size_t i = 0; i < array_len(names); i++)
+        if (names[i].method == method) return names[i].name;
+    return NULL;
+}
+
+/* Returns the role. A scheduler's certificate stands for a local user of its node, whose request it has forwarded. */
+static const char *identify(const struct sched *s, struct bus_stream *stream, const struct scope *q,
+                            char user[static USER_MAX]) {
+    char name[STATE_NAME_MAX];
+    const struct task *t = *q->task ? state_task(&s->state, q->task) : NULL;
+    if (t) {
+        snprintf(user, USER_MAX, "container %.140s", state_task_name(t, name));
+        return AUDIT_ROLE_CONTAINER;
+    }
+    if (q->role != ROLE_NONE && q->role != ROLE_SCHEDULER) {
+        snprintf(user, USER_MAX, "%s", q->caller);
+        return role_name(q->role);
+    }
+    const char *node = *q->caller ? q->caller : forward_local_node(s, stream);
+    snprintf(user, USER_MAX, "local %.140s", node ? node : "leader");
+    return role_name(ROLE_ADMIN);
+}
+
+static ProtobufCBinaryData pack(Orlop__AuditRecord *record) {
+    Orlop__Journal j = ORLOP__JOURNAL__INIT;
+    ProtobufCBinaryData packed = {0};
+    j.audit = &record;
+    j.n_audit = 1;
+    packed.data = pb_pack(&j.base, &packed.len);
+    return packed;
+}
+
+int audit_begin(struct sched *s, struct bus_stream *stream, const struct method *m,
+                const struct scope *q, const ProtobufCMessage *req, struct arena *a,
+                Orlop__AuditRecord **ret) {
+    static char applied[] = "applied";
+    const char *action = m->effect == METHOD_WRITES ? action_of(m->number) : NULL;
+    *ret = NULL;
+    if (!action || !s->ready || s->state.rules < RULES_AUDIT) return 0;
+    struct {
+        Orlop__AuditRecord m;
+        char user[USER_MAX], target[AUDIT_TARGET_MAX];
+    } *r = arena_alloc(a, sizeof *r);
+    if (!r) return -ENOMEM;
+    orlop__audit_record__init(&r->m);
+    audit_target(&s->state, q->tenant, req, r->target);
+    r->m.time_unix_ms = clock_unix_ms();
+    r->m.role = (char *) (uintptr_t) identify(s, stream, q, r->user);
+    r->m.user = r->user;
+    r->m.tenant = (char *) (uintptr_t) q->tenant;
+    r->m.action = (char *) (uintptr_t) action;
+    r->m.target = r->target;
+    r->m.result = applied;
+    const ProtobufCBinaryData packed = pack(&r->m);
+    if (!packed.data) return -ENOMEM;
+    s->audit = packed;
+    *ret = &r->m;
+    return 0;
+}
+
+static void on_logged(void *ctx, int status, uint64_t idx) {
+    (void) ctx, (void) idx;
+    if (status < 0) log_warn("audit.lost", "error=\"%s\"", err_text(status));
+}
+
+/* The request does not wait for the entry: an exec must work on a full disk, to free it. */
+void audit_end(struct sched *s, const struct bus_stream *stream, Orlop__AuditRecord *record) {
+    static char started[] = "started";
+    Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
+    auto_free uint8_t *untaken = s->audit.data;
+    s->audit = (ProtobufCBinaryData){0};
+    if (!untaken || bus_has_failed(stream)) return;
+    record->result = started;
+    e.data = pack(record);
+    int r = e.data.data ? sched_propose_one(s, ORLOP__ENTRY__WHAT_JOURNAL, &e, on_logged, NULL)
+                        : -ENOMEM;
+    if (r < 0) on_logged(NULL, r, 0);
+    mem_free(e.data.data);
+}
+
+void api__audit_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__AuditListRequest *r = (const void *) req;
+    const struct audit_log *log = &s->problems->journal.audit;
+    Orlop__AuditList m = ORLOP__AUDIT_LIST__INIT;
+    struct arena a;
+    arena_init(&a, API_BUDGET_BYTES);
+    m.records = audit_log_list(log, &a);
+    for (size_t i = 0; m.records && i < log->n; i++) {
+        Orlop__AuditRecord *one = m.records[i];
+        if (one->time_unix_ms >= r->since_unix_ms &&
+            (!*r->tenant || str_eq(one->tenant, r->tenant)))
+            m.records[m.n_records++] = one;
+    }
+    if (s->state.rules < RULES_AUDIT)
+        bus_fail(stream, -ENOTSUP, "the audit log starts when all schedulers are upgraded");
+    else if (!m.records)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        bus_respond_pb(stream, &m.base);
+    arena_fini(&a);
+}
