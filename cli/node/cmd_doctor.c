@@ -11,6 +11,7 @@
 #include "cli/core/args.h"
 #include "cli/linux/anchor.h"
 #include "cli/node/doctor/doctor.h"
+#include "cli/node/doctor/microvm.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -76,15 +77,18 @@ static int look(struct cli *cli, struct report *r) {
 int cmd_doctor(struct cli *cli, int argc, char **argv) {
     struct report report = {0};
     const char *format = NULL;
-    bool json = false;
+    bool json = false, microvm = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0, "microvm", NULL, OPT_FLAG, &microvm,
+                                "also boot and measure test micro-VMs; exit with 1 if they fail"},
                                {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = args_format(&usage, format, &json);
     if (!r && json) report.list = need(json_array());
     if (!r) r = look(cli, &report);
+    if (!r && microvm) doctor_check_microvm(say, &report);
     if (report.list) {
         int e = render_json(report.list);
         if (!r) r = e;
