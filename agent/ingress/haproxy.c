@@ -142,7 +142,8 @@ static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
     if (program_in_path("haproxy", path) == 0) return 0;
     snprintf(path, PROGRAM_PATH_MAX, "/usr/sbin/haproxy");
     if (access(path, X_OK) == 0) return 0;
-    return err_say(err, -ENOENT, "HAProxy is not installed on the node: run `apt install haproxy`");
+    return err_say(err, -ENOENT,
+                   "HAProxy is not installed on the node: install the package haproxy");
 }
 
 static int say_taken(uint32_t port, struct err *err) {

@@ -7,6 +7,7 @@
 #include "build_internal.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/ca_bundle.h"
 #include "sandbox_root.h"
 
 /* PATHS has one of BETWEEN between each two. */
@@ -40,7 +41,11 @@ static void add_programs(const struct build *b, struct buf *list) {
         add_each(list, SANDBOX_ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
     add_each(list, SANDBOX_ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
     sandbox_root_add(list, SANDBOX_ROOT_FILE, b->program);
-    if (program_self(path, &err) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
+    if (program_self(path, &err) == 0) {
+        sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
+        *strrchr(path, '/') = 0;
+        add_each(list, SANDBOX_ROOT_READ, path, "/../lib/orlop", " "); /* a release's libraries */
+    }
     for (size_t i = 0; i < array_len(called); i++)
         if (program_in_path(called[i], path) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
 }
@@ -58,8 +63,14 @@ static void add_settings(struct buf *list) {
         "alternatives apparmor apparmor.d gai.conf gnutls/config group host.conf hosts ld.so.cache "
         "localtime nsswitch.conf passwd resolv.conf ssl/certs ssl/openssl.cnf",
         " ");
+    /* Not all of /etc/pki, which also has private keys. */
+    add_each(list, SANDBOX_ROOT_READ, "/etc/",
+             "crypto-policies pki/ca-trust pki/tls/certs/ca-bundle.crt pki/tls/cert.pem "
+             "pki/tls/openssl.cnf",
+             " ");
+    sandbox_root_add(list, SANDBOX_ROOT_FILE, ca_bundle_find(""));
     add_each(list, SANDBOX_ROOT_READ, "/usr/share/",
-             "apparmor-features ca-certificates containers git-core", " ");
+             "apparmor-features ca-certificates containers crypto-policies git-core", " ");
     sandbox_root_add(list, SANDBOX_ROOT_READ, "/usr/local/share/ca-certificates");
     add_each(list, SANDBOX_ROOT_FILE, "/run/",
              "systemd/resolve/resolv.conf NetworkManager/no-stub-resolv.conf", " ");

@@ -61,7 +61,8 @@ static int look(struct cli *cli, struct report *r) {
     struct timex clock = {.modes = 0};
     int e = cli_paths(cli);
     if (e) return e;
-    struct doctor_host m = {.root = "", .state = cli->paths.state, .release = "?"};
+    struct doctor_host m = {
+        .root = "", .state = cli->paths.state, .release = "?", .has_syscall = doctor_has_syscall};
     if (uname(&u) == 0) m.release = u.release;
     m.clock_is_set = adjtimex(&clock) >= 0 && !(clock.status & STA_UNSYNC);
     m.orlop_runs = anchor_holder(&cli->paths, "anchor") > 0;

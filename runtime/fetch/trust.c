@@ -12,6 +12,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/ca_bundle.h"
 #include "runtime/fetch/certificate.h"
 
 enum { FILE_MAX = 8 << 20 };
@@ -101,7 +102,8 @@ int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, stru
         auto_free char *from = mem_printf("/%s", names[i]);
         r = from ? append(old, from, root, names[i], err) : err_set(err, -ENOMEM, "settings");
     }
-    const char *cas = setting("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt");
+    const char *found = ca_bundle_find("");
+    const char *cas = setting("SSL_CERT_FILE", found ? found : CA_BUNDLE_DEFAULT);
     *ret = (struct fetch_trust){0};
     if (faccessat(old, cas, F_OK, 0) < 0)
         (void) snprintf(ret->missing_cas, sizeof ret->missing_cas, "%s", cas);

@@ -2,25 +2,31 @@
 #include "doctor.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cli/core/cli.h"
+#include "packages.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/ca_bundle.h"
 
-enum { FILE_MAX = 16 << 20, KERNEL_MAJOR = 6, KERNEL_MINOR = 1, WATCHES_WANTED = 65536 };
+enum { FILE_MAX = 16 << 20, WATCHES_WANTED = 65536 };
 #define FREE_WANTED (UINT64_C(2) << 30)
 
 struct look {
     const struct doctor_host *m;
     doctor_report_fn say;
     void *ctx;
+    const char *install_kernel; /* a command */
 };
 
 static void say(const struct look *l, enum doctor_severity grade, const char *what,
@@ -43,22 +49,52 @@ static char *read_text(const struct look *l, const char *path) {
     return fd_read_file(AT_FDCWD, full, FILE_MAX, &text, NULL) == 0 ? text : need(mem_strdup(""));
 }
 
-static bool exists(const struct look *l, const char *path) {
-    auto_free char *full = need(mem_printf("%s%s", l->m->root, path));
-    return access(full, F_OK) == 0;
+static bool exists(const struct look *l, const char *pattern) {
+    auto_free char *full = need(mem_printf("%s%s", l->m->root, pattern));
+    glob_t matches = {0};
+    bool found = glob(full, GLOB_NOSORT, NULL, &matches) == 0;
+    globfree(&matches);
+    return found;
 }
 
 /* --- the kernel ------------------------------------------------------------------------------- */
 
-static void look_at_release(const struct look *l) {
-    unsigned major = 0, minor = 0;
-    bool known = sscanf(l->m->release, "%5u.%5u", &major, &minor) == 2;
-    if (known && (major > KERNEL_MAJOR || (major == KERNEL_MAJOR && minor >= KERNEL_MINOR)))
-        say(l, DOCTOR_OK, "kernel", "", "Linux %s", l->m->release);
-    else
-        say(l, DOCTOR_ERROR, "kernel", "apt-get install linux-image-$(dpkg --print-architecture)",
-            "Linux %s is older than %d.%d, which Orlop needs", l->m->release, KERNEL_MAJOR,
-            KERNEL_MINOR);
+/* With these arguments, each probed call fails before it has any effect. */
+bool doctor_has_syscall(long number) {
+    return syscall(number, -1L, -1L, -1L, -1L, -1L, -1L) >= 0 || errno != ENOSYS;
+}
+
+/* Distributions backport features, so the version number decides nothing. */
+static void check_kernel(const struct look *l) {
+    static const struct {
+        long number;
+        const char *name, *since;
+    } calls[] = {
+        {SYS_fsopen, "fsopen", "5.2"},
+        {SYS_clone3, "clone3", "5.3"},
+        {SYS_pidfd_open, "pidfd_open", "5.3"},
+        {SYS_openat2, "openat2", "5.6"},
+        {SYS_close_range, "close_range", "5.9"},
+        {SYS_mount_setattr, "mount_setattr", "5.12"},
+        {SYS_quotactl_fd, "quotactl_fd", "5.14"},
+    };
+    bool fine = true;
+    for (size_t i = 0; i < array_len(calls); i++) {
+        if (l->m->has_syscall(calls[i].number)) continue;
+        bool optional = calls[i].number == SYS_quotactl_fd;
+        fine &= optional;
+        say(l, optional ? DOCTOR_NOTE : DOCTOR_ERROR, "kernel", l->install_kernel,
+            "the system call %s (Linux %s) is unavailable: %s", calls[i].name, calls[i].since,
+            optional ? "disk quotas do not work" : "containers cannot start");
+    }
+    /* The root cgroup has neither file. */
+    if (exists(l, "/sys/fs/cgroup/cgroup.controllers") &&
+        exists(l, "/sys/fs/cgroup/*/cgroup.events") && !exists(l, "/sys/fs/cgroup/*/cgroup.kill")) {
+        fine = false;
+        say(l, DOCTOR_ERROR, "kernel", l->install_kernel,
+            "cgroup.kill (Linux 5.14) is unavailable: containers cannot be stopped");
+    }
+    if (fine) say(l, DOCTOR_OK, "kernel", "", "Linux %s", l->m->release);
 }
 
 struct modules {
@@ -106,9 +142,8 @@ static void look_at_modules(const struct look *l) {
     for (size_t i = 0; i < array_len(modules); i++) {
         if (has_module(&m, modules[i].name)) continue;
         missing++;
-        say(l, modules[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "modules",
-            "apt-get install linux-image-$(dpkg --print-architecture)", "this kernel has no %s: %s",
-            modules[i].name, modules[i].what);
+        say(l, modules[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "modules", l->install_kernel,
+            "this kernel has no %s: %s", modules[i].name, modules[i].what);
     }
     if (!missing) say(l, DOCTOR_OK, "modules", "", "all required modules are available");
 }
@@ -122,16 +157,26 @@ static int controller(const char *text, const char *name) {
     return line[len] == '1';
 }
 
+static bool has_word(const char *text, const char *word) {
+    for (size_t n; *text; text += n + (text[n] != 0)) {
+        n = strcspn(text, " \n");
+        if (n == strlen(word) && str_starts(text, word)) return true;
+    }
+    return false;
+}
+
 static void look_at_cgroups(const struct look *l) {
     static const char *const names[] = {"cpu", "memory", "pids"};
     auto_free char *mounts = read_text(l, "/proc/self/mountinfo");
-    auto_free char *list = read_text(l, "/proc/cgroups");
+    auto_free char *list =
+        read_text(l, "/proc/cgroups"); /* may omit controllers that only v2 has */
+    auto_free char *v2 = read_text(l, "/sys/fs/cgroup/cgroup.controllers");
     bool any = strstr(mounts, " - cgroup2 ") || strstr(mounts, " - cgroup "), fine = any;
     if (!any)
         say(l, DOCTOR_ERROR, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
             "no cgroup file system is mounted");
     for (size_t i = 0; i < array_len(names); i++) {
-        int on = controller(list, names[i]);
+        int on = *v2 ? has_word(v2, names[i]) : controller(list, names[i]);
         if (on == 1 || (on < 0 && !*list)) continue;
         fine = false;
         auto_free char *mend = need(
@@ -185,7 +230,7 @@ static void look_at_settings(const struct look *l) {
     }
     if (!exists(l, "/proc/sys/kernel/seccomp")) {
         fine = false;
-        say(l, DOCTOR_ERROR, "sysctls", "apt-get install linux-image-$(dpkg --print-architecture)",
+        say(l, DOCTOR_ERROR, "sysctls", l->install_kernel,
             "this kernel has no seccomp filters, which container isolation requires");
     }
     if (fine) say(l, DOCTOR_OK, "sysctls", "", "limits are sufficient");
@@ -193,42 +238,60 @@ static void look_at_settings(const struct look *l) {
 
 /* --- programs --------------------------------------------------------------------------------- */
 
-static bool has_program(const struct look *l, const char *name) {
-    static const char *const dirs[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
-                                       "/usr/bin",        "/sbin",          "/bin"};
-    for (size_t i = 0; i < array_len(dirs); i++) {
-        auto_free char *path = need(mem_printf("%s/%s", dirs[i], name));
-        if (exists(l, path)) return true;
-    }
-    return false;
+static void report_missing(const struct look *l, enum doctor_severity grade, const char *name,
+                           const char *package, const char *use) {
+    auto_free char *command = doctor_install_command(l->m->root, package);
+    say(l, grade, "packages", command, "%s is not installed: %s", name, use);
 }
 
-static void look_at_programs(const struct look *l) {
+static bool has_libnftables(const struct look *l) {
+    return exists(l, "/usr/lib*/libnftables.so.1") || exists(l, "/usr/lib/*/libnftables.so.1") ||
+           exists(l, "/usr/local/lib*/libnftables.so.1");
+}
+
+static void check_packages(const struct look *l) {
     static const struct {
-        const char *program, *what;
+        const char *program, *package, *use;
+        const char *only_with; /* a path that shows whether the host needs the program */
     } programs[] = {
-        {"buildah", "'build:' of a Compose file needs it"},
-        {"crun", "it runs the build steps"},
-        {"slirp4netns", "build steps have no network without it"},
+        {"buildah", "buildah", "'build:' of a Compose file needs it", "/"},
+        {"crun", "crun", "it runs the build steps", "/"},
+        {"slirp4netns", "slirp4netns", "build steps have no network without it", "/"},
+        {"git", "git", "builds from Git URLs need it", "/"},
+        {"haproxy", "haproxy", "HTTP routes need it", "/"},
+        {"restic", "restic", "backups to a repository need it", "/"},
+        {"modprobe", "kmod", "it loads kernel modules", "/proc/modules"},
+        {"apparmor_parser", "apparmor", "it loads the containers' AppArmor profile",
+         "/sys/kernel/security/apparmor"},
     };
-    bool fine = true;
+    bool nftables = has_libnftables(l), certificates = ca_bundle_find(l->m->root);
+    bool fine = nftables && certificates;
+    if (!nftables)
+        report_missing(l, DOCTOR_ERROR, "libnftables.so.1", "libnftables1",
+                       "containers have no network");
+    if (!certificates)
+        report_missing(l, DOCTOR_NOTE, "the CA bundle", "ca-certificates",
+                       "public registries cannot be verified");
     for (size_t i = 0; i < array_len(programs); i++) {
-        if (has_program(l, programs[i].program)) continue;
+        if (doctor_has_program(l->m->root, programs[i].program) ||
+            !exists(l, programs[i].only_with))
+            continue;
         fine = false;
-        auto_free char *mend = need(mem_printf("apt-get install %s", programs[i].program));
-        say(l, DOCTOR_NOTE, "packages", mend, "%s is not installed: %s", programs[i].program,
-            programs[i].what);
+        report_missing(l, DOCTOR_NOTE, programs[i].program, programs[i].package, programs[i].use);
     }
-    if (fine) say(l, DOCTOR_OK, "packages", "", "the build tools are installed");
+    if (fine)
+        say(l, DOCTOR_OK, "packages", "",
+            "the programs for networking, builds and backups are installed");
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
 
 static void look_at_clock(const struct look *l) {
+    auto_free char *command = doctor_install_command(l->m->root, "systemd-timesyncd");
     if (l->m->clock_is_set)
         say(l, DOCTOR_OK, "time", "", "the clock is synchronized");
     else
-        say(l, DOCTOR_NOTE, "time", "apt-get install systemd-timesyncd",
+        say(l, DOCTOR_NOTE, "time", command,
             "the clock is not synchronized: certificates and log timestamps depend on it");
 }
 
@@ -330,12 +393,13 @@ static void look_at_pools(const struct look *l) {
 }
 
 void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
-    const struct look l = {m, to, ctx};
-    look_at_release(&l);
+    auto_free char *install_kernel = doctor_install_command(m->root, DOCTOR_KERNEL_PACKAGE);
+    const struct look l = {m, to, ctx, install_kernel};
+    check_kernel(&l);
     look_at_modules(&l);
     look_at_cgroups(&l);
     look_at_settings(&l);
-    look_at_programs(&l);
+    check_packages(&l);
     look_at_clock(&l);
     look_at_disk(&l);
     look_at_ports(&l);

@@ -18,9 +18,10 @@ enum doctor_severity {
 struct doctor_host {
     const char *root;    /* "" for this host; tests pass a directory with mock files */
     const char *release; /* kernel release: "6.1.0-30-amd64" */
-    bool orlop_runs;     /* Orlop itself may be using the cluster ports */
-    bool clock_is_set;   /* synchronized, for example by NTP */
-    const char *state;   /* the state directory; `disk` describes its file system */
+    bool (*has_syscall)(long number);
+    bool orlop_runs;   /* Orlop itself may be using the cluster ports */
+    bool clock_is_set; /* synchronized, for example by NTP */
+    const char *state; /* the state directory; `disk` describes its file system */
     struct disk_space disk;
     bool state_on_overlay;
     const struct host_subnets
@@ -31,6 +32,9 @@ struct doctor_host {
 /* Receives one result. MEND is the suggested fix, or "". */
 typedef void (*doctor_report_fn)(void *ctx, enum doctor_severity grade, const char *what,
                                  const char *text, const char *mend);
+
+/* Probes the running kernel. Only for the calls that doctor_check asks about. */
+bool doctor_has_syscall(long number);
 
 void doctor_check(const struct doctor_host *m, doctor_report_fn say, void *ctx);
 

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "cli/node/doctor/doctor.h"
 #include "proto/base/buf.h"
@@ -18,8 +20,8 @@
 static const struct file {
     const char *path, *text;
 } healthy[] = {
-    {"/lib/modules/6.1.0/modules.builtin", "kernel/net/bridge/bridge.ko\n"},
-    {"/lib/modules/6.1.0/modules.dep",
+    {"/lib/modules/5.10.0/modules.builtin", "kernel/net/bridge/bridge.ko\n"},
+    {"/lib/modules/5.10.0/modules.dep",
      "kernel/fs/overlayfs/overlay.ko:\nkernel/drivers/net/veth.ko:\nkernel/net/netfilter/"
      "nf_tables.ko:\n"
      "kernel/net/netfilter/nf_nat.ko.xz:\nkernel/drivers/net/wireguard/wireguard.ko:\n"},
@@ -32,6 +34,13 @@ static const struct file {
     {"/proc/sys/user/max_net_namespaces", "1000\n"},
     {"/usr/bin/buildah", ""},
     {"/usr/bin/crun", ""},
+    {"/usr/bin/apt-get", ""},
+    {"/usr/bin/git", ""},
+    {"/usr/bin/restic", ""},
+    {"/usr/sbin/haproxy", ""},
+    {"/usr/sbin/modprobe", ""},
+    {"/usr/lib64/libnftables.so.1", ""},
+    {"/etc/pki/tls/certs/ca-bundle.crt", ""},
     {"/usr/bin/slirp4netns", ""},
 };
 
@@ -67,9 +76,20 @@ static int teardown(void **state) {
     return system(command);
 }
 
+static void remove_file(const char *root, const char *name) {
+    char path[256];
+    snprintf(path, sizeof path, "%s%s", root, name);
+    assert_int_equal(unlink(path), 0);
+}
+
+static bool has_every_syscall(long number) {
+    return number >= 0;
+}
+
 static struct doctor_host machine(const char *root) {
     return (struct doctor_host){.root = root,
-                                .release = "6.1.0",
+                                .release = "5.10.0",
+                                .has_syscall = has_every_syscall,
                                 .clock_is_set = true,
                                 .state = "/var/lib/orlop",
                                 .disk = {UINT64_C(200) << 30, UINT64_C(100) << 30, 0, 0}};
@@ -123,10 +143,63 @@ static void test_ill(void **state) {
          "'orlop up' prints the command for published ports [ufw allow 7670:7671/tcp]\n");
 }
 
+static bool has_old_syscall(long number) {
+    return number < SYS_mount_setattr;
+}
+
+static void test_missing_kernel_features_are_named(void **state) {
+    struct doctor_host m = machine(*state);
+    m.has_syscall = has_old_syscall;
+    write_file(*state, &(struct file){"/etc/dpkg/origins/ubuntu", ""});
+    write_file(*state, &(struct file){"/sys/fs/cgroup/cgroup.controllers", "cpu memory pids\n"});
+    write_file(*state, &(struct file){"/sys/fs/cgroup/init.scope/cgroup.events", ""});
+    look(&m, "lacks kernel: the system call mount_setattr (Linux 5.12) is unavailable: "
+             "containers cannot start [apt-get install linux-image-generic]\n"
+             "note kernel: the system call quotactl_fd (Linux 5.14) is unavailable: "
+             "disk quotas do not work [apt-get install linux-image-generic]\n"
+             "lacks kernel: cgroup.kill (Linux 5.14) is unavailable: "
+             "containers cannot be stopped [apt-get install linux-image-generic]\n");
+    assert_true(doctor_has_syscall(SYS_close_range));
+    assert_false(doctor_has_syscall(100000));
+}
+
+static void test_v2_controllers_override_proc_cgroups(void **state) {
+    struct doctor_host m = machine(*state);
+    write_file(*state, &(struct file){"/proc/cgroups", "#subsys_name\npids\t0\t5\t1\n"});
+    write_file(*state, &(struct file){"/sys/fs/cgroup/cgroup.controllers", "cpuset memory pids\n"});
+    look(&m, "lacks cgroups: the cpu controller is disabled "
+             "[add cgroup_enable=cpu to the kernel's command line]\n");
+}
+
+static void test_packages_have_the_hosts_names(void **state) {
+    static const char *const cases[][2] = {
+        {"/usr/bin/apt-get", "apt-get install libnftables1"},
+        {"/usr/bin/dnf", "dnf install nftables"},
+        {"/usr/bin/zypper", "zypper install libnftables1"},
+        {"/usr/bin/pacman", "pacman -S nftables"},
+        {"/usr/bin/unknown", ""},
+    };
+    struct doctor_host m = machine(*state);
+    remove_file(*state, "/usr/lib64/libnftables.so.1");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char expected[256];
+        snprintf(
+            expected, sizeof expected,
+            "lacks packages: libnftables.so.1 is not installed: containers have no network [%s]\n",
+            cases[i][1]);
+        write_file(*state, &(struct file){cases[i][0], ""});
+        look(&m, expected);
+        remove_file(*state, cases[i][0]);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_healthy, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ill, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_missing_kernel_features_are_named, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_v2_controllers_override_proc_cgroups, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_packages_have_the_hosts_names, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
