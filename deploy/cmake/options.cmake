@@ -5,6 +5,9 @@ option(ORLOP_FUZZ_NUMBERS "Fuzzers learn from compared numbers; no run is like a
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
 option(ORLOP_QUICK "A release build that is optimised less, and takes little more than half the time" OFF)
 set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
+include(CMakeDependentOption)
+cmake_dependent_option(ORLOP_PORTABLE "Link so that deploy/package can make files for glibc 2.34" ON
+  "NOT ORLOP_QUICK;NOT ORLOP_SANITIZE" OFF)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -50,9 +53,12 @@ if(ORLOP_SANITIZE STREQUAL "")
     $<$<CONFIG:Release>:-U_FORTIFY_SOURCE> $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>
     $<$<AND:$<CONFIG:Release>,$<C_COMPILER_ID:GNU>>:-ftrivial-auto-var-init=zero>)
   # Relocations as bitmaps: every process reads them at its start, and they are 3 KiB instead of 200.
+  # The dynamic loader supports them only since glibc 2.36; static programs relocate themselves.
+  set(static $<IN_LIST:$<TARGET_PROPERTY:NAME>,orlop-keeper$<SEMICOLON>orlop-guest$<SEMICOLON>orlop-vm>)
+  set(relr $<AND:$<BOOL:${ORLOP_RELR}>,$<IF:$<BOOL:${ORLOP_PORTABLE}>,${static},$<NOT:${quick_link}>>>)
   target_link_options(orlop_generated_options INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack
     -Wl,--gc-sections -Wl,--as-needed
-    $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<$<AND:$<BOOL:${ORLOP_RELR}>,$<NOT:${quick_link}>>:-Wl,-z,pack-relative-relocs>)
+    $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<${relr}:-Wl,-z,pack-relative-relocs>)
 elseif(ORLOP_SANITIZE STREQUAL "thread")
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer -fsanitize=thread)
   target_link_options(orlop_generated_options INTERFACE -fsanitize=thread)
