@@ -111,12 +111,19 @@ static int ask_still(struct guest_session *s, struct err *err) {
     return 0;
 }
 
+static int set_checking_idle(struct guest_session *s, bool checking, struct err *err) {
+    if (s->checking_idle == checking) return err_say(err, -EPROTO, "unexpected idle check frame");
+    s->checking_idle = checking;
+    return 0;
+}
+
 int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet_again(s, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(s, m, err);
     if (!s->greeted)
         return err_say(err, -EPROTO, "the host sent a frame before the guest's handshake");
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return ask_still(s, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE) return set_checking_idle(s, true, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(s, m, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(s, m, err);
     return m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW ? 0 : to_process(s, m, err);
@@ -174,6 +181,7 @@ static int take_still(struct guest_session *s, struct err *err) {
 int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return greet(s, m->hello, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_STILL) return take_still(s, err);
+    if (m->what_case == ORLOP__GUEST_UP__WHAT_IDLE) return set_checking_idle(s, false, err);
     struct guest_process *p = find(s, m->process);
     if (!p) return err_say(err, -EPROTO, "frame for an unknown process");
     if (p->started) return of_started(p, m, err);

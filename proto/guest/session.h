@@ -30,6 +30,7 @@ struct guest_process {
 struct guest_session {
     bool greeted, asked; /* hello was sent (again by a cloned VM); the start was sent */
     uint32_t stills;     /* unacknowledged freeze requests */
+    bool checking_idle;  /* check_idle is unanswered */
     uint64_t last_exec;
     struct guest_process processes[GUEST_PROCESSES_MAX];
 };

@@ -99,14 +99,10 @@ static int check_facts(const struct saved_machine *m, struct err *err) {
     return r;
 }
 
-/* Pages have headers in a state: eight bytes each. */
 int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT],
                         int asker, struct err *err) {
     uint64_t bytes = m->order->memory_bytes;
-    const struct vmm_save how = {.out = files[VM_SAVED_STATE],
-                                 .max_bytes =
-                                     VMM_STATE_MAX + (m->memory < 0 ? bytes + bytes / 256 : 0),
-                                 .asker = asker};
+    const struct vmm_save how = {files[VM_SAVED_STATE], vm_checkpoint_state_max(m), asker};
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
     if (m->memory >= 0) r = template_copy_data(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);

@@ -15,6 +15,12 @@ struct saved_machine {
     int memory;                  /* the file that it has its memory in; -1: none */
 };
 
+/* The size limit of M's state. Without a memory file it includes each page, with a header of eight bytes. */
+static inline uint64_t vm_checkpoint_state_max(const struct saved_machine *m) {
+    uint64_t bytes = m->memory < 0 ? m->order->memory_bytes : 0;
+    return VMM_STATE_MAX + bytes + bytes / 256;
+}
+
 /* The VM stays paused whatever the result. A disconnect on ASKER cancels the save. */
 must_use int vm_checkpoint_write(const struct saved_machine *m,
                                  const int files[static VM_SAVED__COUNT], int asker,

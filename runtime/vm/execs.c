@@ -20,6 +20,7 @@ struct exec {
     bool begun; /* its streams are there */
     bool over;  /* ANSWER waits for the last output */
     bool told_broken;
+    bool background; /* KeeperExec.background */
     struct relay relay;
     struct exec_packet answer;
 };
@@ -80,13 +81,14 @@ static int read_exec(int fd, struct arena *a, Orlop__KeeperExec **ret, struct er
     return *ret ? 0 : err_say(err, -EBADMSG, "invalid exec request");
 }
 
-static int ask_guest(struct link *l, uint64_t number, int fd, struct err *err) {
+static int ask_guest(struct link *l, struct exec *x, struct err *err) {
     struct arena a;
     arena_init(&a, 8 * LIMIT_PACKET_BYTES);
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
-    m.process = number;
+    m.process = x->relay.process;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_EXEC;
-    int r = read_exec(fd, &a, &m.exec, err);
+    int r = read_exec(x->order, &a, &m.exec, err);
+    if (r == 0) x->background = m.exec->background;
     if (r == 0) r = link_send(l, &m, err);
     arena_fini(&a);
     return r;
@@ -110,7 +112,7 @@ static void ask_when_it_runs(struct execs *e, struct link *l, struct exec *x) {
     const struct guest_process *workload = guest_session_find(&l->session, 0);
     if (x->order < 0 || !workload || !workload->started) return;
     x->relay.process = ++e->last;
-    int r = ask_guest(l, x->relay.process, x->order, &err);
+    int r = ask_guest(l, x, &err);
     if (r < 0) answer(x, EXEC_FAILED, -r, err.text);
     fd_close(&x->order);
 }
@@ -182,6 +184,7 @@ int execs_turn(struct execs *e, struct link *l, struct err *err) {
         struct exec *x = list_entry(it, struct exec, node);
         int r = turn(e, l, x, err);
         if (r < 0) return r;
+        if (r == 1 && !x->background) l->used = true;
         if (r == 1) drop(e, x);
     }
     return 0;

@@ -35,6 +35,7 @@ static int relay_input(struct link *l, struct relay *r, struct err *err) {
     if (!credit) return 0;
     int n = relay_read(r, bytes, credit < sizeof bytes ? credit : sizeof bytes);
     if (n < 0) return 0;
+    if (r->process == 0) l->used = true;
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
     m.process = r->process;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_INPUT;

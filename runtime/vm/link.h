@@ -12,6 +12,7 @@
 struct link {
     struct guest_channel channel;
     struct guest_session session;
+    bool used; /* the workload got input, or a foreground exec ended; the owner resets it */
 };
 
 /* FD becomes the link's. */

@@ -127,13 +127,13 @@ int qmp_await(struct vmm_monitor *m, struct err *err) {
     return wait_for(m, true, NULL, err);
 }
 
-static int save(struct vmm_monitor *m, struct flow *f, int asker, struct err *err) {
+static int save(struct vmm_monitor *m, struct flow *f, int cancel_fd, struct err *err) {
     int r = ask_on(m, migrate, -1, f, err);
     while (r == 0) {
         r = ask_on(m, query_migrate, -1, f, err);
         if (r < 0 || str_eq(m->text, "completed")) break;
         if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the VM");
-        if (poll(&(struct pollfd){asker, POLLRDHUP, 0}, 1, 0) > 0)
+        if (poll(&(struct pollfd){cancel_fd, POLLIN, 0}, 1, 0) > 0)
             return err_say(err, -ECANCELED, "the save was cancelled");
         r = flow_rest(f, AGAIN_MS, err);
     }
@@ -164,7 +164,7 @@ int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err)
     f.max_bytes = how->max_bytes;
     if (r == 0) r = ask(m, get_fd, other, err);
     fd_close(&other); /* or it would never end */
-    if (r == 0) r = save(m, &f, how->asker, err);
+    if (r == 0) r = save(m, &f, how->cancel, err);
     fd_close(&f.socket);
     if (r < 0) end_migration(m);
     return r;

@@ -27,6 +27,8 @@ static int check_fds(const Orlop__VmOrder *o, struct err *err) {
     if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_facts, err);
     if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_state, err);
     if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_memory, err);
+    if (r == 0 && o->suspend) r = bad_fd("suspended state", o->suspend->fd_state, err);
+    if (r == 0 && o->suspend) r = bad_fd("suspended memory", o->suspend->fd_memory, err);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = bad_fd("disk", o->disks[i]->fd, err);
     for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = bad_fd("network", o->taps[i]->fd, err);
     return r;
@@ -67,7 +69,7 @@ int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err
 }
 
 void vm_spec_report(int fd, const Orlop__VmReport *report) {
-    uint8_t bytes[1024]; /* the texts are shorter than ERR_TEXT_MAX */
+    uint8_t bytes[4 * ERR_TEXT_MAX]; /* the texts are shorter than ERR_TEXT_MAX */
     size_t n = protobuf_c_message_get_packed_size(&report->base);
     if (fd < 0 || n > sizeof bytes) return;
     protobuf_c_message_pack(&report->base, bytes);

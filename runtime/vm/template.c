@@ -30,8 +30,8 @@ static size_t run_of(const char *p, size_t n, bool full) {
 static int write_pages(int to, const char *bytes, size_t n, off_t at) {
     for (size_t i = run_of(bytes, n, false); i < n; i += run_of(bytes + i, n - i, false)) {
         size_t some = run_of(bytes + i, n - i, true);
-        if (pwrite(to, bytes + i, some, at + (off_t) i) != (ssize_t) some)
-            return errno ? -errno : -EIO;
+        ssize_t written = pwrite(to, bytes + i, some, at + (off_t) i);
+        if (written != (ssize_t) some) return written < 0 ? -errno : -ENOSPC;
         i += some;
     }
     return 0;
@@ -39,22 +39,23 @@ static int write_pages(int to, const char *bytes, size_t n, off_t at) {
 
 /* What was never written stays a hole. By read and write: a mapping costs more, and whoever reads a hole of a
  * memfd by one fills it. */
-int template_copy_data(int from, int to, off_t size) {
-    static char bytes[256 << 10];
-    if (ftruncate(to, size) < 0) return -errno;
-    for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0 && at < size;) {
-        off_t end = lseek(from, at, SEEK_HOLE);
-        if (end <= at) return -EIO;
-        if (end > size) end = size;
-        while (at < end) {
-            size_t want = end - at < (off_t) sizeof bytes ? (size_t) (end - at) : sizeof bytes;
-            ssize_t n = pread(from, bytes, want, at);
-            int r = n > 0 ? write_pages(to, bytes, (size_t) n, at) : -EIO;
-            if (r < 0) return r;
-            at += n;
-        }
+int template_copy_range(int from, int to, off_t start, off_t end) {
+    static char bytes[64 << 10];
+    for (off_t at = start; at < end;) {
+        at = lseek(from, at, SEEK_DATA);
+        if (at < 0) return errno == ENXIO ? 0 : -errno;
+        if (at >= end) break;
+        size_t want = end - at < (off_t) sizeof bytes ? (size_t) (end - at) : sizeof bytes;
+        ssize_t n = pread(from, bytes, want, at);
+        int r = n > 0 ? write_pages(to, bytes, (size_t) n, at) : -EIO;
+        if (r < 0) return r;
+        at += n;
     }
     return 0;
+}
+
+int template_copy_data(int from, int to, off_t size) {
+    return ftruncate(to, size) < 0 ? -errno : template_copy_range(from, to, 0, size);
 }
 
 int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {

@@ -23,6 +23,9 @@ must_use int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor
 /* Copies SIZE bytes to the empty file TO, preserving holes. */
 must_use int template_copy_data(int from, int to, off_t size);
 
+/* Copies the bytes from START to END, which must be a hole in TO. */
+must_use int template_copy_range(int from, int to, off_t start, off_t end);
+
 /* Marks T as bad after a clone failed, so that the agent stops using it. */
 void template_invalidate(const Orlop__VmTemplate *t);
 

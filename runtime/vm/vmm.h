@@ -12,10 +12,11 @@
 
 /* The monitor's ends of three socket pairs. */
 struct vmm_ends {
-    int control; /* becomes the port by which orlop-guest speaks with us */
-    int monitor; /* commands and events */
-    int console; /* what the guest's kernel prints */
-    int memory;  /* the guest's, in a file; -1: the monitor's own */
+    int control;    /* becomes the port by which orlop-guest speaks with us */
+    int monitor;    /* commands and events */
+    int console;    /* what the guest's kernel prints */
+    int memory;     /* the guest's, in a file; -1: the monitor's own */
+    const int *nbd; /* per disk: the socket of its server (nbd.h), or -1; NULL: there are none */
 };
 
 enum vmm_end {
@@ -45,7 +46,7 @@ enum { VMM_STATE_MAX = 64 << 20 }; /* of a machine without its memory */
 struct vmm_save {
     int out;
     uint64_t max_bytes;
-    int asker; /* a disconnect cancels the save; -1: none */
+    int cancel; /* the save is cancelled when this becomes readable; -1: never */
 };
 
 struct vmm_ops {
