@@ -126,6 +126,13 @@ static struct list *turn_of(struct health *h, const char *app) {
 }
 
 static void begin(struct health_watch *w) {
+    /* Probes let a healthy micro-VM sleep. In any other state they resume it, or that state would never change. */
+    w->exec.background = w->state.health == ORLOP__HEALTH__HEALTH_HEALTHY && !w->state.failures;
+    if (w->exec.background && w->task->parts.asleep) {
+        health_state_skip(&w->state, clock_mono_ms());
+        schedule(w);
+        return;
+    }
     struct list *turn = turn_of(w->health, w->task->st->spec->app);
     int r = turn && !w->task->parts.stilled ? probe(w) : -EAGAIN;
     if (r < 0) { /* no turn, or nothing to do it with: soon again, no verdict */

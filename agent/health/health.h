@@ -39,6 +39,8 @@ void health_state_init(struct health_state *s, const struct spec_health *spec, O
                        bool looks, int64_t now_ms);
 /* Returns the probe's deadline. */
 int64_t health_state_begin(struct health_state *s, int64_t now_ms);
+/* Omits the probe that is due. */
+void health_state_skip(struct health_state *s, int64_t now_ms);
 /* Returns true if the health status changed. */
 bool health_state_result(struct health_state *s, bool ok, int64_t now_ms);
 

@@ -44,6 +44,10 @@ int64_t health_state_begin(struct health_state *s, int64_t now_ms) {
     return s->looks ? earlier(over_ms, look_over_ms(s, now_ms)) : over_ms;
 }
 
+void health_state_skip(struct health_state *s, int64_t now_ms) {
+    s->next_ms = now_ms + pause_ms(s, now_ms);
+}
+
 /* Of the time that it takes to become healthy, a third at most is lost by looking too late; looking
  * itself takes no more than a third either. */
 static int64_t next_look_ms(const struct health_state *s, int64_t now_ms) {

@@ -149,6 +149,7 @@ int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct 
     arena_init(&a, WORDS_BYTES);
     e.task = t->id;
     e.upkeep = true;
+    e.background = x->background;
     e.argv = hook->command;
     e.n_argv = hook->n_command;
     e.env = env_of(&a, m, hook, &e.n_env);

@@ -20,7 +20,8 @@ void hooks_end(struct task *t); /* kills a running hook without raising an event
 struct hooks_exec {
     const struct klink_exec_ops *ops;
     struct tail *output;
-    uint64_t id; /* klink_exec's */
+    uint64_t id;     /* klink_exec's */
+    bool background; /* KeeperExec.background */
 };
 must_use int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook,
                         struct hooks_exec *x, struct err *err);

@@ -146,6 +146,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->last_exit_code = t->run.last.exit_code;
     s->last_ended_unix_ms = t->run.last.ended_unix_ms;
     if (t->state != TASK_RUNNING) return;
+    s->suspended = t->run.suspended;
     s->silent_ports = (uint32_t *) (uintptr_t) t->run.ports.silent;
     s->n_silent_ports = t->run.ports.n_silent;
     s->heard_ports = (uint32_t *) (uintptr_t) t->run.ports.heard;
@@ -155,7 +156,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
 bool task_has_parts(const struct task *t) {
     const struct task_parts *p = &t->parts;
     return p->prepared || p->sockets >= 0 || p->health || p->silent || p->hooks || p->booting ||
-           p->forward || p->docker || !list_empty(&p->untold);
+           p->suspension || p->forward || p->docker || !list_empty(&p->untold);
 }
 
 bool task_holds(const struct task *t) {

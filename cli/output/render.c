@@ -365,6 +365,7 @@ static void running(const Orlop__TaskInfo *t, struct buf *out) {
         buf_puts(out, " (Paused)");
     else if (s->health)
         buf_printf(out, " (%s)", render_health(s->health));
+    if (s->suspended) buf_puts(out, ", suspended");
     if (s->oom) buf_printf(out, ", %s", s->reason);
 }
 

@@ -583,6 +583,8 @@ static int check_isolation(const struct check_refs *refs, const Orlop__Service *
                            struct err *err) {
     struct microvm_refusal no;
     size_t at = 0;
+    const char *error = microvm_suspend_error(s);
+    if (error) return err_say(err, -EINVAL, "%s", error);
     if (!*s->isolation || str_eq(s->isolation, "container")) return 0;
     if (!microvm_wanted(s))
         return err_say(err, -EINVAL, "invalid isolation \"%.40s\": use container or microvm",

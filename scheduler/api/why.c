@@ -125,6 +125,12 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
                name, t->node->name);
 }
 
+static void explain_suspended(struct why *w, const struct task *t, const char *name) {
+    if (t->status.suspended && t->status.state == ORLOP__TASK_STATE__RUNNING)
+        why_printf(w, "%s: suspended because it was idle; a connection or `orlop exec` resumes it",
+                   name);
+}
+
 static void explain_task(struct why *w, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why;
@@ -141,6 +147,7 @@ static void explain_task(struct why *w, const struct task *t) {
         why_printf(w, "%s is %s%s", name, gate_state_name(t->status.state),
                    t->node && !rule_final(t) ? describe_printf(&w->d, " on node %s", t->node->name)
                                              : "");
+        explain_suspended(w, t, name);
         why_restarts(w, t, name);
         return;
     }
@@ -238,6 +245,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
         describe_trouble(&w->d, t, &trouble);
         if (!trouble.code && has_room) {
             explain_preempted(w, t, state_task_name(t, name));
+            explain_suspended(w, t, name);
             why_restarts(w, t, name);
         }
         if (!trouble.code || (gated && t->status.state == ORLOP__TASK_STATE__PENDING)) continue;

@@ -48,6 +48,11 @@ int compat_admit_app(const struct state *s, const Orlop__App *a, struct err *why
             return err_say(why, -ENOTSUP,
                            "sharing namespaces between apps requires all nodes to run this "
                            "release: upgrade them first");
+    for (size_t i = 0; s->rules < RULES_SUSPEND && i < a->n_services; i++)
+        if (a->services[i]->suspend_after_ms)
+            return err_say(
+                why, -ENOTSUP,
+                "not every scheduler supports `suspend_after` yet: upgrade them all first");
     return place_policy_admits(s, a, why);
 }
 

@@ -56,6 +56,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->restarts = st->restarts;
     ret->failures = st->failures;
     ret->paused = st->paused;
+    ret->suspended = st->suspended;
     ret->anonymous = st->anonymous;
     ret->n_silent_ports = st->n_silent_ports;
     ret->silent_ports = (uint32_t *) (uintptr_t) more->silent_ports;
@@ -194,6 +195,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     to->restarts = from->restarts;
     to->failures = from->failures;
     to->paused = from->paused;
+    to->suspended = from->suspended;
     to->anonymous = from->anonymous;
     int r = set_text(&to->reason, from->reason);
     /* It never changes, and an agent that was started anew does not know it. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "agent/prepare/microvm_task.h"
+#include "agent/task/vm_suspension.h"
 
 bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e) {
     (void) core;
@@ -21,6 +22,15 @@ bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry 
 }
 
 void vm_startup_unwatch(struct task *t) {
+    (void) t;
+}
+
+void vm_suspension_watch(struct core *core, struct task *t) {
+    (void) core;
+    (void) t;
+}
+
+void vm_suspension_unwatch(struct task *t) {
     (void) t;
 }
 

@@ -35,7 +35,7 @@ static struct {
     } probes[TASKS];
     size_t n_probes, n_begun;
     int verdicts; /* events */
-    bool upkeep;
+    bool upkeep, background;
     bool stills; /* the first task, as soon as a probe has begun */
     int abandoned;
 } t;
@@ -110,6 +110,7 @@ int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_f
     snprintf(t.probes[t.n_probes++].task, TASK_ID_MAX, "%s", e->task);
     *ret_exec = ++t.n_begun;
     t.upkeep = e->upkeep;
+    t.background = e->background;
     if (t.stills) t.tasks[0].parts.stilled = true;
     return 0;
 }
@@ -212,6 +213,24 @@ static void test_a_keeper_without_a_place_says_nothing_of_the_task(void **state)
     assert_int_equal(t.verdicts, 1);
 }
 
+static void test_only_a_healthy_vm_is_left_suspended(void **state) {
+    (void) state;
+    add("shop", 1);
+    t.tasks[0].parts.asleep = true;
+    until_begun(1); /* starting */
+    assert_false(t.background);
+    end_probe(0, 0);
+    all_ask();
+    assert_int_equal(t.n_begun, 1);
+    t.tasks[0].parts.asleep = false;
+    until_begun(2);
+    assert_true(t.background);
+    end_probe(0, 1 << 8);
+    t.tasks[0].parts.asleep = true;
+    until_begun(3); /* unhealthy */
+    assert_false(t.background);
+}
+
 static void test_probes_that_hang_leave_turns_to_other_apps(void **state) {
     (void) state;
     add("acme@hangs", 20);
@@ -263,6 +282,8 @@ int main(void) {
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_keeper_without_a_place_says_nothing_of_the_task,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_only_a_healthy_vm_is_left_suspended, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_probes_that_hang_leave_turns_to_other_apps, set_up,
                                         tear_down),
     };

@@ -99,6 +99,26 @@ static void test_a_signal_is_passed_on_once(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__FAILED);
 }
 
+static Orlop__TaskStatus suspended(bool is, const char *error) {
+    Orlop__TaskStatus s;
+    world_event(
+        &w, (struct rec_event){
+                .kind = REC_EV_SUSPENDED, .task = "1.1.0", .attempt = 1, .idx = is, .text = error});
+    task_status(rec_task(&w.rec, "1.1.0"), &s);
+    return s;
+}
+
+static void test_a_suspend_error_is_reported_until_a_success(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web"});
+    assert_string_equal(suspended(false, "disk full").reason, "cannot be suspended: disk full");
+    assert_string_equal(suspended(true, "").reason, "");
+    world_forget(&w);
+    assert_true(suspended(true, "").suspended);
+    world_expect(&w, "");
+}
+
 static void frozen(const char *text) {
     world_event(
         &w, (struct rec_event){.kind = REC_EV_FROZEN, .task = "1.1.0", .attempt = 1, .text = text});
@@ -304,6 +324,7 @@ int main(void) {
         T(test_a_timeout_of_people_is_the_grace),
         T(test_a_kill_waits_for_nothing),
         T(test_a_signal_is_passed_on_once),
+        T(test_a_suspend_error_is_reported_until_a_success),
         T(test_a_pause_is_told_when_the_kernel_says_so),
         T(test_a_paused_one_is_let_go_before_its_stop_signal),
         T(test_what_must_not_run_twice_runs_under_a_lease),
