@@ -52,5 +52,10 @@ int confine_exec(const char *app, const Orlop__Service *s, bool privileged, Orlo
     e->n_extra_groups = s->n_group_add;
     e->extra_group_names = s->group_names;
     e->n_extra_group_names = s->n_group_names;
+    /* The filter also confines the relay in a micro-VM's jail. A guest whose workload has no filter ignores it. */
+    if (s->privileged && microvm_wanted(s)) {
+        as.privileged = false;
+        return confine_filter(app, &as, 0, ret_filter, err);
+    }
     return confine_filter(app, &as, e->capabilities, ret_filter, err);
 }

@@ -335,7 +335,7 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
-    if (m->vm) return err_say(err, -EOPNOTSUPP, "micro-VMs do not support bind mounts");
+    if (m->vm) return microvm_add_bind(m->vm, mount, err);
     if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')
         return err_say(err, -EINVAL, "bind mount: '%s' is not an absolute path", mount->source);

@@ -22,3 +22,5 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   endif()
   install(TARGETS orlop-vm RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)
 endif()
+
+add_subdirectory(check)

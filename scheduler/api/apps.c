@@ -8,6 +8,7 @@
 #include "handlers.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "redact.h"
 #include "scheduler/core/feature.h"
@@ -31,6 +32,7 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     if (!app) return 0;
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
     feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, why);
+    microvm_set_reservations(app, s->state.rules);
     return r;
 }
 

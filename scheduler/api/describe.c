@@ -217,6 +217,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->stopped = out->newest && slots_has(&t->service->resting, t->slot);
     out->leftover = leftovers_may_forget(t) && !t->node->returning_idx;
     out->paused = rule_paused(t) && t->status.paused;
+    out->pausing = rule_paused(t) && !t->status.paused;
     char unknown[TASK_REPORT_TEXT_MAX];
     if (task_report_unknown(t, d->now_ms, unknown)) out->unknown = arena_strdup(&d->arena, unknown);
     out->role = (char *) (uintptr_t) task_report_role(t);

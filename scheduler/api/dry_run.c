@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
@@ -206,6 +207,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     int r = 0;
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &why);
+    if (applies) microvm_set_reservations(apply.app, s->state.rules);
     if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);

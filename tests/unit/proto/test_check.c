@@ -363,7 +363,7 @@ BREAK(nfs_by_name, (s->volume.options = nfs, s->volume.n_options = 3))
 BREAK(volume_shared, (s->volume.options = in_memory, s->volume.n_options = 2))
 BREAK(tenant_volume, (s->app.tenant = "t", s->web.replicas = 1, volume_shared(s)))
 BREAK(isolation, s->db.isolation = "hyperv")
-BREAK(microvm_privileged, (s->db.isolation = "microvm", s->db.privileged = true))
+BREAK(microvm_host_uts, (s->db.isolation = "microvm", s->db.host_uts = true))
 BREAK(microvm_folder, (s->web.isolation = "microvm", s->web.replicas = 1,
                        s->db.mounts = s->web.mounts, s->db.n_mounts = 1))
 BREAK(microvm_elsewhere, (s->web.isolation = "microvm", s->web.replicas = 1,
@@ -493,7 +493,7 @@ static void test_check_app_refuses_with_a_sentence(void **state) {
         {traced_start, "service web: db has SYS_PTRACE in the shared PID namespace"},
         {tenant_filter, "service db: tenant t must not have another seccomp profile"},
         {isolation, "service db: invalid isolation \"hyperv\": use container or microvm"},
-        {microvm_privileged, "service db: `privileged` is not possible in a micro-VM"},
+        {microvm_host_uts, "service db: `uts` is not possible in a micro-VM"},
         {microvm_folder, "service web: volume data cannot be used both by a micro-VM and by"},
         {microvm_elsewhere, "service web: volume data has driver_opts, "},
         {microvm_joined, "service web: it shares the PID namespace of db, which is in a micro-VM"},
@@ -728,6 +728,17 @@ static void test_a_tenants_container_has_few_sysctls(void **state) {
     assert_int_equal(check_app(&s.app, NULL), 0);
 }
 
+static void test_a_tenant_is_privileged_only_in_a_microvm(void **state) {
+    struct sound s;
+    (void) state;
+    make(&s);
+    s.db.privileged = true;
+    refused_to_tenants(&s, "must not have privileged");
+    s.app.tenant = "t";
+    s.db.isolation = "microvm";
+    assert_int_equal(check_app(&s.app, NULL), 0);
+}
+
 static void test_a_tenant_shares_no_pid_namespace(void **state) {
     struct sound s;
     (void) state;
@@ -761,6 +772,7 @@ static void test_a_tenant_adds_only_capabilities_that_it_has_by_default(void **s
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_tenant_is_privileged_only_in_a_microvm),
         cmocka_unit_test(test_monitor_of_a_microvm_has_only_its_own_settings),
         cmocka_unit_test(test_unpack_refuses_a_field_of_number_0),
         cmocka_unit_test(test_check_app_accepts_a_sound_one),
