@@ -61,3 +61,4 @@ target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c s
   snapshot/memory_vm.c)
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
+target_sources(orlop_agent PRIVATE prepare/apparmor.c prepare/userns.c)

@@ -48,6 +48,7 @@ struct core {
     struct host_ip address;             /* advertised address; empty if standalone or unknown */
     int64_t cert_until_s;               /* certificate expiry; 0: never, or no certificate */
     const char *microvms, *no_microvms; /* "kvm", "emulated" or ""; the reason for "" */
+    bool user_namespaces;               /* containers can have them */
     bool limits_disk;                   /* the state directory supports disk quotas */
     uint8_t wireguard_key[32];          /* public key; zeros if standalone or without WireGuard */
 

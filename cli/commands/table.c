@@ -67,6 +67,7 @@ const struct cli_command cli_commands[] = {
     {"node", "list, drain, label and remove nodes", cmd_node},
     {"token", "manage join and API tokens", cmd_token},
     {"context", "use a cluster from another computer", cmd_context},
+    {"audit", "list who changed what, and when", cmd_audit},
     {"tenant", "manage tenants and their quotas", cmd_tenant},
     {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
     {"webhook", "send events to a URL", cmd_webhook},

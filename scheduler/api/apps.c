@@ -36,6 +36,14 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     return r;
 }
 
+/* An administrator's registry credentials are not stored with a tenant's app, where they would serve the revisions
+ * that the tenant deploys. Nodes get the images that the administrator has pulled from each other. */
+static int take_logins(const struct sched *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
+                       size_t *ret_n, struct err *why) {
+    if (*app->tenant && s->for_another) app->n_logins = 0;
+    return credentials_extract(&s->state, app, ret, ret_n, why);
+}
+
 /* The one replica of SVC that serves, if it is to be replaced. */
 static const struct task *last_one(const struct service *svc) {
     const struct task *last = NULL;
@@ -98,7 +106,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
-        e = credentials_extract(&s->state, &app, &r.logins, &r.n_logins, &why);
+        e = take_logins(s, &app, &r.logins, &r.n_logins, &why);
     }
     if (e < 0) {
         bus_fail(stream, why.code, "%s", why.text);
@@ -120,7 +128,7 @@ void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
-        e = credentials_extract(&s->state, &app, &r.logins, &r.n_logins, &why);
+        e = take_logins(s, &app, &r.logins, &r.n_logins, &why);
     }
     if (e < 0) {
         bus_fail(stream, why.code, "%s", why.text);

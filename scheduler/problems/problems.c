@@ -39,6 +39,7 @@ void problems_free(struct problems *p) {
     problem_table_clear(&p->live);
     problem_table_clear(&p->leaderless);
     problem_table_clear(&p->journal.logged);
+    audit_log_clear(&p->journal.audit);
     mem_free(p);
 }
 
