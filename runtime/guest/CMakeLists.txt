@@ -1,5 +1,5 @@
 # The channel's end, which a test runs with containers of the host.
-add_library(orlop_guest_serve STATIC copy.c run.c serve.c)
+add_library(orlop_guest_serve STATIC copy.c idle.c run.c serve.c)
 target_link_libraries(orlop_guest_serve PUBLIC orlop_guest_frames orlop_container orlop_cgroup
   orlop_tree)
 
